@@ -37,7 +37,7 @@ Members = tuple[tuple[NodeId, str], ...]  # with their addresses, where known
 class ConfChange:
     """A request to ``add`` voters, to add ``learners``, and to ``remove`` voters or learners.
 
-    ``addresses`` locates the nodes that join or move.
+    ``addresses`` has the address of each node that joins or whose address changes.
     """
 
     add: Nodes = frozenset()
@@ -61,7 +61,7 @@ DONE = Rejection("the configuration is already in effect")
 
 
 def last_number(log: Iterable[Request], client: Client) -> int:
-    """The client table: the number of the client's latest request, 0 before the first."""
+    """Return the number of the client's latest request in ``log``, or 0 if there is none."""
     return max((each.number for each in log if each.client == client), default=0)
 
 

@@ -63,7 +63,7 @@ class Failure:
 
 
 def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
-    """Apply ``operation``; on an exception, keep the state and return a Failure."""
+    """Apply ``operation``; on an exception, return the old state and a Failure."""
     try:
         after, result = service.apply(state, operation)
         if not getattr(operation, "read_only", False):
@@ -82,7 +82,7 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
         except SystemExit:
             return state, Failure.of(error)
         raise
-    except BaseException as error:  # noqa: BLE001 - or the entry would crash every replay
+    except BaseException as error:  # noqa: BLE001 - otherwise every replay of the log would crash
         return state, Failure.of(error)
 
 
@@ -123,7 +123,7 @@ def size_of(command: Any) -> int:
 
 @dataclass(frozen=True, slots=True)
 class OwnReply(Reply):
-    """A reply to a read that bypassed the log; no other replica gives this reply."""
+    """A reply to a read that bypassed the log, so that only this replica produces it."""
 
 
 def read_only(command: Any) -> bool:
@@ -140,7 +140,11 @@ def read_only(command: Any) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Replica:
-    """A replica: ``server`` keeps the log, and ``machine`` has applied it up to ``applied``."""
+    """A replica of a service.
+
+    ``server`` is the state of the log protocol. ``machine`` is the state of the service after the
+    entries up to index ``applied``.
+    """
 
     server: Any
     machine: Any
@@ -303,7 +307,11 @@ class Session:
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """The state of a service with sessions, of which ``opened`` have been opened so far."""
+    """The state of a service with sessions.
+
+    ``machine`` is the state of the wrapped service. ``opened`` counts the sessions ever opened, and
+    ``time`` is the latest time recorded in the log.
+    """
 
     machine: Any
     sessions: Map[Client, Session]
@@ -339,7 +347,7 @@ class Sessions:
         return request.number <= session.last.number
 
     def cached_response(self, session: Session, request: Request) -> Response:
-        """Repeat the cached response; the client no longer waits for earlier ones (OD §6.3)."""
+        """Repeat the cached response; only that of the latest request is kept (OD §6.3)."""
         if request.number == session.last.number:
             return session.last
         return Response(request.client, request.number, SessionExpired())
@@ -370,7 +378,7 @@ class Sessions:
         """Open a session under a name that no client has had (OD §6.3).
 
         The counter makes the name unique in this log; the random token keeps it unique after a
-        restore from a backup. A full table drops its least recently used half.
+        restore from a backup. If the table is full, the least recently used half is evicted.
         """
         sessions, opened = table.sessions, table.opened + 1
         if len(sessions) >= MAX_SESSIONS:
@@ -382,7 +390,7 @@ class Sessions:
         return table, Response(request.client, request.number, client)
 
     def expire(self, table: Table, now: int) -> Table:
-        """Expire idle sessions by the time in the log, which never decreases (OD §6.3)."""
+        """Expire idle sessions, using the log's timestamps as a monotonic clock (OD §6.3)."""
         time, sessions = max(table.time, now), table.sessions
         for client, session in table.sessions.items():
             if time - session.used > self.lifetime:

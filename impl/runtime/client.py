@@ -56,7 +56,7 @@ class OperationError(Exception):
 
 
 class Channel:
-    """The core of a client for one ``group``, and its transport on the running event loop."""
+    """A client's ClientCore for one ``group``, and the asyncio transport that it uses."""
 
     def __init__(self, client: "AsyncClient", group: int, nodes: Sequence[str]) -> None:
         self.client, self.group, self.codec = client, group, client.codec
@@ -69,7 +69,7 @@ class Channel:
         self.dial_tasks: set[asyncio.Task[None]] = set()
 
     def fail(self, error: Exception) -> None:
-        """Pass a bug in the core on to the callers, who would otherwise wait forever."""
+        """Fail all pending calls with an unexpected exception, so that none waits forever."""
         for call in list(self.core.calls.values()):
             self.core.finish(call, error=error)
 
@@ -192,11 +192,11 @@ class AsyncClient:
         return channels[group]
 
     async def call(self, operation: Any, *, stale: bool = False) -> Any:
-        """Execute ``operation`` once, and return its result. Calls are linearizable.
+        """Execute ``operation`` once, and return its result. Calls are linearizable by default.
 
         Args:
             operation: A value of the type that the service's ``apply`` takes.
-            stale: Serve a read from one node's local state, which may be stale.
+            stale: Serve a read from one node's local state, which may be out of date.
 
         Raises:
             OperationError: ``apply`` raised, or the operation was rejected. Nothing has changed.
@@ -303,7 +303,8 @@ class AsyncClient:
 class BlockingClient:
     """A client for ``with``; see :func:`connect`. It is thread-safe, and survives a fork.
 
-    Each concurrent call borrows an event loop, which has its own sessions and connections.
+    Each concurrent call borrows an event loop from a pool. Each loop has its own sessions and
+    connections.
     """
 
     def __init__(self, client: AsyncClient) -> None:

@@ -74,7 +74,10 @@ class Transport(Protocol):
 
 @dataclass(slots=True)
 class ClientSession:
-    """A session, for one request at a time; request ``number`` was sent at ``last_used``."""
+    """A session, which carries one request at a time.
+
+    ``number`` is the sequence number of its last request, and ``last_used`` the time of sending.
+    """
 
     client: Client
     last_used: float
@@ -85,19 +88,20 @@ class ClientSession:
 class Call:
     """A pending call, which sends one message at a time until it completes or hits ``deadline``.
 
-    The current ``message`` goes to ``address``, and was sent ``sends`` times. A ``pinned`` call
-    tries no other node. ``respond`` is called with the response.
+    The current ``message`` goes to ``address``, and has been sent ``send_count`` times. If
+    ``is_pinned``, the call tries no other node. ``on_reply`` is called with the response.
+    ``problem`` describes the last failed attempt, for the error message.
     """
 
     done: Done
     timeout: float
     deadline: float
-    pinned: bool = False
+    is_pinned: bool = False
     session: ClientSession | None = None
     message: Any = None
-    respond: Callable[[Any], object] = lambda _: None
+    on_reply: Callable[[Any], object] = lambda _: None
     address: str = ""
-    sends: int = 0
+    send_count: int = 0
     attempt_timeout: float = ATTEMPT  # seconds that the current attempt may take
     retry_at: float = 0
     is_sent: bool = False
@@ -146,12 +150,12 @@ class ClientCore:
         self.nodes = list(nodes)
         self.addresses: dict[NodeId, str] = {}
         self.preferred = self.nodes[0]  # the leader's address, as far as is known
-        self.welcome: Welcome | None = None  # the latest
-        self.connecting: dict[str, float] = {}  # the start of each handshake
+        self.welcome: Welcome | None = None  # the most recent one received
+        self.connecting: dict[str, float] = {}  # when each handshake started, by address
         self.connected: set[str] = set()
         self.round_trip = 0.0  # seconds that the last handshake took
         self.calls: dict[Hashable, Call] = {}  # by the key of their current message
-        self.idle: list[ClientSession] = []
+        self.idle_sessions: list[ClientSession] = []
         self.numbers = count(1)
         self.is_polling = False
 
@@ -170,9 +174,9 @@ class ClientCore:
         """
         call = Call(done, timeout, self.clock.now() + timeout)
         if stale:
-            read_stale = StaleRead(next(self.numbers), operation)
+            stale_read = StaleRead(next(self.numbers), operation)
             self.send(
-                call, read_stale, self.preferred, lambda response: self.finish(call, response.value)
+                call, stale_read, self.preferred, lambda response: self.finish(call, response.value)
             )
         else:
             self.execute(call, operation)
@@ -181,15 +185,15 @@ class ClientCore:
     def execute(self, call: Call, operation: Any) -> None:
         """Send ``operation`` in an idle session; if there is none, open a session first."""
         now = self.clock.now()
-        if self.idle and now > self.idle[-1].last_used + LIFETIME / 2:
-            self.idle.clear()  # they may expire before the next request arrives
-        if not self.idle:
-            opening = Request(Client(self.token()), 1, Open())
+        if self.idle_sessions and now > self.idle_sessions[-1].last_used + LIFETIME / 2:
+            self.idle_sessions.clear()  # these sessions may expire before the request arrives
+        if not self.idle_sessions:
+            open_request = Request(Client(self.token()), 1, Open())
             self.send(
-                call, opening, self.preferred, partial(self.on_session_opened, call, operation)
+                call, open_request, self.preferred, partial(self.on_session_opened, call, operation)
             )
             return
-        session = call.session = self.idle.pop()
+        session = call.session = self.idle_sessions.pop()
         session.number, session.last_used = session.number + 1, now
         is_follower_read = self.follower_reads and read_only(operation)
         address = (
@@ -200,16 +204,16 @@ class ClientCore:
 
     def on_session_opened(self, call: Call, operation: Any, response: Response) -> None:
         """Continue a call in its new session."""
-        self.idle.append(ClientSession(response.value, self.clock.now()))
+        self.idle_sessions.append(ClientSession(response.value, self.clock.now()))
         self.execute(call, operation)
 
     def on_response(self, call: Call, operation: Any, response: Response) -> None:
-        """Finish a call. If its session has expired, retry the call only if that is safe."""
+        """Finish a call; if its session has expired, retry it unless it may have written."""
         if not isinstance(response.value, SessionExpired):
             self.finish(call, response.value)
             return
         call.session = None
-        if call.sends == 1 or read_only(operation):
+        if call.send_count == 1 or read_only(operation):
             self.execute(call, operation)
         else:
             self.finish(
@@ -220,7 +224,7 @@ class ClientCore:
         self, address: str, message: StatusRequest | ConfChange, timeout: float, done: Done
     ) -> Call:
         """Send ``message`` once, to one node. Any failure is reported as a ConnectionError."""
-        call = Call(done, timeout, self.clock.now() + timeout, pinned=True)
+        call = Call(done, timeout, self.clock.now() + timeout, is_pinned=True)
         self.send(call, message, address, partial(self.finish, call))
         return call
 
@@ -230,17 +234,20 @@ class ClientCore:
         call.done(result, error)
 
     def cancel(self, call: Call) -> None:
-        """Stop retrying a call. It may still execute, until a later request of its session does."""
+        """Stop retrying a call.
+
+        Its request may still be executed, but not after a later request of the same session.
+        """
         self.calls.pop(key_of(call.message) or call, None)
         if call.session:
-            self.idle.append(call.session)
+            self.idle_sessions.append(call.session)
             call.session = None
 
     def close(self, timeout: float, done: Callable[[], object]) -> None:
         """Fail the pending calls. Then, if a node is connected, close all sessions."""
         for call in list(self.calls.values()):
             self.finish(call, error=UnknownOutcome("the client was closed"))
-        sessions, self.idle = self.idle if self.connected else [], []
+        sessions, self.idle_sessions = self.idle_sessions if self.connected else [], []
         deadline = self.clock.now() + min(timeout, self.attempt_timeout)
         for session in sessions:
             call = Call(lambda *_: self.calls or done(), timeout, deadline)
@@ -252,11 +259,11 @@ class ClientCore:
     # Attempts.
 
     def send(
-        self, call: Call, message: Any, address: str, respond: Callable[[Any], object]
+        self, call: Call, message: Any, address: str, on_reply: Callable[[Any], object]
     ) -> None:
         """Send ``message`` to ``address``, and then to other nodes until there is a response."""
-        call.message, call.address, call.respond = message, address, respond
-        call.sends, call.attempt_timeout = 0, self.attempt_timeout
+        call.message, call.address, call.on_reply = message, address, on_reply
+        call.send_count, call.attempt_timeout = 0, self.attempt_timeout
         self.calls[key_of(message) or call] = call
         if not self.is_polling:
             self.is_polling = True
@@ -269,7 +276,7 @@ class ClientCore:
         call.is_sent, call.is_paused, call.retry_at = False, False, now + call.attempt_timeout
         if address in self.connected:
             call.is_sent = call.was_ever_sent = True
-            call.sends += 1
+            call.send_count += 1
             self.transport.send(address, call.message)
         elif address not in self.connecting:
             self.connecting[address] = now
@@ -285,7 +292,10 @@ class ClientCore:
             call.is_sent, call.is_paused, call.retry_at = False, True, self.clock.now() + PAUSE
 
     def redirect(self, address: str, leader: NodeId | None) -> bool:
-        """Switch from ``address`` to ``leader`` or the next node; return True for ``leader``."""
+        """Stop preferring ``address``: prefer ``leader`` if its address is known, or the next node.
+
+        Return whether the leader is known to be at another address.
+        """
         leader_address = self.addresses.get(leader) if leader else None
         if leader and not leader_address and address in self.connected:
             self.transport.close(address)  # the leader is new; reconnect to learn its address
@@ -305,7 +315,7 @@ class ClientCore:
                 self.time_out(call)
             elif call.is_paused:
                 self.attempt(call)
-            elif not call.pinned:
+            elif not call.is_pinned:
                 call.attempt_timeout *= BACKOFF
                 call.problem = f"; {call.address}: no response"
                 self.retry(call)
@@ -315,13 +325,13 @@ class ClientCore:
 
     def time_out(self, call: Call) -> None:
         """Fail a call at its deadline."""
-        within = f"within {call.timeout:g} seconds{call.problem}"
-        if call.pinned:
-            self.finish(call, error=ConnectionError(f"no response {within}"))
+        timeout_text = f"within {call.timeout:g} seconds{call.problem}"
+        if call.is_pinned:
+            self.finish(call, error=ConnectionError(f"no response {timeout_text}"))
         elif call.was_ever_sent:
-            self.finish(call, error=UnknownOutcome(f"no response {within}"))
+            self.finish(call, error=UnknownOutcome(f"no response {timeout_text}"))
         else:
-            self.finish(call, error=ConnectionError(f"no node can be reached {within}"))
+            self.finish(call, error=ConnectionError(f"no node can be reached {timeout_text}"))
 
     # Called by the transport.
 
@@ -338,11 +348,11 @@ class ClientCore:
                 request_type = StatusRequest if isinstance(message, Status) else ConfChange
                 for call in self.calls_at(address):
                     if isinstance(call.message, request_type):
-                        call.respond(message)
+                        call.on_reply(message)
                         break
             case _:
                 if call := self.calls.pop(key_of(message), None):
-                    call.respond(message)
+                    call.on_reply(message)
 
     def on_welcome(self, address: str, welcome: Welcome) -> None:
         """Learn the members, and send the messages that waited for the connection."""
@@ -360,7 +370,7 @@ class ClientCore:
         self.connected.discard(address)
         for call in self.calls_at(address):
             call.problem = f"; {address}: {reason}"
-            if call.pinned:
+            if call.is_pinned:
                 self.finish(call, error=ConnectionError(reason))
             else:
                 self.retry(call)

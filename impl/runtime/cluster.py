@@ -8,7 +8,7 @@ from typing import Any, get_type_hints
 
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId
-from paxiom.impl.runtime.digests import Audited, Digest
+from paxiom.impl.runtime.digests import Digest, DigestedReplicated
 from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
 from paxiom.impl.runtime.encoding.differences import Difference
 from paxiom.impl.runtime.fingerprint import fingerprint
@@ -38,8 +38,9 @@ LIFETIME = 3_600  # seconds without a request after which a client's session exp
 
 @dataclass(frozen=True, kw_only=True)
 class Cluster:
-    """A ``service`` replicated by the protocol ``log``; ``name`` and ``protocol`` describe them.
+    """A ``service`` replicated by the protocol ``log``, and the settings of its nodes.
 
+    ``name`` is the name of the service, and ``protocol`` is the name of the protocol.
     ``transfer_request`` is the protocol's request for a leadership transfer, if it has one. Keys
     are sharded over ``groups`` independent logs. The ``witnesses`` vote but store no data. If the
     protocol or ``sessions`` is a mutant, ``removed_rule`` names the rule that it lacks. A node
@@ -68,8 +69,10 @@ class Cluster:
     @cached_property
     def replicated(self) -> Replicated:
         """The protocol whose nodes are replicas of the service, with sessions for its clients."""
-        checked = Checked(self.service, self.codec_of_service)
-        return Audited(log=self.log, service=self.sessions(service=checked, lifetime=LIFETIME))
+        checked = ValidatedService(self.service, self.codec_of_service)
+        return DigestedReplicated(
+            log=self.log, service=self.sessions(service=checked, lifetime=LIFETIME)
+        )
 
     @property
     def message(self) -> Any:
@@ -79,7 +82,7 @@ class Cluster:
 
     @cached_property
     def codec_of_service(self) -> Codec:
-        """The codec for the service's values; raises UnsupportedTypeError for invalid ones."""
+        """The codec for the service's values; an unsupported type raises UnsupportedTypeError."""
         codec = Codec(unchecked=hints_of(self.service))
         codec.check(self.service.initial)
         return codec
@@ -112,7 +115,7 @@ class Cluster:
 
 
 @dataclass(frozen=True, slots=True)
-class Checked:
+class ValidatedService:
     """A ``service`` whose operations fail if the new state or the result cannot be serialized."""
 
     service: Service

@@ -1,7 +1,7 @@
 """Divergence detection: replicas compare digests of their states and results.
 
-Every ``PERIOD`` entries, a replica sends its digest to the others. It stops if at least half of the
-replicas report a different digest, which means that ``apply`` is not deterministic.
+Every ``PERIOD`` entries, a replica sends its digest to the others. Different digests mean that
+``apply`` is not deterministic. A replica stops if at least half of all replicas disagree with it.
 
 The digest of a value is a sum over its parts, each hashed with its position. So equal values have
 equal digests, whatever the order of their sets and mappings, and updating a digest rehashes only
@@ -21,7 +21,7 @@ from paxiom.impl.runtime.encoding.changes import ABSENT, changes, children, fiel
 from paxiom.impl.service import Failure, Replicated
 
 PERIOD = 64  # entries
-RETAINED_PERIODS = 64  # periods, for replicas that are behind
+RETAINED_PERIODS = 64  # how long digests are kept for comparison with lagging replicas
 MODULUS = 2**64
 CONTAINERS = tuple, frozenset, Mapping
 
@@ -46,7 +46,7 @@ def digest(value: Any, seed: int = 0) -> int:
         case _:
             kind = "mapping" if isinstance(value, Mapping) else type(value).__name__
             type_hash = crc32(f"\0{kind}".encode(), seed) ** 2
-            return (type_hash + _sum(type(value), children(value), seed)) % MODULUS
+            return (type_hash + _sum_of_parts(type(value), children(value), seed)) % MODULUS
     return crc32(content, seed) ** 2
 
 
@@ -61,12 +61,12 @@ def digest_change(old: Any, new: Any, seed: int = 0) -> int:
     before, after = changes(old, new)
     return sum(
         digest_change(before.get(key, ABSENT), after.get(key, ABSENT), _position(key, seed))
-        for key in {*before, *after} - _uncompared(cls)
+        for key in {*before, *after} - _fields_without_compare(cls)
     )
 
 
-def _sum(cls: type, parts: Mapping[Any, Any], seed: int) -> int:
-    skip = _uncompared(cls)
+def _sum_of_parts(cls: type, parts: Mapping[Any, Any], seed: int) -> int:
+    skip = _fields_without_compare(cls)
     return sum(digest(v, _position(k, seed)) for k, v in parts.items() if k not in skip)
 
 
@@ -75,7 +75,7 @@ def _position(key: Any, seed: int) -> int:
 
 
 @cache
-def _uncompared(cls: type) -> frozenset[str]:
+def _fields_without_compare(cls: type) -> frozenset[str]:
     all_fields = fields(cls) if is_dataclass(cls) else ()
     return frozenset(field.name for field in all_fields if not field.compare)
 
@@ -89,7 +89,7 @@ class PeriodEnd(Effect):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Audited(Replicated):
+class DigestedReplicated(Replicated):
     """A replicated service, with sessions, whose state is reported at the end of each period."""
 
     def after_entry(self, index: int, machine: Any) -> tuple[Effect, ...]:
@@ -123,12 +123,15 @@ class Digests:
         self.dispute = ""
 
     def begin_entry(self, index: int) -> None:
-        """Note that the results of entry ``index`` follow."""
+        """Start a new digest of results if entry ``index`` is the first of a period."""
         if index % PERIOD == 1:
             self.results_digest = 0
 
     def add(self, result: Any) -> None:
-        """Add a result. Only an exception's type counts: messages vary between Python versions."""
+        """Add a result to the digest of the current period.
+
+        For an exception, only the type is hashed: the message varies between Python versions.
+        """
         if self.results_digest is not None:
             value = result.kind if isinstance(result, Failure) else result
             self.results_digest = _position(value, self.results_digest)
@@ -146,7 +149,7 @@ class Digests:
         return Digest(period.index, (self.state_digest + self.results_digest) % MODULUS)
 
     def compare(self, node: NodeId, reported: Digest) -> None:
-        """Note the digest of ``node``; raise DivergedError if this replica is outvoted."""
+        """Note the digest of ``node``; raise DivergedError if half the replicas disagree."""
         values = self.reports.setdefault(reported.index, {})
         values[node] = reported.value
         if self.node in values:

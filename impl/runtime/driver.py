@@ -5,8 +5,8 @@ This is safe because no effect that depends on an earlier record of the batch ha
 Every effect other than Persist waits until all records that precede it are synced. Further batches
 run during a write, and their records share the next write (group commit).
 
-Effects keep the order that the handlers gave them, so to its peers the node is merely slow, which
-the model checker covers.
+Effects are executed in the order in which the handlers emitted them. So batching only delays
+effects, and the model checker already explores arbitrary delays.
 """
 
 import math
@@ -86,7 +86,10 @@ class MembersChanged(Effect):
 
 @dataclass(slots=True)
 class InFlight:
-    """The cumulative message ``number`` is unacknowledged, and becomes overdue at ``deadline``."""
+    """An unacknowledged cumulative message, which becomes overdue at ``deadline``.
+
+    A *cumulative* message supersedes all earlier ones to the same peer; see ``Timing``.
+    """
 
     number: int
     has_data: bool
@@ -118,15 +121,15 @@ class Driver(Generic[State]):
         self.perform = perform
         self.events: list[Event] = []
         self.deadlines: dict[Hashable, float] = {}
-        self.alarm = math.inf
+        self.next_alarm = math.inf
         self.effects: deque[tuple[int, Effect]] = deque()  # each with the write it waits for
-        self.latest: dict[NodeId, Hashable] = {}  # cumulative messages to send
+        self.queued_cumulative: dict[NodeId, Hashable] = {}  # the latest message for each peer
         self.in_flight: dict[NodeId, InFlight] = {}
         self.numbers = count()
-        self.record: Hashable = None  # the latest, which may not be written yet
-        self.records: list[Hashable] = []  # unwritten; at most one, unless a step persists more
-        self.started_writes = self.synced = 0  # counts of writes
-        self.needed = 0  # the write that the next effect waits for
+        self.record: Hashable = None  # the latest record, which may not be written yet
+        self.records: list[Hashable] = []  # unwritten; several only if one step persists several
+        self.started_writes = self.synced_writes = 0
+        self.required_write = 0  # the write that the next effect waits for
         self.has_space = True
         self.leader: NodeId | None = None
         self.members: Members = tuple((node, "") for node in protocol.nodes)
@@ -141,9 +144,9 @@ class Driver(Generic[State]):
         """Start or recover from the journal's record."""
         self.record = self.journal.record
         if self.journal.is_new:
-            self.take(self.protocol.start(self.node))
+            self.apply_step(self.protocol.start(self.node))
         else:
-            self.take(self.protocol.recover(self.node, self.journal.record))
+            self.apply_step(self.protocol.recover(self.node, self.journal.record))
 
     # Batches.
 
@@ -158,18 +161,18 @@ class Driver(Generic[State]):
         start = self.clock.now()
         events, self.events = self.events, []
         for event in events:
-            self.count_ticks()
+            self.deliver_ticks()
             self.process(event)
         self.finish_batch()
         self.busy += self.clock.now() - start
 
     def tick(self) -> None:
         """Deliver ticks even when there are no other events."""
-        self.count_ticks()
+        self.deliver_ticks()
         self.finish_batch()
         self.clock.call_at(self.next_tick, self.tick)
 
-    def count_ticks(self) -> None:
+    def deliver_ticks(self) -> None:
         """Deliver all overdue ticks: the process may have been paused."""
         while self.next_tick <= self.clock.now():
             self.next_tick += self.timing.tick
@@ -180,7 +183,7 @@ class Driver(Generic[State]):
         leader = self.protocol.leader_hint(self.state)
         if leader != self.leader:
             self.leader = leader
-            self.effects.append((self.needed, LeaderChanged(leader)))
+            self.effects.append((self.required_write, LeaderChanged(leader)))
         members = self.protocol.members(self.state)
         if members != self.members:
             self.members = members
@@ -190,10 +193,10 @@ class Driver(Generic[State]):
         self.set_timers()
 
     def process(self, event: Event) -> None:
-        """Handle an event; on a full disk, drop it if its record is large."""
+        """Handle an event; on a full disk, drop it if it would persist a large record."""
         step = self.handle(event)
         if step and (self.has_space or self.is_small(step)):
-            self.take(step)
+            self.apply_step(step)
 
     def handle(self, event: Event) -> Step[State] | None:
         """Call the handler of an event."""
@@ -220,32 +223,32 @@ class Driver(Generic[State]):
                 return self.protocol.tick(self.state)
         assert_never(event)
 
-    def take(self, step: Step[State]) -> None:
+    def apply_step(self, step: Step[State]) -> None:
         """Adopt a step's state, and queue its records and effects."""
         self.state = step.state
-        at = -1  # a record supersedes the last queued one, except within a step
+        position = -1  # a record supersedes the last queued one, except within a step
         for effect in step.effects:
             if isinstance(effect, Persist):
                 self.record = effect.record
-                self.records[at:] = [effect.record]
-                at = len(self.records)
-                self.needed = self.started_writes + at
+                self.records[position:] = [effect.record]
+                position = len(self.records)
+                self.required_write = self.started_writes + position
             else:
-                self.effects.append((self.needed, effect))
+                self.effects.append((self.required_write, effect))
 
     # Effects.
 
     def write(self) -> None:
         """Write the next record, unless another write is in progress."""
-        if self.records and self.started_writes == self.synced:
+        if self.records and self.started_writes == self.synced_writes:
             if self.journal.is_full and SNAPSHOT in self.protocol.timers(self.state):
                 self.process(TimerFired(SNAPSHOT))
             self.started_writes += 1
-            self.journal.write(self.records.pop(0), self.written)
+            self.journal.write(self.records.pop(0), self.on_written)
 
-    def written(self, error: OSError | None) -> None:
+    def on_written(self, error: OSError | None) -> None:
         """Start the next write, and execute the effects that waited for this one."""
-        self.synced = self.started_writes
+        self.synced_writes = self.started_writes
         if error is None:
             self.write()
             self.execute_effects()
@@ -256,30 +259,30 @@ class Driver(Generic[State]):
 
     def execute_effects(self) -> None:
         """Execute, in order, the effects whose records are synced."""
-        while self.effects and self.effects[0][0] <= self.synced:
+        while self.effects and self.effects[0][0] <= self.synced_writes:
             _, effect = self.effects.popleft()
             if not isinstance(effect, Send):
                 self.perform(effect)
             elif effect.to == self.node:
                 self.add(Receive(self.node, effect.message))
             elif isinstance(effect.message, self.timing.cumulative):
-                self.latest[effect.to] = effect.message
+                self.queued_cumulative[effect.to] = effect.message
             else:
                 self.network.send(effect.to, effect.message)
-        self.send_latest()
+        self.send_cumulative()
 
     # Flow control.
 
-    def send_latest(self) -> None:
+    def send_cumulative(self) -> None:
         """Send each peer its latest cumulative message, or a probe if earlier data is overdue.
 
         On a slow link, a retransmission would queue up behind the message that it repeats.
         """
         now = self.clock.now()
-        for node in list(self.latest):
+        for node in list(self.queued_cumulative):
             sent = self.in_flight.get(node)
             if sent is None or (sent.deadline <= now and not sent.has_data):
-                message = self.latest.pop(node)
+                message = self.queued_cumulative.pop(node)
                 has_data, deadline = self.timing.has_data(message), now + self.timing.interval
                 self.in_flight[node] = InFlight(next(self.numbers), has_data, deadline)
                 self.network.send(node, message)
@@ -291,7 +294,9 @@ class Driver(Generic[State]):
         """Note that ``node`` has received the last cumulative message."""
         sent = self.in_flight.pop(node, None)
         if sent and sent.has_data:
-            self.latest.pop(node, None)  # the queued message would repeat the acknowledged data
+            self.queued_cumulative.pop(
+                node, None
+            )  # the queued message would repeat the acknowledged data
 
     def on_probe(self, source: NodeId, probe: Probe | ProbeReply) -> None:
         """Handle a probe or its reply.
@@ -301,7 +306,7 @@ class Driver(Generic[State]):
         """
         sent = self.in_flight.get(source)
         if isinstance(probe, Probe):
-            self.effects.append((self.needed, Send(source, ProbeReply(probe.number))))
+            self.effects.append((self.required_write, Send(source, ProbeReply(probe.number))))
         elif sent and sent.number == probe.number:
             del self.in_flight[source]
         self.execute_effects()
@@ -309,10 +314,10 @@ class Driver(Generic[State]):
     # A full disk.
 
     def on_disk_full(self) -> None:
-        """Recover from the journal; until there is free space, only vote."""
+        """Restart from the journal; until there is free space, persist only small records."""
         self.effects.clear()
         self.records.clear()
-        self.needed = self.synced
+        self.required_write = self.synced_writes
         self.restart()
         if self.has_space:
             self.has_space = False
@@ -345,18 +350,18 @@ class Driver(Generic[State]):
         self.deadlines = {
             timer: self.deadlines.get(timer) or now + self.timing.duration(timer, self.random)
             for timer in self.protocol.timers(self.state)
-            if self.has_space and timer != SNAPSHOT  # see write
+            if self.has_space and timer != SNAPSHOT  # write() fires the snapshot timer
         }
-        nearest = min(self.deadlines.values(), default=math.inf)
-        if nearest < self.alarm:
-            self.alarm = nearest
-            self.clock.call_at(nearest, partial(self.on_alarm, nearest))
+        earliest = min(self.deadlines.values(), default=math.inf)
+        if earliest < self.next_alarm:
+            self.next_alarm = earliest
+            self.clock.call_at(earliest, partial(self.on_alarm, earliest))
 
     def on_alarm(self, alarm: float) -> None:
         """Fire the timers that have expired."""
-        if alarm != self.alarm:
+        if alarm != self.next_alarm:
             return  # superseded by an earlier alarm
-        self.alarm = math.inf
+        self.next_alarm = math.inf
         due = [timer for timer in self.deadlines if self.is_due(timer)]
         for timer in due:
             self.add(TimerFired(timer))

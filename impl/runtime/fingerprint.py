@@ -42,7 +42,7 @@ def fingerprint(service: Service) -> str:
     parts = [_syntax_hash(file) for file in _source_files(cls)]
     slots = (name for base in cls.__mro__ for name in getattr(base, "__slots__", ()))
     for name in {"initial", *getattr(service, "__dict__", ()), *slots}:
-        with suppress(RecursionError, UnicodeError):  # it contains itself, or a lone surrogate
+        with suppress(RecursionError, UnicodeError):  # a cyclic value, or a lone surrogate
             if (value := _frozen(getattr(service, name, None))) is not None:
                 parts.append(f"{name}={digest(value)}")
     return sha256("\n".join(sorted(parts)).encode()).hexdigest()[:16]

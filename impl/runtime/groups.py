@@ -24,7 +24,7 @@ def group_of(service: Service | None, operation: Any, groups: int) -> int | Fail
         case _:
             return Failure(
                 "TypeError",
-                f"{operation} has the key {key!r}, and not text, bytes or an integer, so it "
-                f"belongs to none of the {groups} groups: each has only the data of its own keys",
+                f"{operation} has the key {key!r}, which is not a str, bytes or an int, so it "
+                f"cannot be routed to one of the {groups} groups; each group stores only its keys",
             )
     return zlib.crc32(content) % groups

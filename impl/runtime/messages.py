@@ -69,14 +69,14 @@ class SyncStamp:
 
 @dataclass(frozen=True, slots=True)
 class Ping:
-    """A liveness signal, with the ``members`` that the sender knows."""
+    """A keepalive message, with the ``members`` that the sender knows."""
 
     members: Members
 
 
 @dataclass(frozen=True, slots=True)
 class RolledBack:
-    """Tells a node that it recovered fewer records than it had synced, in the start ``boot``."""
+    """Tells a node that it has lost synced records; ``boot`` is the boot ID from its SyncStamp."""
 
     boot: int
 
@@ -150,19 +150,19 @@ class Status:
     node: NodeId
     leader: NodeId | None
     term: int
-    applied: int  # the index of the last entry
-    waiting: int  # requests
-    answered: int
+    applied: int  # the index of the last applied entry
+    waiting: int  # the number of pending requests
+    completed_requests: int  # applied or redirected
     elections_won: int
     leader_changes: int
-    lost_messages: int  # for other nodes that could not be reached
+    lost_messages: int  # messages dropped because a peer could not be reached
     syncs: int
-    last_sync: float
-    busy: float
-    up: float
+    last_sync: float  # the duration of the last sync
+    busy: float  # the time spent handling events
+    up: float  # uptime
     is_witness: bool = False
     rolled_back: tuple[NodeId, ...] = ()  # other nodes that have lost synced data
-    divergence: str = ""
+    divergence: str = ""  # an unresolved mismatch between the digests of replicas
 
 
 Greeting = Hello | Refusal | Welcome

@@ -8,15 +8,15 @@ from operator import attrgetter
 
 from paxiom.impl.runtime.messages import Status
 
-LIMITS = 0.001, 0.0025, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5  # seconds
+BUCKET_BOUNDS = 0.001, 0.0025, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5  # seconds
 
 GAUGES = {
-    "term": "The latest term (view, round) with a leader that this node knows.",
+    "term": "The latest term (view, round) in which this node knows that a leader was elected.",
     "applied": "The index of the last entry of the log that this node has applied.",
     "waiting": "Pending requests.",
 }
 COUNTERS = {
-    "answered": "Requests that this node has applied or redirected.",
+    "completed_requests": "Requests that this node has applied or redirected.",
     "elections_won": "Elections that this node has won.",
     "leader_changes": "Leader changes that this node has seen.",
     "lost_messages": "Messages to nodes that could not be reached.",
@@ -29,17 +29,17 @@ class Histogram:
     """A histogram of durations."""
 
     seconds: float = 0
-    counts: list[int] = field(default_factory=lambda: [0] * (len(LIMITS) + 1))
+    counts: list[int] = field(default_factory=lambda: [0] * (len(BUCKET_BOUNDS) + 1))
 
     def observe(self, duration: float) -> None:
         """Count a duration."""
         self.seconds += duration
-        self.counts[bisect_left(LIMITS, duration)] += 1
+        self.counts[bisect_left(BUCKET_BOUNDS, duration)] += 1
 
     def lines(self, name: str) -> Iterator[str]:
         """Yield the samples, with cumulative buckets."""
         totals = list(accumulate(self.counts))
-        for limit, count in zip((*LIMITS, "+Inf"), totals, strict=True):
+        for limit, count in zip((*BUCKET_BOUNDS, "+Inf"), totals, strict=True):
             yield f'{name}_bucket{{le="{limit}"}} {count}'
         yield f"{name}_sum {self.seconds}"
         yield f"{name}_count {totals[-1]}"

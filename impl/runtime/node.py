@@ -31,7 +31,9 @@ from paxiom.impl.runtime.upgrade import final_record, has_snapshots, open_journa
 log = logging.getLogger("paxiom")
 
 POLL_INTERVAL = 0.05  # seconds
-REPLACE = "It may have been restored from an old copy. Replace the node with paxiom cluster member"
+REPLACE_HINT = (
+    "It may have been restored from an old copy. Replace the node with paxiom cluster member"
+)
 
 
 class LoopClock:
@@ -93,7 +95,7 @@ class NodeConfig:
         peers: The addresses that the operator has given, including this node's own.
         listen: The address to listen on.
         data: Its data directory.
-        certificates: For TLS.
+        certificates: Its TLS certificates, if any.
         metrics: The address at which it publishes metrics.
         members: For a joining node, the members that the existing cluster has reported.
     """
@@ -126,7 +128,9 @@ class Node:
             resources.callback(self.directory.close)
             identity = self.directory.identity
             if identity.rolled_back:
-                raise RefusedError(f"{self.name} has lost data: {identity.rolled_back}. {REPLACE}")
+                raise RefusedError(
+                    f"{self.name} has lost data: {identity.rolled_back}. {REPLACE_HINT}"
+                )
             self.disk = resources.enter_context(closing(FileDisk(config.data, self.clock.post)))
             self.journal = open_journal(cluster, self.directory, self.disk, random, upgrade=upgrade)
             stored = {NodeId(node): address for node, address in identity.addresses.items()}
@@ -141,11 +145,13 @@ class Node:
             )
             self.links = [self.links_of(group, random) for group in range(cluster.groups)]
             self.started = self.clock.now()
-            self.logged: dict[NodeId, str] | None = None  # the addresses in the log
+            self.logged_addresses: dict[NodeId, str] | None = None
             self.handlers: list[GroupHandler] = []
             for group, journal in enumerate(journals_of(self.journal, self.clock, cluster.groups)):
                 self.handlers.append(self.handler_of(group, journal, random))
-            self.logged = {node: at for each in self.servers for node, at in each.driver.members}
+            self.logged_addresses = {
+                node: at for each in self.servers for node, at in each.driver.members
+            }
             self.resources = resources.pop_all()
         self.listener = Listener()
         self.gateway = Gateway(
@@ -155,7 +161,7 @@ class Node:
             self.addresses,
             self.on_hello,
             self.handlers,
-            is_certified=config.certificates is not None,
+            uses_tls=config.certificates is not None,
         )
 
     @property
@@ -172,7 +178,7 @@ class Node:
     def handler_of(
         self, group: int, journal: Journal | GroupJournal, random: Random
     ) -> GroupHandler:
-        """Run this node in a group."""
+        """Start this node's server for ``group``, and return the handler of its messages."""
         server = Server(
             self.cluster.replicated,
             self.name,
@@ -187,29 +193,31 @@ class Node:
         )
         return GroupHandler(self.cluster, group, server, partial(self.status, group))
 
-    # Addresses: the latest information wins, but peers never override the operator.
+    # Addresses. The latest information wins, but a peer's report never overrides ``config.peers``.
 
     def on_members(self, members: Members) -> None:
         """Adopt the addresses that a membership change has set."""
-        if self.logged is not None:
-            self.learn({node: at for node, at in members if self.logged.get(node) != at})
-            self.logged.update(members)
+        if self.logged_addresses is not None:
+            self.learn_addresses(
+                {node: at for node, at in members if self.logged_addresses.get(node) != at}
+            )
+            self.logged_addresses.update(members)
         self.on_peer_members(members)
 
     def on_peer_members(self, members: Members) -> None:
-        """Learn the addresses of unknown members: the leader may not be in this node's log yet."""
-        self.learn({node: at for node, at in members if node not in self.addresses})
+        """Learn the addresses of unknown members: this node's log may not list the leader yet."""
+        self.learn_addresses({node: at for node, at in members if node not in self.addresses})
 
     def on_hello(self, hello: Hello) -> None:
         """Connect back to a peer at once, at its current address."""
         assert hello.node
         if hello.node not in self.config.peers:
             parse(hello.address)
-            self.learn({hello.node: hello.address})
+            self.learn_addresses({hello.node: hello.address})
         if link := self.links[hello.group].link(hello.node):
             link.peer_connected.set()
 
-    def learn(self, addresses: Mapping[NodeId, str]) -> None:
+    def learn_addresses(self, addresses: Mapping[NodeId, str]) -> None:
         """Use these addresses, and store them."""
         self.addresses.update({n: at for n, at in addresses.items() if at and n != self.name})
         if self.is_listening.is_set() and self.addresses != self.directory.identity.addresses:
@@ -257,12 +265,12 @@ class Node:
         if isinstance(error, RolledBackError):
             with suppress(OSError):
                 self.directory.update(rolled_back=str(error))
-            error = RolledBackError(f"it has lost data: {error}. {REPLACE}")
+            error = RolledBackError(f"it has lost data: {error}. {REPLACE_HINT}")
         self.failure = error
         self.stop()
 
     def leave(self) -> None:
-        """Make the node stop, after a leadership transfer if one completes soon."""
+        """Stop the node; if it leads, first try to transfer leadership for one election timeout."""
         leading = [server for server in self.servers if server.leader == self.name]
         if (
             not leading
@@ -318,7 +326,7 @@ class Node:
             term=server.term,
             applied=server.applied,
             waiting=len(server.waiting),
-            answered=server.answered,
+            completed_requests=server.completed_requests,
             elections_won=server.elections_won,
             leader_changes=server.leader_changes,
             lost_messages=sum(link.lost for link in self.links[group].links.values()),

@@ -44,7 +44,7 @@ class Peers:
         latest = self.latest.get(source, stamp)
         if stamp.boot != latest.boot and stamp.recovered < latest.synced:
             # A delayed message from before a restart looks the same. In that case the restarted
-            # node ignores the accusation, and its next message removes it from rolled_back.
+            # node ignores the RolledBack, and its next message removes it from rolled_back.
             if source not in self.rolled_back:
                 log.warning("ignoring %s, which has lost data that it had synced", source)
             self.rolled_back.add(source)
@@ -56,7 +56,7 @@ class Peers:
         self.last_heard[source] = self.clock.now()
         return True
 
-    def on_rolled_back(self, source: NodeId, accusation: RolledBack) -> None:
-        """Raise RolledBackError if the accusation carries this node's current boot ID."""
-        if accusation.boot == self.boot:
+    def on_rolled_back(self, source: NodeId, notice: RolledBack) -> None:
+        """Raise RolledBackError if the notice carries this node's current boot ID."""
+        if notice.boot == self.boot:
             raise RolledBackError(f"this node is missing records that {source} saw it sync")

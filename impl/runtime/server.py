@@ -42,8 +42,9 @@ from paxiom.impl.service import (
 
 log = logging.getLogger("paxiom")
 
-PERIOD, PING, MINUTE = 0.1, 0.25, 60.0  # seconds
-RETRY, MAX_WAIT = 0.5, 5.0  # seconds until a request is proposed again, and until it is redirected
+SAMPLE_INTERVAL, PING_INTERVAL, MINUTE = 0.1, 0.25, 60.0  # seconds
+REPROPOSE_AFTER = 0.5  # seconds after which a client's retry is proposed again
+MAX_WAIT = 5.0  # seconds after which a pending request is redirected
 INITIAL_PENDING, MAX_PENDING = 16, 10_000  # the initial and the largest limit on pending requests
 MAX_WAITING_BYTES, BATCH_BYTES = 1 << 24, 1 << 18
 
@@ -92,7 +93,9 @@ class Server:
         self.changes: dict[ConfChange, float] = {}  # when each was first requested
         self.name, self.batches = Client(f"{node}-{random.uniform(0, 1)}"), 0
         self.leader: NodeId | None = None
-        self.term = self.applied = self.answered = self.elections_won = self.leader_changes = 0
+        self.term = self.applied = self.completed_requests = self.elections_won = (
+            self.leader_changes
+        ) = 0
         self.max_pending, self.last_sample, self.last_logged_date = INITIAL_PENDING, (0.0, 0), 0.0
         self.driver = Driver(
             cluster,
@@ -104,7 +107,7 @@ class Server:
             random=random,
             perform=self.perform,
         )
-        self.set_limit()
+        self.adjust_max_pending()
         self.ping()
 
     # Requests.
@@ -118,9 +121,10 @@ class Server:
         """Execute ``request``, of ``size`` bytes, once, and respond on ``connection``."""
         key, now = (request.client, request.number), self.clock.now()
         pending = self.waiting.get(key)
-        if pending and pending.connection != connection:  # or it would count as unanswered forever
+        # Release the old connection, on which the request would otherwise stay unanswered forever.
+        if pending and pending.connection != connection:
             self.respond(pending.connection, NotLeader(*key, self.leader))
-        if pending and now < pending.time + RETRY:
+        if pending and now < pending.time + REPROPOSE_AFTER:
             self.waiting[key] = pending._replace(connection=connection)
             return
         self.waiting[key] = Pending(connection, size, now)
@@ -130,7 +134,7 @@ class Server:
         self.unsubmitted.append((request, size))
 
     def submit(self) -> None:
-        """Propose the writes that have arrived in as few entries as possible, and batch the reads.
+        """Submit the queued writes in as few log entries as possible, and the reads in batches.
 
         Sessions expire by the wall-clock time in the log. The first batch of writes carries the
         time if no time has been logged for a minute, or if this node may have just become the
@@ -153,26 +157,31 @@ class Server:
         """Propose a configuration change, if this node leads and does not reject it."""
         if self.leader != self.node:
             return ConfChangeResponse(self.leader, None)
-        rejection = self.cluster.rejection(self.driver.state, change) or self.loses_quorum(change)
+        rejection = self.cluster.rejection(self.driver.state, change) or self.quorum_loss_rejection(
+            change
+        )
         if not (rejection and rejection.retryable):
             self.changes.pop(change, None)
         if rejection is None:
             self.driver.add(driver.ClientCommand(change))
         return ConfChangeResponse(self.leader, rejection)
 
-    def loses_quorum(self, change: ConfChange) -> Rejection | None:
-        """Reject a change until a majority of the new voters has responded since the request."""
+    def quorum_loss_rejection(self, change: ConfChange) -> Rejection | None:
+        """Reject a change unless a majority of the new voters was heard from since its request."""
         log: Any = self.cluster.log  # a protocol with fixed membership never gets here
         voters = log.members_of(self.driver.state.server).after(change).voters
         now = self.clock.now()
-        since = self.changes.setdefault(change, now)
-        alive = {self.node, *(node for node, time in self.peers.last_heard.items() if time > since)}
+        requested_at = self.changes.setdefault(change, now)
+        alive = {
+            self.node,
+            *(node for node, time in self.peers.last_heard.items() if time > requested_at),
+        }
         if majority(tuple(voters)).is_quorum(alive):
             return None
         return Rejection(
             f"the cluster would lose its quorum: its voters would be {', '.join(sorted(voters))}, "
             f"and there is no response from {', '.join(sorted(voters - alive))}",
-            retryable=now < since + self.timing.election_timeout[1] + PING,
+            retryable=now < requested_at + self.timing.election_timeout[1] + PING_INTERVAL,
         )
 
     def disconnect(self, connection: Any) -> None:
@@ -187,7 +196,9 @@ class Server:
         after, result = attempt(sessions.service, state, operation)
         if after is state or after == state:
             return result
-        return Failure("ValueError", "a stale call must only read, and this one would write")
+        return Failure(
+            "ValueError", "stale=True is for reads only, but this operation changes the state"
+        )
 
     # Peers and effects.
 
@@ -218,7 +229,7 @@ class Server:
         for key in [key for key, each in self.waiting.items() if each.time + MAX_WAIT < now]:
             self.complete(NotLeader(*key, self.leader))
         self.changes = {each: at for each, at in self.changes.items() if now < at + MAX_WAIT}
-        self.clock.call_at(now + PING, self.ping)
+        self.clock.call_at(now + PING_INTERVAL, self.ping)
 
     def replicas(self, nodes: Iterable[NodeId]) -> tuple[NodeId, ...]:
         """Return those of ``nodes`` that run the service."""
@@ -255,11 +266,11 @@ class Server:
                 self.last_logged_date = 0.0
                 log.info("%s leads in term %d", self.node, term)
             case LeaderChanged(leader):
-                self.follow(leader)
+                self.on_leader_changed(leader)
             case _:
                 pass
 
-    def follow(self, leader: NodeId | None) -> None:
+    def on_leader_changed(self, leader: NodeId | None) -> None:
         """Record the new leader, and redirect pending requests to it."""
         self.leader = leader
         self.leader_changes += 1
@@ -276,23 +287,26 @@ class Server:
 
     def complete(self, response: Response | NotLeader) -> None:
         """Respond to the client, if it is waiting at this node."""
-        self.answered += 1
+        self.completed_requests += 1
         if pending := self.waiting.pop((response.client, response.number), None):
             self.waiting_bytes -= pending.size
             self.respond(pending.connection, response)
 
-    def set_limit(self) -> None:
+    def adjust_max_pending(self) -> None:
         """Limit the pending requests to what the service can apply in a heartbeat interval.
 
-        They may all be applied in one batch, during which the node sends nothing.
+        All pending requests may be applied in one batch, during which the node sends no heartbeats.
         """
-        busy, answered = self.driver.busy - self.last_sample[0], self.answered - self.last_sample[1]
-        self.last_sample = self.driver.busy, self.answered
-        if busy > PERIOD / 2:
-            self.max_pending = max(1, int(self.timing.interval * answered / busy))
+        busy, completed_requests = (
+            self.driver.busy - self.last_sample[0],
+            self.completed_requests - self.last_sample[1],
+        )
+        self.last_sample = self.driver.busy, self.completed_requests
+        if busy > SAMPLE_INTERVAL / 2:
+            self.max_pending = max(1, int(self.timing.interval * completed_requests / busy))
         else:
             self.max_pending = min(2 * self.max_pending, MAX_PENDING)
-        self.clock.call_at(self.clock.now() + PERIOD, self.set_limit)
+        self.clock.call_at(self.clock.now() + SAMPLE_INTERVAL, self.adjust_max_pending)
 
 
 def batches(requests: Iterable[tuple[Request, int]]) -> Iterator[Batch]:

@@ -21,10 +21,10 @@ class Timing:
     in seconds.
 
     Flow control is stop-and-wait. A message of a type in ``cumulative`` supersedes earlier ones to
-    the same node, so only the latest is sent, once the node has returned one of the
-    ``acknowledgements``. The protocol must tolerate message loss. ``has_data`` says whether such a
-    message is more than a heartbeat. If so, the protocol must send the next data when the message
-    is acknowledged.
+    the same node, so only the latest is sent, once that node has responded to the previous one with
+    one of the ``acknowledgements``. The protocol must tolerate message loss. ``has_data`` returns
+    whether a cumulative message carries data, unlike a heartbeat. When such a message is
+    acknowledged, the protocol must send any remaining data.
 
     Protocols that measure time count ticks, which occur every ``tick`` seconds.
     """

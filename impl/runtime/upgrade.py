@@ -24,7 +24,7 @@ from paxiom.impl.runtime.ports import Disk, Random
 from paxiom.impl.service import CLOCK, Close, Open, Table, operations_in
 
 STOP_CLEANLY = (
-    "Run the old code, stop the clients, wait until paxiom cluster status shows no node behind, "
+    "Run the old code, stop the clients, wait until paxiom cluster status shows that no node lags, "
     "and stop the nodes with SIGINT or SIGTERM"
 )
 
@@ -51,11 +51,11 @@ def open_journal(
     except DamagedJournalError as error:
         raise RefusedError(
             f"{path / 'journal'} is damaged: {error}. Do not repair it: {identity.node} may have "
-            "acknowledged what is lost. Replace the node with paxiom cluster member"
+            "acknowledged the lost records. Replace the node with paxiom cluster member"
         ) from None
     except MalformedError as error:
         raise RefusedError(
-            f"this code of {cluster.name} cannot decode {path} ({error}): keep the classes and "
+            f"this version of {cluster.name} cannot decode {path} ({error}): keep the classes and "
             f"enum members that the old code has stored, and give new fields defaults. "
             f"{STOP_CLEANLY}"
         ) from None

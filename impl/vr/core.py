@@ -10,8 +10,9 @@ start the next view with the best log of a quorum: the longest log among those f
 A replica that has missed messages catches up by *state transfer*; a replica that has crashed
 *recovers*.
 
-Why it is safe: the log of a view, up to its last committed request, is on a quorum, and the quorum
-that starts a later view intersects it; a replica that has left a view prepares nothing in it.
+Why it is safe: a quorum stores the log of a view up to its last committed request, and any quorum
+that starts a later view intersects that quorum. A replica that has left a view prepares no more
+requests in that view.
 
 Departures. A replica persists its view before it sends messages in it: see
 :mod:`paxiom.impl.vr.recovery`. *State transfer* into a later view keeps the log until the new state
@@ -19,7 +20,8 @@ arrives: truncating the log first, as in VRR 5.2, loses committed requests (Vanl
 Revisited: State Transfer", 2022). State transfer also serves replicas that missed StartView, and is
 acknowledged with PrepareOk. Messages that carry a log carry no op-number. The *client table* is
 derived from the log; storing the results of requests is left to the application. The heartbeat does
-not repeat unprepared requests: state transfer fetches them with the next request.
+not retransmit a lost Prepare: the backup detects the gap at the next Prepare, and fills it by state
+transfer.
 
 Left out: truncating the log (VRR 5.1); sending only part of the log in view changes (5.3);
 witnesses, batching and reads (6); reconfiguration (7).
@@ -63,7 +65,7 @@ class Prepare:
 
 @dataclass(frozen=True, slots=True)
 class PrepareOk:
-    """Backup to primary: the log has this request, and all before it."""
+    """Backup to primary: the backup's log has all requests up to op-number ``op``."""
 
     view: Round
     op: int
@@ -180,7 +182,7 @@ class Stable:
 
 @dataclass(frozen=True, slots=True)
 class Normal:
-    """Status normal; a primary tracks how much of its log each backup has prepared."""
+    """Status *normal*; a primary tracks how much of its log each backup has prepared."""
 
     prepared: frozenset[tuple[NodeId, int]] = frozenset()
 
@@ -293,7 +295,7 @@ class Replication(LogProtocol[Replica, Message]):
         return isinstance(replica.status, Normal) and replica.view == view
 
     def known_prefix(self, replica: Replica, view: int) -> int:
-        """In a later view only the committed prefix of the log is known to be right (VRR 5.2)."""
+        """Only the committed prefix of the log is sure to survive into a later view (VRR 5.2)."""
         return replica.op if self.is_normal_in(replica, view) else replica.commit
 
     def during_state_transfer(self, replica: Replica, view: int) -> Replica:
@@ -432,15 +434,15 @@ class Replication(LogProtocol[Replica, Message]):
         if not self.is_primary(replica) or not self.is_current_ack(replica, ok):
             return None
         assert isinstance(status, Normal)
-        known = {(node, op) for node, op in status.prepared if node == source}
-        if any(op >= ok.op for _, op in known):
+        previous = {(node, op) for node, op in status.prepared if node == source}
+        if any(op >= ok.op for _, op in previous):
             return None
-        status = Normal(status.prepared - known | {(source, ok.op)})
+        status = Normal(status.prepared - previous | {(source, ok.op)})
         return Step(self.advance_commit_number(replace(replica, status=status)))
 
     def advance_commit_number(self, replica: Replica) -> Replica:
         """Advance the commit-number to the last committed request."""
-        assert isinstance(replica.status, Normal), f"{replica.id} does not lead"
+        assert isinstance(replica.status, Normal), f"{replica.id} does not have status normal"
         for op in range(replica.op, replica.commit, -1):
             if self.is_committed(replica, replica.status, op):
                 return replace(replica, commit=op)
@@ -506,7 +508,7 @@ class Replication(LogProtocol[Replica, Message]):
     def collect_log(self, replica: Replica, source: NodeId, change: DoViewChange) -> Step[Replica]:
         """Record a log, and start the view if there are enough."""
         status = replica.status
-        assert isinstance(status, ViewChange), f"{replica.id} does not change its view"
+        assert isinstance(status, ViewChange), f"{replica.id} is not in a view change"
         status = replace(status, logs=status.logs | {(source, change)})
         replica = replace(replica, status=status)
         return (

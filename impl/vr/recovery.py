@@ -2,8 +2,9 @@
 
 In VRR 4.3 nothing is on disk, so a crash makes a replica forget which views it has left. A view
 change takes two rounds of messages so that one of f + 1 replicas remembers the new view (VRR 8.2).
-That fails if replicas crash and recover one after the other: messages that each sent before its
-crash still count for a view that all of them have forgotten (Michael, Ports, Sharma, Szekeres,
+That fails if replicas crash and recover one after another: all of them may forget the new view,
+while the messages that they sent before crashing still help to start it (Michael, Ports, Sharma,
+Szekeres,
 "Recovering Shared Objects Without Stable Storage", DISC 2017). Here a replica persists its view
 before it sends messages in it, as in the original Viewstamped Replication (VRR 8.2), and never
 recovers into an earlier view: if the others are still in an earlier view, it resumes the view
@@ -59,21 +60,21 @@ class ViewstampedReplication(Replication):
         return response.nonce == replica.stable.recoveries
 
     def may_rejoin(self, responses: Responses) -> bool:
-        """Wait for f + 1 responses: one replica knows the latest view (VRR 4.3, step 3)."""
+        """Wait for f + 1 responses, so that one has the latest view (VRR 4.3, step 3)."""
         return self.quorum.is_quorum({node for node, _ in responses})
 
     def response_to_adopt(self, responses: Responses) -> RecoveryResponse | None:
         """Adopt the state of the primary of the latest view reported (VRR 4.3, step 3)."""
         latest = max(each.view for _, each in responses)
         states = (each for _, each in responses if each.view == latest and each.state)
-        return max(states, key=extent, default=None)
+        return max(states, key=recency, default=None)
 
     def view_to_rejoin(self, replica: Replica, view: int) -> int:
         """Never rejoin a view below the persisted view: pre-crash messages still count."""
         return max(view, replica.view)
 
     def after_disk_loss(self, node: NodeId) -> Replica:
-        """A replica that has lost its disk might reuse a nonce, or return to an earlier view."""
+        """Retire after a disk loss: the replica might reuse a nonce, or rejoin an earlier view."""
         return Replica(node, status=Retired())
 
     # Events.
@@ -88,8 +89,8 @@ class ViewstampedReplication(Replication):
 
     def timers(self, state: Replica) -> Iterable[Timer]:
         """A recovering replica retries when responses are late."""
-        recovers = isinstance(state.status, Recovering)
-        return (Timer.RECOVER,) if recovers else Replication.timers(self, state)
+        is_recovering = isinstance(state.status, Recovering)
+        return (Timer.RECOVER,) if is_recovering else Replication.timers(self, state)
 
     def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
         """Resend the request for recovery, or handle another timer."""
@@ -121,8 +122,8 @@ class ViewstampedReplication(Replication):
         """Respond with the view; the primary adds its state (VRR 4.3, step 2)."""
         if not self.may_respond_to_recovery(replica):
             return None
-        leads = self.primary(replica.view) == replica.id
-        state = State(replica.log, replica.commit) if leads else None
+        is_primary = self.primary(replica.view) == replica.id
+        state = State(replica.log, replica.commit) if is_primary else None
         response = RecoveryResponse(replica.view, recovery.nonce, state)
         return Step(replica, (Send(source, response),))
 
@@ -131,13 +132,13 @@ class ViewstampedReplication(Replication):
     ) -> Step[Replica] | None:
         """Rejoin with the primary's state after enough responses (VRR 4.3, step 3)."""
         status = replica.status
-        assert isinstance(status, Recovering), f"{replica.id} does not recover"
-        known = {(node, old) for node, old in status.responses if node == source}
+        assert isinstance(status, Recovering), f"{replica.id} is not recovering"
+        previous = {(node, old) for node, old in status.responses if node == source}
         if not self.is_current_response(replica, response) or any(
-            extent(old) >= extent(response) for _, old in known
+            recency(old) >= recency(response) for _, old in previous
         ):
             return None
-        responses = status.responses - known | {(source, response)}
+        responses = status.responses - previous | {(source, response)}
         adopted = self.response_to_adopt(responses) if self.may_rejoin(responses) else None
         if adopted is None or adopted.state is None:
             return Step(replace(replica, status=Recovering(responses)))
@@ -153,6 +154,6 @@ class ViewstampedReplication(Replication):
         return self.change_view(replace(replica, commit=commit), target_view)
 
 
-def extent(response: RecoveryResponse) -> tuple[int, int]:
-    """Return the view of a response, and the length of its log."""
+def recency(response: RecoveryResponse) -> tuple[int, int]:
+    """Return a key that orders responses: by view, then by the length of the log."""
     return response.view, len(response.state.log) if response.state else -1

@@ -21,12 +21,12 @@ Why it is safe:
 
 Departures. The leader counts itself without sending messages to itself. The paper closes old
 channels; here every message carries its epoch, so that old messages can be recognized. A leader
-starts with the reports of a quorum, without waiting for the rest of Q, the paper's set of
+proceeds once a quorum has responded, without waiting for the rest of Q, the paper's set of
 followers: NEWEPOCH goes to the followers that sent CEPOCH, NEWLEADER to those that sent ACK-E,
 PROPOSE to those that were sent NEWLEADER, and COMMIT to those that sent ACK-LD. Commits are
-cumulative. COMMIT-LD carries the last committed zxid, because a late follower is sent a longer
-history. A follower that has already promised the proposed epoch does not respond, but waits for the
-history.
+cumulative. COMMIT-LD carries the last committed zxid, because the history sent to a late follower
+may end with uncommitted transactions. A follower that has already promised the proposed epoch does
+not respond, but waits for NEWLEADER.
 
 Left out: fast leader election (the oracle may name any of ``leaders`` at any time); observers;
 reconfiguration; reads; sending only the part of the history that a follower lacks.
@@ -59,12 +59,12 @@ class Transaction:
 
 
 History = tuple[Transaction, ...]  # the transaction at index i, counted from 1, is history[i - 1]
-NOTHING = Zxid(0, 0)  # the last zxid of an empty history
+ZERO_ZXID = Zxid(0, 0)  # the last zxid of an empty history
 
 
 def last_zxid(history: History) -> Zxid:
     """Return the zxid of the last transaction."""
-    return history[-1].zxid if history else NOTHING
+    return history[-1].zxid if history else ZERO_ZXID
 
 
 def index_of(history: History, zxid: Zxid) -> int:
@@ -163,7 +163,11 @@ class Trust:
 
 @dataclass(frozen=True, slots=True)
 class Stable:
-    """The state that survives a crash: last epoch promised (f.p), last joined (f.a), history."""
+    """The state that survives a crash.
+
+    ``promised`` is the last epoch promised (ZAB: f.p), and ``current`` is the last epoch whose
+    history the node has adopted (ZAB: f.a).
+    """
 
     promised: Round = 0
     current: Round = 0
@@ -177,15 +181,15 @@ class Looking:
 
 @dataclass(frozen=True, slots=True)
 class Follower:
-    """Follows ``leader``; has ``joined`` its epoch once it has adopted the history."""
+    """A follower of ``leader``; ``joined`` is true once it has adopted the leader's history."""
 
     leader: NodeId
     joined: bool = False
 
 
 @dataclass(frozen=True, slots=True)
-class Named:
-    """Named as leader by the oracle: collects the epochs that the others have promised."""
+class Nominee:
+    """A node that the oracle has named as leader: it collects the others' promised epochs."""
 
     promises: frozenset[tuple[NodeId, Round]]
 
@@ -201,7 +205,7 @@ class Report:
 
 @dataclass(frozen=True, slots=True)
 class Prospective:
-    """Has proposed ``epoch``: collects promises with the histories of the others."""
+    """A prospective leader: it has proposed ``epoch``, and collects promises and histories."""
 
     epoch: Round
     reports: frozenset[Report]
@@ -221,7 +225,7 @@ class Peer:
 
 @dataclass(frozen=True, slots=True)
 class Leader:
-    """Has chosen the history of ``epoch``; established once a quorum has adopted it."""
+    """The leader of ``epoch``; it is *established* once a quorum has adopted its history."""
 
     epoch: Round
     peers: frozenset[Peer]
@@ -237,7 +241,7 @@ class Retired:
     """Has lost its disk, and with it its promises and history; it no longer participates."""
 
 
-Role = Looking | Follower | Named | Prospective | Leader | Retired
+Role = Looking | Follower | Nominee | Prospective | Leader | Retired
 
 
 @dataclass(frozen=True, slots=True)
@@ -245,7 +249,7 @@ class Server:
     """One node: its persistent state, and the volatile state that a crash erases.
 
     The first ``delivered`` transactions were applied to the state machine. ``elections`` counts the
-    oracle's answers since the node started, like ZooKeeper's logical clock; only bounds use it.
+    oracle's answers since the node started, like ZooKeeper's logical clock; only bounds read it.
     """
 
     id: NodeId
@@ -285,13 +289,13 @@ class Zab(LogProtocol[Server, Message]):
         """Follow only the leader that the oracle has named (ZAB: leader oracle)."""
         return isinstance(server.role, Follower) and server.role.leader == source
 
-    def may_pick_epoch(self, named: Named) -> bool:
+    def may_pick_epoch(self, nominee: Nominee) -> bool:
         """Wait for the promised epochs of a quorum (ZAB l.1.1)."""
-        return self.quorum.is_quorum({node for node, _ in named.promises})
+        return self.quorum.is_quorum({node for node, _ in nominee.promises})
 
-    def next_epoch(self, named: Named) -> int:
+    def next_epoch(self, nominee: Nominee) -> int:
         """Propose an epoch above all that were promised (ZAB l.1.1)."""
-        return max(promised for _, promised in named.promises) + 1
+        return max(promised for _, promised in nominee.promises) + 1
 
     def may_promise(self, server: Server, epoch: int) -> bool:
         """Promise only an epoch above every one promised before (ZAB phase 1, follower)."""
@@ -422,7 +426,7 @@ class Zab(LogProtocol[Server, Message]):
     def leader_hint(self, server: Server) -> NodeId | None:
         """Return the leader, if this server knows it, so that clients can be redirected."""
         match server.role:
-            case Named() | Prospective() | Leader():
+            case Nominee() | Prospective() | Leader():
                 return server.id
             case Follower(leader):
                 return leader
@@ -475,10 +479,10 @@ class Zab(LogProtocol[Server, Message]):
         """Add the step's Persist effect, and deliver newly committed transactions."""
         after = step.state
         durable = self.persist(before.stable, after.stable)
-        fresh = range(before.delivered + 1, after.delivered + 1)
+        new_indexes = range(before.delivered + 1, after.delivered + 1)
         current = after.stable.current
-        delivers = tuple(Apply(index, after.history[index - 1], current) for index in fresh)
-        return Step(after, self.order_effects(durable, (*step.effects, *delivers)))
+        deliveries = tuple(Apply(index, after.history[index - 1], current) for index in new_indexes)
+        return Step(after, self.order_effects(durable, (*step.effects, *deliveries)))
 
     # Discovery.
 
@@ -488,16 +492,16 @@ class Zab(LogProtocol[Server, Message]):
         server = replace(server, delivered=delivered, elections=server.elections + 1)
         promised = server.stable.promised
         if leader != server.id:
-            followed = replace(server, role=Follower(leader))
-            return Step(followed, (Send(leader, CEpoch(promised)),))
-        return self.pick_epoch(server, Named(frozenset({(server.id, promised)})))
+            follower = replace(server, role=Follower(leader))
+            return Step(follower, (Send(leader, CEpoch(promised)),))
+        return self.pick_epoch(server, Nominee(frozenset({(server.id, promised)})))
 
     def on_cepoch(self, server: Server, source: NodeId, message: CEpoch) -> Step[Server] | None:
-        """Count the follower; bring a late one up to date (ZAB l.3.3)."""
+        """Record a follower's promised epoch; bring a late follower up to date (ZAB l.3.3)."""
         match server.role:
-            case Named(promises):
+            case Nominee(promises):
                 others = frozenset(each for each in promises if each[0] != source)
-                return self.pick_epoch(server, Named(others | {(source, message.promised)}))
+                return self.pick_epoch(server, Nominee(others | {(source, message.promised)}))
             case Prospective(epoch):
                 return Step(server, (Send(source, NewEpoch(epoch)),))
             case Leader() as leader:
@@ -506,14 +510,14 @@ class Zab(LogProtocol[Server, Message]):
             case _:
                 return None
 
-    def pick_epoch(self, server: Server, named: Named) -> Step[Server]:
-        """With a quorum, propose an epoch, and promise it first (ZAB l.1.1)."""
-        if not self.may_pick_epoch(named):
-            return Step(replace(server, role=named))
-        epoch = self.next_epoch(named)
+    def pick_epoch(self, server: Server, nominee: Nominee) -> Step[Server]:
+        """With CEPOCH from a quorum, promise a new epoch and propose it (ZAB l.1.1)."""
+        if not self.may_pick_epoch(nominee):
+            return Step(replace(server, role=nominee))
+        epoch = self.next_epoch(nominee)
         report = Report(server.id, self.epoch_to_report(server.stable), server.history)
         server = replace(server, stable=replace(server.stable, promised=epoch))
-        others = sorted(node for node, _ in named.promises if node != server.id)
+        others = sorted(node for node, _ in nominee.promises if node != server.id)
         step = self.begin_epoch(server, Prospective(epoch, frozenset({report})))
         return Step(step.state, (*broadcast(others, NewEpoch(epoch)), *step.effects))
 
@@ -623,7 +627,7 @@ class Zab(LogProtocol[Server, Message]):
 
     def participates_in(self, server: Server, epoch: int) -> bool:
         """Return whether a follower participates in ``epoch``."""
-        assert isinstance(server.role, Follower), f"{server.id} does not follow"
+        assert isinstance(server.role, Follower), f"{server.id} is not a follower"
         return self.has_joined(server.role) and self.may_accept(server, epoch)
 
     def on_ack(self, server: Server, source: NodeId, ack: Ack) -> Step[Server] | None:

@@ -8,7 +8,7 @@ from typing import Any
 
 from msgspec import Struct, field
 
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, no_return
+from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, find_point_of_no_return
 from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.analyses.replay import ReplayComparison, replay_on_correct_protocol
 from paxiom.model_check.analyses.rules import name_of
@@ -24,7 +24,10 @@ Options = dict[str, Json]
 
 
 class BugRecord(Struct, frozen=True, kw_only=True):
-    """A :class:`Bug`, with model options for which a search finds it, and others that miss it."""
+    """A :class:`Bug`, as JSON.
+
+    A search finds the bug with the model options ``found_at``, and misses it with ``missed_at``.
+    """
 
     number: str
     protocol: str
@@ -142,7 +145,7 @@ class BugSearch:
         assert self.result.violation is not None
         if self.result.liveness:
             return None
-        return no_return(self.bug.mutant_model(), self.result.violation)
+        return find_point_of_no_return(self.bug.mutant_model(), self.result.violation)
 
     @property
     def difference(self) -> str:
@@ -158,7 +161,7 @@ class BugSearch:
 
     @property
     def as_recorded(self) -> bool | None:
-        """Whether the search found the bug as recorded; None if it is incomplete."""
+        """Whether the search found the bug as recorded; None if the search was incomplete."""
         return None if self.result.verdict is Verdict.INCOMPLETE else not self.difference
 
     def document(self) -> BugSearchRecord:

@@ -1,7 +1,7 @@
 """Shrink a counterexample to the smallest bounds: fewer nodes, terms, crashes and messages.
 
-Each option of the model is an axis. Along each axis, smaller values are tried in ascending order
-until one reproduces the violation, either by replaying the known trace or by an exhaustive search.
+Each option that bounds the model is called an *axis*. Along each axis, smaller values are tried in
+ascending order until one reproduces the violation, by replay of the known trace or by a search.
 Shrinking ends when no axis can be lowered. For each value below an axis's final value, the outcome
 is recorded: the property holds, or the search was incomplete.
 """
@@ -72,9 +72,9 @@ class Shrinker:
         """
         initial = self._try(self.values, None, searching=True)
         if initial.verdict is not Verdict.VIOLATED:
-            outcome = "holds" if initial.verdict is Verdict.HOLDS else "not known"
+            outcome = "holds" if initial.verdict is Verdict.HOLDS else "was not seen to fail"
             raise ShrinkError(
-                f"{self.violation.name} within the bounds of this model: {outcome} "
+                f"{self.violation.name} {outcome} within the bounds of this model "
                 f"({initial.note}); start from larger bounds"
             )
         for searching in (False, True):
@@ -100,17 +100,17 @@ class Shrinker:
         return any(lowered)
 
     def _options(self) -> list[Option]:
-        known = {option.name: option for option in self.values}
+        options = {option.name: option for option in self.values}
         return [
-            known[name]
+            options[name]
             for name in self.axes
-            if name in known and known[name].parameter not in self.family.fixed
+            if name in options and options[name].parameter not in self.family.fixed
         ]
 
     def _lower(self, axis: Option, *, searching: bool) -> bool:
         """Lower an axis to the smallest value that reproduces the violation, if there is one."""
         attempts: list[Attempt] = []
-        for value in smaller(axis, self.values[axis], self.violation.trace):
+        for value in smaller_values(axis, self.values[axis], self.violation.trace):
             attempt = self._try({**self.values, axis: value}, value, searching=searching)
             attempts.append(attempt)
             if attempt.verdict is Verdict.VIOLATED:
@@ -134,7 +134,7 @@ class Shrinker:
             return Attempt(value, Verdict.INCOMPLETE)
         try:
             result = self.search(model)
-        except UserError as error:  # such as bounds within which there is nothing to observe
+        except UserError as error:  # for example, the bounds are too small for the property
             return Attempt(value, None, str(error))
         if result.verdict is Verdict.HOLDS:
             return Attempt(value, Verdict.HOLDS, f"{result.states:,} visited")
@@ -144,7 +144,7 @@ class Shrinker:
         reason = (
             "a trace leaves the bounds"
             if result.verdict is Verdict.INCONCLUSIVE
-            else "a handler raises"
+            else "a handler raises an exception"
         )
         return Attempt(value, Verdict.INCOMPLETE, result.stopped or reason)
 
@@ -157,14 +157,14 @@ class Shrinker:
 
 def require_axes(family: Family, names: Sequence[str]) -> None:
     """Raise ShrinkError if one of ``names`` is not an axis of the family."""
-    known = [option.name for option in family.values if option.parameter not in family.fixed]
+    options = [option.name for option in family.values if option.parameter not in family.fixed]
     for name in names:
-        if name not in known:
-            available = ", ".join(known) or "no options"
+        if name not in options:
+            available = ", ".join(options) or "no options"
             raise ShrinkError(f"there is no axis {name!r}; the model has {available}")
 
 
-def smaller(axis: Option, value: object, trace: Trace) -> Iterator[object]:
+def smaller_values(axis: Option, value: object, trace: Trace) -> Iterator[object]:
     """Yield the values of an axis below ``value``, in ascending order.
 
     If ``value`` is None (unlimited), yield values up to the limit that ``trace`` needs.

@@ -17,18 +17,19 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import GlobalState, successors
 from paxiom.model_check.semantics.trace import Trace
 
-STATES_MAX = 20_000
+MAX_STATES = 20_000
 VIOLATION = -1
 
 
 @dataclass(frozen=True, slots=True)
 class PointOfNoReturn:
-    """The result of :func:`no_return`.
+    """The result of :func:`find_point_of_no_return`.
 
     Attributes:
         step: The first step after which the violation is unavoidable (0 for the initial state), or
             None if the state limit was reached first.
-        doomed: The earliest step known to be doomed; equal to ``step`` if that is known.
+        doomed: The earliest step known to lead to a doomed state; it equals ``step`` unless
+            ``step`` is None.
         states: The number of states visited.
     """
 
@@ -37,7 +38,9 @@ class PointOfNoReturn:
     states: int
 
 
-def no_return(model: Model, violation: Violation, limit: int = STATES_MAX) -> PointOfNoReturn:
+def find_point_of_no_return(
+    model: Model, violation: Violation, limit: int = MAX_STATES
+) -> PointOfNoReturn:
     """Find the point of no return of a counterexample, visiting at most ``limit`` states.
 
     The trace is examined backwards, so that states already found to be doomed are not revisited.
@@ -87,7 +90,7 @@ class _Graph:
         return True
 
     def _add(self, state: GlobalState) -> list[GlobalState]:
-        """Add a state; return it if it is new."""
+        """Add a state; return ``[state]`` if it is new, and otherwise an empty list."""
         if state in self.ids:
             return []
         self.ids[state] = len(self.ids)

@@ -25,7 +25,7 @@ class PropertyRecord(Struct, frozen=True):
     description: str
     kind: str
     verdict: str
-    pending: int | None = None  # for a temporal property: the states in which it was pending
+    pending: int | None = None  # for a temporal property: the number of states where it is pending
 
 
 class Walks(Struct, frozen=True, kw_only=True):
@@ -82,7 +82,7 @@ class ResultRecord(SearchCounts, frozen=True, kw_only=True):
 
 
 def record_of(model: Model, result: Result) -> ResultRecord:
-    """Record the result of searching a model."""
+    """Return the record of a search's result."""
     counts = {name: getattr(result, name) for name in SearchCounts.__struct_fields__}
     walks = (
         convert(result, Walks, from_attributes=True)

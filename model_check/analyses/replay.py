@@ -29,7 +29,7 @@ class ReplayComparison:
             and None if nothing differs.
         replacement: The replayed step at ``diverges_at``; None if the recorded event is disabled or
             the node ignores it.
-        changed: If all steps agree, why they no longer form a fair lasso.
+        changed: If all steps agree but no longer form a fair lasso, the reason; otherwise None.
     """
 
     document: TraceDocument
@@ -49,7 +49,7 @@ def replay(model: Model, recorded: TraceDocument) -> Violation | None:
     Raises:
         TraceMismatchError: A recorded step is not enabled.
     """
-    result = replayed(model, recorded)
+    result = rerun_recorded(model, recorded)
     if result.mismatch:
         raise TraceMismatchError(mismatch_text(model, recorded, result.mismatch))
     if result.changed:
@@ -57,7 +57,7 @@ def replay(model: Model, recorded: TraceDocument) -> Violation | None:
     return result.violation
 
 
-def replayed(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> Rerun:
+def rerun_recorded(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> Rerun:
     """Replay the recorded steps; with ``exactly``, stop at the first step that is not enabled."""
     name = recorded.property.name if recorded.property else RAISED
     if name not in {RAISED, *(prop.name for prop in model.all_properties)}:
@@ -109,7 +109,7 @@ def mismatch_text(model: Model, recorded: TraceDocument, number: int) -> str:
     )
 
 
-def compared(model: Model, recorded: TraceDocument, result: Rerun) -> ReplayComparison:
+def compare_with_recorded(model: Model, recorded: TraceDocument, result: Rerun) -> ReplayComparison:
     """Find the first difference between a replayed trace and the recorded one."""
     document = behaviour_document(model, result.trace)
     states = [[(n.status, n.state, n.disk) for n in d.initial.nodes] for d in (recorded, document)]
@@ -137,7 +137,9 @@ def outcome_of(step: StepRecord) -> tuple[object, ...]:
 def compare_replay(model: Model, recorded: TraceDocument) -> ReplayComparison:
     """Replay the recorded steps that are enabled in ``model``, ignoring its bounds."""
     unbounded_model = unbounded(model, len(recorded.steps))
-    return compared(unbounded_model, recorded, replayed(unbounded_model, recorded, exactly=False))
+    return compare_with_recorded(
+        unbounded_model, recorded, rerun_recorded(unbounded_model, recorded, exactly=False)
+    )
 
 
 def replay_on_correct_protocol(bug: Bug, recorded: TraceDocument) -> ReplayComparison:

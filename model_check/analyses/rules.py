@@ -58,8 +58,8 @@ class Rule:
 
     @property
     def bugs(self) -> tuple[Bug, ...]:
-        """The mutants of this rule, shortest counterexample first."""
-        return tuple(sorted(self._mutants_in(zoo.BUGS), key=_cost))
+        """The mutants of this rule: fast searches first, then by length of counterexample."""
+        return tuple(sorted(self._mutants_in(zoo.BUGS), key=_search_cost))
 
     @property
     def callees(self) -> tuple["Rule", ...]:
@@ -75,7 +75,7 @@ class Rule:
         if self.bugs:
             return self.bugs
         by_number = {bug.number: bug for callee in self.callees for bug in callee.bugs}
-        return tuple(sorted(by_number.values(), key=_cost))
+        return tuple(sorted(by_number.values(), key=_search_cost))
 
     @property
     def survivors(self) -> tuple[Bug, ...]:
@@ -86,7 +86,7 @@ class Rule:
         return tuple(b for b in bugs if b.original is self.protocol and b.rule == self.name)
 
 
-def _cost(bug: Bug) -> tuple[bool, int]:
+def _search_cost(bug: Bug) -> tuple[bool, int]:
     return bug.slow, bug.length
 
 
@@ -187,6 +187,6 @@ def without_overrides(model: Model) -> Model:
     original = cls.__mro__[1]
     if not overridden(cls) or inspect.isabstract(original) or not is_dataclass(original):
         raise UnknownNameError(
-            f"{cls.__name__} overrides no rule of another protocol, so there is none to explain"
+            f"{cls.__name__} overrides no rule of another protocol, so it is not a mutant"
         )
     return replace(model, protocol=with_rules(model.protocol, original))

@@ -15,7 +15,7 @@ HasLog = TypeVar("HasLog", Cluster, Replicated)
 class ShortJournal(Journal):
     """A journal that is compacted early."""
 
-    small = 1 << 10
+    min_size = 1 << 10
 
 
 def with_short_log(cluster: HasLog) -> HasLog:

@@ -54,7 +54,7 @@ class NodeStep:
 
 def watch(node_driver: driver.Driver[Any], note: Note) -> None:
     """Call ``note`` with each step of a node and the event that caused it (None for a restart)."""
-    handle, restart, take = node_driver.handle, node_driver.restart, node_driver.take
+    handle, restart, apply_step = node_driver.handle, node_driver.restart, node_driver.apply_step
     event: driver.Event | None = None
 
     def note_event(handled: driver.Event) -> Step[Any] | None:
@@ -68,10 +68,10 @@ def watch(node_driver: driver.Driver[Any], note: Note) -> None:
         restart()
 
     def note_step(step: Step[Any]) -> None:
-        take(step)
+        apply_step(step)
         note(event, step)
 
-    vars(node_driver).update(handle=note_event, restart=note_restart, take=note_step)
+    vars(node_driver).update(handle=note_event, restart=note_restart, apply_step=note_step)
 
 
 def checker_event(node: NodeId, event: driver.Event | None) -> Event:

@@ -6,7 +6,7 @@ from pathlib import Path
 from warnings import warn
 
 from paxiom.model_check.analyses.record import ModelCheckWarning
-from paxiom.model_check.analyses.replay import replayed
+from paxiom.model_check.analyses.replay import rerun_recorded
 from paxiom.model_check.analyses.saved_model import as_recorded, model_of
 from paxiom.model_check.explore.coverage import declared
 from paxiom.model_check.explore.rerun import TraceMismatchError
@@ -69,7 +69,7 @@ def require_holds(model: Model, document: TraceDocument, *, diverges_at: int | N
     __tracebackhide__ = True
     steps = len(document.steps)
     relaxed = unbounded(as_recorded(model, document), steps)
-    replay = replayed(relaxed, document, exactly=False)
+    replay = rerun_recorded(relaxed, document, exactly=False)
     if replay.violation:
         counterexample = trace_document(relaxed, replay.violation, shortest=False)
         raise AssertionError(as_text(trace_lines(counterexample, WIDTH_PIPED)))

@@ -8,7 +8,7 @@ from paxiom.impl.names import NodeId, Value, node_ids
 from paxiom.impl.protocol import Apply, Effect, Lead, Persist, Send, Step
 from paxiom.impl.quorum import majority
 from paxiom.impl.zab import (
-    NOTHING,
+    ZERO_ZXID,
     Ack,
     AckEpoch,
     AckLeader,
@@ -20,9 +20,9 @@ from paxiom.impl.zab import (
     Leader,
     Looking,
     Message,
-    Named,
     NewEpoch,
     NewLeader,
+    Nominee,
     Peer,
     Propose,
     Prospective,
@@ -79,7 +79,7 @@ def taken(role: Role) -> Server:
 
 
 def test_the_oracle_may_name_any_leader_at_any_time() -> None:
-    for role in (Looking(), Follower(N2), Named(frozenset()), Leader(1, frozenset())):
+    for role in (Looking(), Follower(N2), Nominee(frozenset()), Leader(1, frozenset())):
         assert ZAB.timers(Server(N1, role=role)) == tuple(map(Trust, NODES))
     two = Zab(nodes=NODES, quorum=majority(NODES), leaders=(N1, N2))
     assert two.timers(Server(N1)) == (Trust(N1), Trust(N2))
@@ -97,7 +97,7 @@ def test_a_follower_ignores_other_leaders() -> None:
         NewEpoch(2),
         NewLeader(1, ()),
         Propose(1, A1),
-        CommitLeader(1, NOTHING),
+        CommitLeader(1, ZERO_ZXID),
         Commit(1, A1.zxid),
     ):
         assert ZAB.receive(follower(joined=True), N3, message) is None
@@ -112,7 +112,7 @@ def test_a_leader_proposes_an_epoch_above_all_that_a_quorum_has_promised() -> No
     named = ZAB.fire(taken(Looking()), Trust(N1))
     picked = step(named.state, N3, CEpoch(4))
 
-    assert (named.state.role, named.effects) == (Named(frozenset({(N1, 1)})), ())
+    assert (named.state.role, named.effects) == (Nominee(frozenset({(N1, 1)})), ())
     assert picked.effects == (Persist(Stable(promised=5)), Send(N3, NewEpoch(5)))
     assert picked.state.role == Prospective(5, frozenset({Report(N1, 0, ())}))
 
@@ -238,7 +238,7 @@ def test_a_follower_delivers_the_committed_part_of_the_history() -> None:
     assert told.effects == (Apply(1, A1, 1),)
     assert told.state.delivered == 1
     assert ZAB.receive(told.state, N1, CommitLeader(1, A1.zxid)) is None
-    assert ZAB.receive(told.state, N1, CommitLeader(1, NOTHING)) is None
+    assert ZAB.receive(told.state, N1, CommitLeader(1, ZERO_ZXID)) is None
 
 
 # --- broadcast ------------------------------------------------------------------------------------
@@ -290,7 +290,7 @@ def test_a_primary_commits_what_a_quorum_stores() -> None:
     assert (again.state, again.effects) == (commits.state, ())
 
 
-@pytest.mark.parametrize("message", [Ack(2, A1.zxid), AckLeader(2, NOTHING)])
+@pytest.mark.parametrize("message", [Ack(2, A1.zxid), AckLeader(2, ZERO_ZXID)])
 def test_an_acknowledgement_of_another_epoch_does_not_count(message: Message) -> None:
     assert ZAB.receive(leading(Peer(N2)), N2, message) is None
     assert ZAB.receive(follower(), N2, message) is None

@@ -63,14 +63,15 @@ async def serve(
         peers: HOST:PORT of each initial member; with ``join``, only this node's address.
         data: The data directory, which is created if necessary.
         listen: The address to listen on; by default ``peers[name]``.
-        join: The address of a member of a cluster to join; then run ``paxiom cluster member add``.
+        join: The address of any member of an existing cluster. This node joins that cluster once
+            it is added with ``paxiom cluster member add``.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
         insecure: Allow listening on a non-loopback address without certificates.
         upgrade: Accept data that another version of the service has written.
 
     Raises:
-        RefusedError: The node cannot start. If it fails later, the reason is logged at once, and
-            raised by ``wait`` and at the end of the block.
+        RefusedError: The node cannot start. If it fails after starting, the exception is logged
+            at once, and is raised by ``wait`` and at the end of the ``async with`` block.
 
     Example:
         >>> import asyncio
@@ -86,7 +87,7 @@ async def serve(
     """
     instance = service() if isinstance(service, type) else service
     if name not in peers:
-        raise RefusedError(f"peers must have the address of {name} itself")
+        raise RefusedError(f"peers must include the address of this node, {name}")
     config = NodeConfig(
         node=NodeId(name),
         peers={NodeId(node): peers[node] for node in sorted(peers)},
@@ -98,19 +99,19 @@ async def serve(
         parse(address)
     if not (is_local(parse(config.listen)[0]) or certificates or insecure):
         raise RefusedError(
-            f"other machines can reach {config.listen}: pass certificates or insecure"
+            f"other machines can reach {config.listen}: pass certificates= or insecure=True"
         )
     initial_members, config = await find_initial_members(config, join)
     node = Node(
-        cluster(instance, title_of(type(instance)), initial_members), config, upgrade=upgrade
+        cluster(instance, service_name(type(instance)), initial_members), config, upgrade=upgrade
     )
 
-    def report(_: object) -> None:
+    def log_failure(_: object) -> None:
         if node.failure:
             log.error("%s has stopped: %s", name, node.failure)
 
     task = asyncio.create_task(node.run())
-    task.add_done_callback(report)
+    task.add_done_callback(log_failure)
     try:
         while not (node.is_listening.is_set() or task.done()):  # noqa: ASYNC110 - two events
             await asyncio.sleep(0.005)
@@ -122,7 +123,7 @@ async def serve(
         await task
 
 
-def title_of(cls: type) -> str:
+def service_name(cls: type) -> str:
     """Name a service as the command line does, so that both accept the same data directory."""
     module = sys.modules[cls.__module__]
     file = Path(getattr(module, "__file__", ""))
@@ -134,8 +135,8 @@ async def find_initial_members(
 ) -> tuple[tuple[NodeId, ...], NodeConfig]:
     """Return the cluster's initial members, and ``config`` with the current members if joining.
 
-    The initial members are read from the data directory. If it is new, they are fetched from the
-    node at ``join``; without ``join``, they are ``config.peers``.
+    The initial members are read from the data directory. If the directory is new, they are fetched
+    from the node at ``join``; without ``join``, they are ``config.peers``.
     """
     if stored := read_initial_members(config.data):
         return stored, config

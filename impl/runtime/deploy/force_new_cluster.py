@@ -51,10 +51,10 @@ async def force_new_cluster(
             raise RefusedError(f"{config.data} has no data of {config.node}")
         records = journal.record if old.groups > 1 else (journal.record,)
         servers = [old.log.recover(config.node, record).state for record in records]
-        others = {node: at for server in servers for node, at in old.log.members(server)}
-        others |= {NodeId(node): at for node, at in directory.identity.addresses.items()} | {
-            **config.peers
-        }
+        others = {node: address for server in servers for node, address in old.log.members(server)}
+        others |= {
+            NodeId(node): address for node, address in directory.identity.addresses.items()
+        } | {**config.peers}
         del others[config.node]
         for group, server in enumerate(servers):
             statuses = await probe_nodes(others, config, group)
@@ -64,7 +64,7 @@ async def force_new_cluster(
             require_quorum_loss(
                 old.log, server, {node: each for node, each in statuses.items() if each}
             )
-        directory.update(  # first: if the rest fails, the node cannot lead the old cluster
+        directory.update(  # first, so that after a crash here the node cannot lead the old cluster
             cluster=str(new),
             incarnation=token_hex(8),
             known=dict.fromkeys(others, LOST),
@@ -85,8 +85,8 @@ async def probe_nodes(
     nodes: Mapping[NodeId, str], config: NodeConfig, group: int
 ) -> dict[NodeId, Status | None]:
     """Return the status of each node, or None if nothing accepts a connection at its address."""
-    if unknown := [node for node, address in nodes.items() if not address]:
-        raise RefusedError(f"the address of {unknown[0]} is unknown; give it with --peers")
+    if without_address := [node for node, address in nodes.items() if not address]:
+        raise RefusedError(f"the address of {without_address[0]} is unknown; give it with --peers")
 
     async def probe(node: NodeId, address: str) -> Status | None:
         try:
@@ -112,12 +112,15 @@ async def probe_nodes(
 
 
 def require_quorum_loss(log: Membership, server: Server, alive: Mapping[NodeId, Status]) -> None:
-    """Raise RefusedError if the nodes ``alive`` can form a majority, or have more data."""
+    """Raise RefusedError if the ``alive`` nodes may have a quorum, or more data than ``server``."""
     names = " and ".join(alive)
     if log.quorum_of(server).is_quorum(alive.keys()) or any(
         status.leader not in (None, server.id) for status in alive.values() if not status.is_witness
     ):
-        raise RefusedError(f"{names} respond, and may have a quorum: use paxiom cluster member")
+        raise RefusedError(
+            f"the nodes that respond ({names}) may have a quorum: replace the failed nodes with "
+            "paxiom cluster member instead"
+        )
     for node, status in alive.items():
         if status.applied > server.last_index and not status.is_witness:
             raise RefusedError(
@@ -126,5 +129,6 @@ def require_quorum_loss(log: Membership, server: Server, alive: Mapping[NodeId, 
             )
     if alive and log.quorum_of(server).is_quorum({server.id, *alive}):
         raise RefusedError(
-            f"{server.id} and {names} are a majority: start {server.id} again, or stop {names}"
+            f"{server.id} and {names} still form a majority: restart {server.id} to resume the "
+            f"old cluster, or stop {names} to force a new one"
         )

@@ -14,7 +14,7 @@ from paxiom.impl.names import NodeId
 MAIN = "from paxiom.model_check.cli.main import main; main()"
 FIXED_HASH_SEED = {"PYTHONHASHSEED": "0"}  # fixes the iteration order of sets across replicas
 PARENT = "PAXIOM_PARENT"  # holds the parent's PID; a node exits when its parent does
-GRACE = 5.0  # seconds
+GRACE_PERIOD = 5.0  # seconds until a stopping node is killed, and between checks of the parent
 
 
 @dataclass
@@ -48,7 +48,7 @@ class Processes:
             process.send_signal(signal.SIGINT)  # SIGTERM would start leadership transfers
         for process in self.running.values():
             try:
-                process.wait(GRACE)
+                process.wait(GRACE_PERIOD)
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
@@ -63,4 +63,4 @@ async def wait_for_parent_exit() -> None:
     """Wait until the parent process has died without stopping this node."""
     parent = os.environ.get(PARENT)
     while parent in (None, str(os.getppid())):  # noqa: ASYNC110 - there is no event
-        await asyncio.sleep(GRACE)
+        await asyncio.sleep(GRACE_PERIOD)

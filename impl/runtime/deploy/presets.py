@@ -18,7 +18,7 @@ from paxiom.impl.runtime.server import BATCH_BYTES
 from paxiom.impl.runtime.timing import Timing
 from paxiom.impl.service import Service, Sessions, size_of
 
-BATCH = 100  # entries in a message, or undecided slots
+BATCH = 100  # the limit on entries per message (Raft), and on undecided slots (Multi-Paxos)
 
 Nodes = tuple[NodeId, ...]
 AnyProtocol = type[LogProtocol[Any, Any]]

@@ -45,7 +45,7 @@ class NodeIdentity:
         initial_members: The members with which the cluster was created.
         addresses: The last known address of each node that is, or was, a member.
         code: The fingerprint of the service that wrote the journal; empty if there is no journal.
-        schemas: The classes of that service.
+        schemas: The serialized form of that service's classes, to detect incompatible upgrades.
         rolled_back: The evidence that this directory has lost synced data, if any.
         format: The version of the directory's layout.
     """
@@ -80,7 +80,7 @@ class DataDirectory:
                     cluster, node, token_hex(8), initial_members=initial_members
                 )
                 self.check(cluster, node)
-                with suppress(PermissionError):  # a mount point of another user; files are 0600
+                with suppress(PermissionError):  # another user owns it; the files are still 0600
                     path.chmod(0o700)
                 if not stored:
                     self.update()

@@ -48,7 +48,7 @@ class FileDisk:
         sync_directory(directory)
         self.has_space()
         self.jobs: SimpleQueue[Job | None] = SimpleQueue()
-        self.thread = Thread(target=self.work, name="disk", daemon=True)
+        self.thread = Thread(target=self.run_writes, name="disk", daemon=True)
         self.thread.start()
 
     def open(self) -> int:
@@ -85,9 +85,9 @@ class FileDisk:
             self.thread.join()
             os.close(self.file)
 
-    # In the thread.
+    # These methods run in the writer thread.
 
-    def work(self) -> None:
+    def run_writes(self) -> None:
         """Perform the queued writes in order."""
         while job := self.jobs.get():
             write, content, done = job

@@ -1,13 +1,13 @@
-"""The journal, a write-ahead log: the last record that a node has persisted, in one file.
+"""The journal, a write-ahead log: one file that holds the last record that a node has persisted.
 
 The file starts with a full record, followed by :mod:`differences
 <paxiom.impl.runtime.encoding.differences>`. Once the file has grown to two or three times its
-initial size, it is replaced.
+initial size, it is replaced by a new file that contains only the latest record.
 
 An entry is a header (length, sequence number, checksum of the content), a checksum of the header,
-and the content. Only a file that ends inside an entry has a *torn write*: that entry was never
-acknowledged, and is dropped. A wrong checksum anywhere, even in the last entry, means that
-acknowledged data may be corrupt, so the node must not start.
+and the content. If the file ends inside an entry, that entry is a *torn write*: it was never
+acknowledged, and is dropped. Nothing else counts as a torn write. A wrong checksum, even in the
+last entry, means that acknowledged data may be corrupt, so the node must not start.
 """
 
 import logging
@@ -36,19 +36,21 @@ class Journal:
     """Keeps a record on ``disk``. ``is_new`` is true until the first record is written.
 
     ``codec`` must know the types of the record, and those in ``Difference``. ``sequence`` counts
-    the records that have been synced, over all files.
+    the records that have been synced; it is not reset when the file is replaced.
 
     Raises:
         DamagedJournalError: The file is corrupt.
         MalformedError: The file is intact, but has a value that ``codec`` cannot decode.
     """
 
-    small = 1 << 19  # bytes: a smaller file is not worth replacing
+    min_size = 1 << 19  # bytes: a smaller file is not worth replacing
 
     def __init__(self, disk: Disk, codec: Codec, random: Random) -> None:
         self.disk, self.codec = disk, codec
         self.record: Any = None
-        self.growth = random.uniform(2, 3)  # so that the nodes do not all take a snapshot at once
+        self.growth_factor = random.uniform(
+            2, 3
+        )  # so that the nodes do not all take a snapshot at once
         self.size = self.limit = self.sequence = 0  # at its limit, the file is replaced
         content = disk.read()
         self.is_new = not content
@@ -61,15 +63,17 @@ class Journal:
         return self.size >= self.limit
 
     def write(self, record: Hashable, done: Done) -> None:
-        """Replace the record; one write at a time."""
+        """Replace the record. The previous write must have completed."""
         if self.is_full:
             file = self.file_with(record)
-            written = partial(self.written, record, len(file), self.limit_after(len(file)), done)
-            self.disk.replace(file, written)
+            on_written = partial(
+                self.on_written, record, len(file), self.limit_after(len(file)), done
+            )
+            self.disk.replace(file, on_written)
         else:
             entry = self.entry(difference(self.record, record))
-            written = partial(self.written, record, self.size + len(entry), self.limit, done)
-            self.disk.append(entry, written)
+            on_written = partial(self.on_written, record, self.size + len(entry), self.limit, done)
+            self.disk.append(entry, on_written)
 
     def file_with(self, record: Hashable) -> bytes:
         """Return the content of a new file that has only ``record``."""
@@ -79,7 +83,7 @@ class Journal:
         """Return whether the delta to ``record`` is small, as when only a vote has changed."""
         return len(self.codec.encode(difference(self.record, record))) < MAX_SMALL_ENTRY
 
-    def written(
+    def on_written(
         self, record: Hashable, size: int, limit: int, done: Done, error: OSError | None
     ) -> None:
         """Record the outcome of a write."""
@@ -89,14 +93,14 @@ class Journal:
         done(error)
 
     def entry(self, value: Hashable) -> bytes:
-        """Return ``value`` as the next entry."""
+        """Encode ``value`` as the next entry, with its header and checksums."""
         content = self.codec.encode(value)
         header = HEADER.pack(len(content), self.sequence + 1, crc32(content))
         return header + CHECKSUM.pack(crc32(header)) + content
 
     def limit_after(self, size: int) -> int:
         """Return the size at which to replace a file whose initial size is ``size`` bytes."""
-        return int(self.growth * max(size, self.small))
+        return int(self.growth_factor * max(size, self.min_size))
 
     # Recovery.
 
@@ -110,8 +114,8 @@ class Journal:
             self.limit = self.limit or self.limit_after(self.size)
         if not self.limit:  # the first entry is written atomically
             raise DamagedJournalError("its first entry is incomplete")
-        if torn := len(file) - self.size:
-            log.warning("dropping a torn write of %d bytes at the end of the journal", torn)
+        if torn_bytes := len(file) - self.size:
+            log.warning("dropping a torn write of %d bytes at the end of the journal", torn_bytes)
             self.limit = 0  # the next write replaces the file
 
     def read_entry(self, file: bytes) -> bytes | None:

@@ -22,9 +22,9 @@ class SharedJournal:
 
     def __init__(self, journal: Journal, clock: Clock, groups: int) -> None:
         self.journal, self.clock = journal, clock
-        self.files = 0  # the number of journal files started so far
+        self.file_count = 0  # the number of journal files started so far
         self.views = tuple(GroupJournal(self, group) for group in range(groups))
-        self.waiting: list[tuple[int, Hashable, Done]] = []
+        self.queued: list[tuple[int, Hashable, Done]] = []
         self.is_writing = False
 
     def records_with(self, changes: Iterable[tuple[int, Hashable]]) -> tuple[Hashable, ...]:
@@ -34,24 +34,24 @@ class SharedJournal:
 
     def write(self, group: int, record: Hashable, done: Done) -> None:
         """Queue a group's record."""
-        if not (self.waiting or self.is_writing):
-            self.clock.call_at(self.clock.now(), self.begin)
-        self.waiting.append((group, record, done))
+        if not (self.queued or self.is_writing):
+            self.clock.call_at(self.clock.now(), self.start_write)
+        self.queued.append((group, record, done))
 
-    def begin(self) -> None:
+    def start_write(self) -> None:
         """Write all queued records."""
-        writes, self.waiting, self.is_writing = self.waiting, [], True
-        self.files += self.journal.is_full
+        writes, self.queued, self.is_writing = self.queued, [], True
+        self.file_count += self.journal.is_full
         records = self.records_with((group, record) for group, record, _ in writes)
-        self.journal.write(records, partial(self.written, [done for *_, done in writes]))
+        self.journal.write(records, partial(self.on_written, [done for *_, done in writes]))
 
-    def written(self, writers: list[Done], error: OSError | None) -> None:
+    def on_written(self, writers: list[Done], error: OSError | None) -> None:
         """Notify the writers, and start the next write if records are queued."""
         for done in writers:
             done(error)
         self.is_writing = False
-        if self.waiting:
-            self.begin()
+        if self.queued:
+            self.start_write()
 
 
 class GroupJournal:
@@ -60,7 +60,7 @@ class GroupJournal:
     def __init__(self, shared: SharedJournal, group: int) -> None:
         self.shared, self.group = shared, group
         self.disk, self.codec = shared.journal.disk, shared.journal.codec
-        self.file = 0  # the file for which this group has taken its snapshot
+        self.snapshot_file = 0  # the number of the last file for which this group took a snapshot
 
     @property
     def is_new(self) -> bool:
@@ -80,12 +80,12 @@ class GroupJournal:
     @property
     def is_full(self) -> bool:
         """Return whether this group should take a snapshot: once for each new file."""
-        return self.shared.journal.is_full or self.file < self.shared.files
+        return self.shared.journal.is_full or self.snapshot_file < self.shared.file_count
 
     def write(self, record: Hashable, done: Done) -> None:
-        """Replace the record; one write at a time."""
+        """Replace the record. The previous write must have completed."""
         if self.is_full:
-            self.file = self.shared.files + self.shared.journal.is_full
+            self.snapshot_file = self.shared.file_count + self.shared.journal.is_full
         self.shared.write(self.group, record, done)
 
     def is_small(self, record: Hashable) -> bool:

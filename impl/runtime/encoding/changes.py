@@ -47,9 +47,9 @@ def changes(old: Any, new: Any) -> tuple[Children, Children]:
             {at: new[at] for at in (*differing, *range(len(old), len(new)))},
         )
     before, after = old.unshared(new) if type(new) is Map else (children(old), children(new))
-    return _without(before, after), _without(after, before)
+    return _unshared(before, after), _unshared(after, before)
 
 
-def _without(these: Children, those: Children) -> Children:
-    keys = set(map(id, those))  # equal keys may differ in type
-    return {k: v for k, v in these.items() if id(k) not in keys or those[k] is not v}
+def _unshared(parts: Children, other_parts: Children) -> Children:
+    keys = set(map(id, other_parts))  # equal keys may differ in type
+    return {k: v for k, v in parts.items() if id(k) not in keys or other_parts[k] is not v}

@@ -5,7 +5,7 @@ from typing import Any
 
 from paxiom.impl.runtime.encoding.codec import Codec
 
-SIZE = 1 << 18  # bytes in a chunk
+CHUNK_BYTES = 1 << 18  # bytes in a chunk
 
 
 class Chunks:
@@ -19,7 +19,10 @@ class Chunks:
         """Return the chunks of ``state``; they are cached, since each is requested separately."""
         if state is not self.last[0]:
             content = self.codec.encode(state)
-            self.last = state, [content[at : at + SIZE] for at in range(0, len(content), SIZE)]
+            self.last = (
+                state,
+                [content[at : at + CHUNK_BYTES] for at in range(0, len(content), CHUNK_BYTES)],
+            )
         return self.last[1]
 
     def join(self, chunks: Sequence[bytes]) -> Any:

@@ -31,7 +31,7 @@ Kinds = dict[Any, Convert]  # how to unpack a value, by its kind or, for a nativ
 TUPLE, SET, BIG = "()", "{}", "int"  # kinds that are not classes
 MAPS = {frozendict: "{:}", Map: "map"}
 PLAIN: frozenset[type] = frozenset({str, bytes, float, bool, int, NoneType})
-SMALL = range(-(2**63), 2**64)  # the integers that MessagePack can represent
+NATIVE_INTEGERS = range(-(2**63), 2**64)  # the integers that MessagePack can represent
 MAX_DEPTH = 64  # of nesting, so that no recursion over a value reaches Python's limit
 REMEDY = (
     "use numbers, strings, bytes, None, tuples, frozensets, frozendicts, Maps, and frozen "
@@ -64,22 +64,22 @@ class Codec:
     """Encodes and decodes the types that ``hints`` and ``unchecked`` name.
 
     Decoding enforces the field types of the classes in ``hints``. A field of a class in
-    ``unchecked`` may hold any value of the closed set, as it may in Python: a service's state is
-    read back as it was written, even where it contradicts its hints.
+    ``unchecked`` may hold any value of the closed set. Python does not enforce hints either, and a
+    service's state must be read back as it was written, even if it contradicts its hints.
 
     Raises:
         UnsupportedTypeError: A hint names a mutable or unknown type.
     """
 
     def __init__(self, *hints: Any, unchecked: Iterable[Any] = ()) -> None:
-        self.packers = _Packers(dict.fromkeys(PLAIN, _same))
+        self.packers = _Packers(dict.fromkeys(PLAIN, _identity))
         self.packers[tuple] = lambda items: [TUPLE, *self.pack_all(items)]
         self.packers[frozenset] = lambda items: [SET, *self.pack_all(items)]
         for each, kind in MAPS.items():
             self.packers[each] = partial(self.pack_map, kind)
-        self.open: Kinds = {}  # the whole closed set
+        self.all_kinds: Kinds = {}  # every kind in the closed set
         for hint in (*PLAIN, tuple, frozenset, Mapping):
-            self.open.update(self.kinds(hint))
+            self.all_kinds.update(self.kinds(hint))
         self.checks_fields = False
         self.kinds_of_union(unchecked)
         self.checks_fields = True
@@ -126,7 +126,9 @@ class Codec:
         elif cls in PLAIN or isinstance(value, Label):
             _check_scalar(value)
         elif depth >= MAX_DEPTH:
-            raise UnsupportedTypeError(f"a value nested over {MAX_DEPTH} deep", "flatten it")
+            raise UnsupportedTypeError(
+                f"a value nested more than {MAX_DEPTH} levels deep", "flatten it"
+            )
         else:
             self.check_children(value, valid if type(valid) is cls else ABSENT, depth + 1)
 
@@ -134,12 +136,12 @@ class Codec:
         """Check the new children of a container or dataclass."""
         cls: type = type(value)
         before, after = changes(valid, value)
-        moved, has_keys = set(map(id, before.values())), cls is frozenset or cls in MAPS
+        validated_ids, has_keys = set(map(id, before.values())), cls is frozenset or cls in MAPS
         for key, child in after.items():
             try:
                 if has_keys:
                     self.check(key, ABSENT, depth)
-                if id(child) not in moved:
+                if id(child) not in validated_ids:
                     self.check(child, before.get(key, ABSENT), depth)
             except UnsupportedTypeError as error:
                 if error.where or not field_names(cls):
@@ -154,23 +156,23 @@ class Codec:
     # The closed set.
 
     def kinds(self, hint: Any) -> Kinds:
-        """Return how to unpack each kind of value that ``hint`` allows."""
+        """Return a decoding function for each kind of value that ``hint`` allows."""
         hint = getattr(hint, "__value__", hint)  # type X = ...
         hint = NoneType if hint is None else hint  # as in tuple[int, None]
         hint = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
         hint = NoneType if hint is None else hint  # get_type_hints leaves it in tuple[State, None]
         origin, arguments = get_origin(hint) or hint, get_args(hint)
         if origin in (Any, Hashable, object) or isinstance(origin, TypeVar):
-            return self.open
+            return self.all_kinds
         if origin in (Union, UnionType):
             return self.kinds_of_union(arguments)
         if origin is Literal:
             kinds = self.kinds_of_union(dict.fromkeys(map(type, arguments)))
             return {kind: partial(_one_of, arguments, unpack) for kind, unpack in kinds.items()}
         if origin in (int, float):
-            return {origin: _same, int: _same, BIG: lambda packed: int(packed[1], 16)}
+            return {origin: _identity, int: _identity, BIG: lambda packed: int(packed[1], 16)}
         if origin in PLAIN:
-            return {origin: _same}
+            return {origin: _identity}
         if origin in (tuple, frozenset, Mapping, *MAPS):
             return self.kinds_of_collection(origin, arguments)
         if isinstance(origin, type) and _schema(origin):
@@ -178,18 +180,18 @@ class Codec:
         raise UnsupportedTypeError(hint.__name__ if isinstance(hint, type) else str(hint))
 
     def kinds_of_union(self, hints: Iterable[Any]) -> Kinds:
-        """Merge the kinds of ``hints``; if two of them share a kind, all its values are valid."""
+        """Merge the kinds of ``hints``; a kind that occurs twice accepts any value of that kind."""
         tables = [self.kinds(each) for each in hints]
-        if any(table is self.open for table in tables):
-            return self.open
+        if any(table is self.all_kinds for table in tables):
+            return self.all_kinds
         merged: Kinds = {}
         for kind, unpack in chain.from_iterable(table.items() for table in tables):
-            merged[kind] = self.open[kind] if kind in merged else unpack
+            merged[kind] = self.all_kinds[kind] if kind in merged else unpack
         return merged
 
     def kinds_of_collection(self, origin: Any, arguments: tuple[Any, ...]) -> Kinds:
         """Return how to unpack a tuple, a set or a map."""
-        tables = [self.kinds(each) for each in arguments if each is not ...] or [self.open] * 2
+        tables = [self.kinds(each) for each in arguments if each is not ...] or [self.all_kinds] * 2
         if origin is frozenset:
             return {SET: lambda packed: frozenset(_unpack_all(tables[0], packed[1:]))}
         if origin is not tuple:
@@ -206,10 +208,10 @@ class Codec:
         """Return how to unpack an instance of ``cls``, which joins the closed set."""
         kind = wire_name(cls)
         if cls not in self.packers:
-            if kind in self.open:
+            if kind in self.all_kinds:
                 raise UnsupportedTypeError(f"two types called {cls.__name__}", "rename one of them")
             self.add_class(kind, cls)
-        kinds = {kind: self.open[kind]}
+        kinds = {kind: self.all_kinds[kind]}
         return (
             {**kinds, str: cls} if issubclass(cls, Label) else kinds
         )  # in a field, a label is encoded as a plain string
@@ -218,19 +220,19 @@ class Codec:
         """Add ``cls`` to the closed set."""
         if issubclass(cls, Enum):
             self.packers[cls] = partial(_pack_member, kind)
-            self.open[kind] = lambda packed: cls[packed[1]]
+            self.all_kinds[kind] = lambda packed: cls[packed[1]]
         elif issubclass(cls, Label):
             self.packers[cls] = lambda label: [kind, str(label)]
-            self.open[kind] = lambda packed: cls(packed[1])
+            self.all_kinds[kind] = lambda packed: cls(packed[1])
         else:
-            self.packers[cls] = _same  # for the moment: a field may be of the type cls itself
-            self.open[kind] = partial(_unpack, self.open)
+            self.packers[cls] = _identity  # a placeholder, in case cls is recursive
+            self.all_kinds[kind] = partial(_unpack, self.all_kinds)
             hints = _field_hints(cls)
             field_kinds = {field: self.kinds(hints[field.name]) for field in fields(cls)}
             if not self.checks_fields:
-                field_kinds = dict.fromkeys(field_kinds, self.open)
+                field_kinds = dict.fromkeys(field_kinds, self.all_kinds)
             self.packers[cls] = _packer(kind, field_kinds, self.packers)
-            self.open[kind] = _unpacker(cls, field_kinds)
+            self.all_kinds[kind] = _unpacker(cls, field_kinds)
 
 
 def wire_name(cls: type) -> str:
@@ -240,12 +242,12 @@ def wire_name(cls: type) -> str:
 
 def incompatibility(old: Iterable[Schema], new: Iterable[Schema]) -> str | None:
     """Return why the ``new`` classes would misread values of the ``old`` ones, if they would."""
-    fields_now = {each.kind: each.names for each in new}
+    names_by_kind = {each.kind: each.names for each in new}
     for each in old:
-        now = fields_now.get(each.kind, each.names)
-        if each.form == "dataclass" and now[: len(each.names)] != each.names:
+        new_names = names_by_kind.get(each.kind, each.names)
+        if each.form == "dataclass" and new_names[: len(each.names)] != each.names:
             name = each.kind.removeprefix(".")
-            return f"{name}({', '.join(each.names)}) has become {name}({', '.join(now)})"
+            return f"{name}({', '.join(each.names)}) has become {name}({', '.join(new_names)})"
     return None
 
 
@@ -263,7 +265,9 @@ def _field_hints(cls: Any) -> dict[str, Any]:
     if not (options.frozen and options.eq and "__dataclass_params__" in vars(cls)):
         raise UnsupportedTypeError(name, "declare it with @dataclass(frozen=True)")
     if not cls.__eq__.__code__.co_filename.startswith("<"):  # Maps and digests use the fields
-        raise UnsupportedTypeError(name, "it needs the generated __eq__: normalize its fields")
+        raise UnsupportedTypeError(
+            name, "it needs the generated __eq__: remove the custom one, and normalize the fields"
+        )
     code = cls.__init__.__code__ if options.init else None
     parameters = code.co_varnames[1 : code.co_argcount + code.co_kwonlyargcount] if code else None
     if parameters is None or set(parameters) != set(field_names(cls)):
@@ -327,7 +331,7 @@ def _unpacker(cls: type, field_kinds: dict[Field[Any], Kinds]) -> Convert:
         value = f"{table}[{item}[0] if type({item}) is list else type({item})]({item})"
         items.append(item)
         arguments.append(f"{field.name}={item} if type({item}) in {plain} else {value}")
-        names[table], names[plain] = kinds, {each for each in PLAIN if kinds.get(each) is _same}
+        names[table], names[plain] = kinds, {each for each in PLAIN if kinds.get(each) is _identity}
     return _compile(
         f"if len(value) != {len(items)}: return with_defaults(value)",
         f"{', '.join(items)}, = value",
@@ -381,8 +385,10 @@ def _with_big_numbers(packed: Any) -> Any:
     """Encode integers too large for MessagePack in hex; Python limits the length of decimals."""
     if isinstance(packed, list):
         return [_with_big_numbers(each) for each in packed]
-    return [BIG, hex(packed)] if isinstance(packed, int) and packed not in SMALL else packed
+    return (
+        [BIG, hex(packed)] if isinstance(packed, int) and packed not in NATIVE_INTEGERS else packed
+    )
 
 
-def _same(value: Any) -> Any:
+def _identity(value: Any) -> Any:
     return value

@@ -72,4 +72,4 @@ def certified_name(transport: Any) -> str | None:
     name = dict(pair for each in certificate["subject"] for pair in each).get("commonName")
     authorities = transport.get_extra_info("sslcontext").get_ca_certs()
     is_direct = any(each["subject"] == certificate["issuer"] for each in authorities)
-    return name if is_direct else f"{name} according to an issuer that is not in ca.pem"
+    return name if is_direct else f"{name} (issued by a CA that is not in ca.pem)"

@@ -18,7 +18,7 @@ HEADER = struct.Struct("<II")
 MAX_HANDSHAKE_FRAME = 1 << 12  # bytes in the largest frame before the handshake
 USER_TIMEOUT = 5_000  # milliseconds without a TCP acknowledgement before a connection is closed
 MAX_UNSENT = 1 << 24  # bytes that may wait for a slow receiver
-LARGE = 1 << 16  # bytes: the growth of a buffer is reported above this size
+LARGE_BUFFER = 1 << 16  # bytes: the growth of a buffer is reported above this size
 
 
 def ignore(*_: object) -> None:
@@ -59,8 +59,8 @@ class Connection(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         """Buffer the data, and handle the complete frames."""
         self.inbox += data
-        self.take_frames()
-        if len(self.inbox) > LARGE:
+        self.process_input()
+        if len(self.inbox) > LARGE_BUFFER:
             self.on_buffer_growth()
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -81,7 +81,7 @@ class Connection(asyncio.Protocol):
 
     # Frames.
 
-    def take_frames(self) -> None:
+    def process_input(self) -> None:
         """Pass on the frames that are complete."""
         try:
             if len(self.inbox) > MAX_HANDSHAKE_FRAME:
@@ -127,7 +127,7 @@ class Connection(asyncio.Protocol):
         """Write the queued frames, small ones together, as long as the receiver keeps up."""
         while self.outbox and not (self.is_congested or self.transport.is_closing()):
             frames = bytearray()
-            while self.outbox and len(frames) < LARGE:
+            while self.outbox and len(frames) < LARGE_BUFFER:
                 content = self.outbox.popleft()
                 if isinstance(content, bytes):
                     self.unsent -= len(content)
@@ -156,7 +156,7 @@ class Connection(asyncio.Protocol):
         if self.is_paused and not self.is_closed:
             self.is_paused = False
             self.transport.resume_reading()
-            asyncio.get_running_loop().call_soon(self.take_frames)
+            asyncio.get_running_loop().call_soon(self.process_input)
 
     def close(self, reason: str = "") -> None:
         """End the connection now, after writing what the socket accepts without blocking."""

@@ -34,7 +34,7 @@ from paxiom.impl.runtime.network.listener import MAX_CLIENTS, Admit, share_of_de
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import CLOCK, Close, Failure, Open, Response, read_only
 
-FROM_CLIENT, FROM_NODE = MAX_OPERATION + MAX_HANDSHAKE_FRAME, 1 << 30  # bytes in the largest frame
+MAX_CLIENT_FRAME, MAX_PEER_FRAME = MAX_OPERATION + MAX_HANDSHAKE_FRAME, 1 << 30  # bytes
 MAX_BUFFERED = 1 << 27  # bytes in the buffers of all clients
 WINDOW = 128  # requests of one connection that are unanswered, or whose responses are unsent
 MAX_NAME = 64  # characters in the name of a session
@@ -47,7 +47,7 @@ class Gateway:
     """Authorizes new connections, and passes them to the ``handlers`` of their groups.
 
     ``nodes`` has the address of every node that is or was a member; ``on_hello`` is called when
-    such a node connects. With TLS (``is_certified``), a certificate identifies a node if its common
+    such a node connects. With TLS (``uses_tls``), a certificate identifies a node if its common
     name is in ``nodes``, and a client otherwise.
     """
 
@@ -60,11 +60,11 @@ class Gateway:
         on_hello: Callable[[Hello], object],
         handlers: Sequence["GroupHandler"],
         *,
-        is_certified: bool,
+        uses_tls: bool,
     ) -> None:
         self.cluster, self.node, self.directory = cluster, node, directory
         self.nodes, self.on_hello, self.handlers = nodes, on_hello, handlers
-        self.is_certified = is_certified
+        self.uses_tls = uses_tls
         self.decode_hello = cluster.codec.decoder(Hello)
         self.peers: dict[tuple[NodeId, int], Connection] = {}  # one for each node and group
 
@@ -74,7 +74,7 @@ class Gateway:
         return [each for handler in self.handlers for each in handler.clients if not each.is_closed]
 
     def accept(self, admit: Admit) -> Connection:
-        """Return the protocol of a new connection, which calls ``admit`` after its handshake."""
+        """Return a new Connection, which calls ``admit`` once its handshake has ended."""
         connection = Connection()
         connection.receive, connection.closed = (
             partial(self.greet, connection, admit),
@@ -89,8 +89,8 @@ class Gateway:
 
     def greet(self, connection: Connection, admit: Admit, content: bytes) -> None:
         """Handle the Hello."""
-        hello, certified = self.decode_hello(content), certified_name(connection.transport)
-        if reason := self.rejection(hello, certified):
+        hello, common_name = self.decode_hello(content), certified_name(connection.transport)
+        if reason := self.rejection(hello, common_name):
             connection.send(self.cluster.codec.encode(Refusal(reason)))
             connection.close(reason)
             return
@@ -101,28 +101,28 @@ class Gateway:
                 old.close()
             self.peers[hello.node, hello.group] = connection
             connection.max_frame, connection.receive = (
-                FROM_NODE,
+                MAX_PEER_FRAME,
                 partial(handler.from_node, hello.node),
             )
         else:
-            connection.max_frame, connection.on_buffer_growth = FROM_CLIENT, self.limit_memory
-            is_admin = not self.is_certified or certified in self.nodes
+            connection.max_frame, connection.on_buffer_growth = MAX_CLIENT_FRAME, self.limit_memory
+            is_admin = not self.uses_tls or common_name in self.nodes
             handler.welcome(connection, self.nodes, is_admin=is_admin)
         admit()
 
-    def rejection(self, hello: Hello, certified: str | None) -> str | None:
+    def rejection(self, hello: Hello, common_name: str | None) -> str | None:
         """Return the reason to reject a connection, or None."""
         node, cluster = hello.node, str(self.cluster)
         if hello.version != VERSION:
-            return f"{self.node} uses version {VERSION} of the protocol, not {hello.version}"
+            return f"{self.node} uses version {VERSION} of the wire format, not {hello.version}"
         if hello.group not in range(len(self.handlers)):
             return f"{cluster} has no group {hello.group}"
         if node is None:
             limit = share_of_descriptors(2, MAX_CLIENTS)
             is_full = len(self.clients) >= limit
             return f"{self.node} has reached its limit of {limit} clients" if is_full else None
-        if self.is_certified and certified != node:
-            return f"the certificate is for {certified}, not for {node}"
+        if self.uses_tls and common_name != node:
+            return f"the certificate is for {common_name}, not for {node}"
         if hello.cluster != cluster:
             return f"{self.node} belongs to another cluster: {cluster}"
         if node not in self.nodes or node == self.node:
@@ -160,21 +160,21 @@ class GroupHandler:
         self.decode = cluster.codec.decoder(cluster.message)
         operation, *others = hints_of(cluster.service)
         self.operations = tuple(each.kind for each in Codec(operation).schemas())
-        self.strict = Codec(operation, *others, Open, Close)
-        self.decode_operation = self.strict.decoder(Union[operation, Open, Close])  # noqa: UP007 - Any has no |
+        self.strict_codec = Codec(operation, *others, Open, Close)
+        self.decode_operation = self.strict_codec.decoder(Union[operation, Open, Close])  # noqa: UP007 - Any has no |
         self.decode_query = cluster.codec_of_clients.decoder(StatusRequest | ConfChange)
         self.clients: dict[Connection, ClientState] = {}
-        self.paused: dict[Connection, None] = {}  # in order, until the server has capacity
+        self.paused: dict[Connection, None] = {}  # clients waiting for server capacity, in order
 
     def welcome(
         self, connection: Connection, nodes: Mapping[NodeId, str], *, is_admin: bool
     ) -> None:
         """Send a client the Welcome, and handle its messages from now on."""
         members = (node for node, _ in self.server.driver.members)
-        known = tuple((node, nodes[node]) for node in members if node in nodes)
+        addresses = tuple((node, nodes[node]) for node in members if node in nodes)
         cluster = self.cluster
         types = cluster.codec_of_service.schemas(), self.operations
-        welcome = Welcome(cluster.name, known, *types, cluster.log.nodes, cluster.groups)
+        welcome = Welcome(cluster.name, addresses, *types, cluster.log.nodes, cluster.groups)
         self.clients[connection] = ClientState(is_admin)
         connection.receive = partial(self.from_client, connection)
         connection.on_flush = connection.on_large_input = partial(self.throttle, connection)
@@ -205,7 +205,7 @@ class GroupHandler:
         """Pass a request to the server, if it is valid."""
         if client == CLOCK or len(client) > MAX_NAME:
             raise MalformedError("invalid session name")
-        operation, problem = self.validated(content)
+        operation, problem = self.validate_operation(content)
         if problem:
             self.respond(connection, Response(client, number, problem))
         else:
@@ -213,11 +213,11 @@ class GroupHandler:
             size = len(content) + len(client)
             self.server.request(Request(client, number, operation), connection, size)
 
-    def validated(self, content: Raw) -> tuple[Any, OtherGroup | Failure | None]:
+    def validate_operation(self, content: Raw) -> tuple[Any, OtherGroup | Failure | None]:
         """Decode an operation; return it with the error or redirect to respond with, if any."""
         try:
             operation = self.decode_operation(content)
-            self.strict.check(operation)
+            self.strict_codec.check(operation)
         except MalformedError as error:
             return None, Failure.of(TypeError(f"the service has no such operation ({error})"))
         except UnsupportedTypeError as error:
@@ -255,7 +255,7 @@ class GroupHandler:
         """Return the result of a stale read."""
         if (node := self.server.node) in self.cluster.witnesses:
             return Failure("LookupError", f"{node} is a witness, without data: ask another node")
-        operation, problem = self.validated(content)
+        operation, problem = self.validate_operation(content)
         return problem or self.server.read_stale(operation)
 
     def respond(self, connection: Connection | None, response: ToClient) -> None:
@@ -269,7 +269,7 @@ class GroupHandler:
     # Backpressure.
 
     def throttle(self, connection: Connection) -> None:
-        """Read from a client only while both its window and the server have capacity."""
+        """Pause a client while it has ``WINDOW`` outstanding requests, or the server is full."""
         client = self.clients.get(connection)
         if client is None:
             return

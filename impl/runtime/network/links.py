@@ -16,10 +16,7 @@ from paxiom.impl.runtime.ports import Random
 
 log = logging.getLogger("paxiom")
 
-MIN_BACKOFF, MAX_BACKOFF = (
-    0.05,
-    1.0,
-)  # seconds until the next attempt to connect, at first and at most
+MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # seconds between attempts to connect
 
 decode_refusal = Codec(Refusal).decoder(Refusal)
 
@@ -87,7 +84,7 @@ class Link:
         self.certificates = certificates
         self.connection: Connection | None = None
         self.peer_connected = asyncio.Event()  # set when the peer connects; ends the backoff
-        self.lost = 0  # messages
+        self.lost = 0  # the number of dropped messages
 
     def send(self, content: bytes) -> None:
         """Send a message, or drop it: the protocol tolerates that."""
@@ -98,20 +95,20 @@ class Link:
 
     async def maintain(self) -> None:
         """Reconnect forever."""
-        pause, last = MIN_BACKOFF, ""
+        backoff, last_reason = MIN_BACKOFF, ""
         while True:
             start = time.monotonic()
             reason = await self.connect()
-            pause = (
+            backoff = (
                 MIN_BACKOFF
                 if time.monotonic() > start + MAX_BACKOFF
-                else min(2 * pause, MAX_BACKOFF)
+                else min(2 * backoff, MAX_BACKOFF)
             )
-            if pause == MAX_BACKOFF and reason != last:
+            if backoff == MAX_BACKOFF and reason != last_reason:
                 log.warning("%s cannot be reached: %s", self.node, reason)
-                last = reason
+                last_reason = reason
             with suppress(TimeoutError):
-                async with asyncio.timeout(self.random.uniform(pause / 2, pause)):
+                async with asyncio.timeout(self.random.uniform(backoff / 2, backoff)):
                     await self.peer_connected.wait()
             self.peer_connected.clear()
 
@@ -124,7 +121,7 @@ class Link:
             return error.strerror or str(error) or "timed out"
         if self.certificates and (name := certified_name(connection.transport)) != self.node:
             connection.close()
-            return f"the certificate there is for {name}"
+            return f"the certificate at that address is for {name}"
         closed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         connection.closed = lambda reason: None if closed.done() else closed.set_result(reason)
         connection.receive = lambda content: connection.close(decode_refusal(content).reason)

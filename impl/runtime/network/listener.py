@@ -1,7 +1,7 @@
 """Accepting connections, within a budget of file descriptors.
 
 asyncio's own servers accept without limit, before any handshake. Here a connection is *pending*
-until its protocol admits it. A pending connection has a deadline, and the oldest is closed to make
+until its handshake succeeds. A pending connection has a deadline, and the oldest is closed to make
 room for a new one, so unauthenticated peers can neither exhaust the descriptors nor lock out new
 connections.
 """
@@ -38,13 +38,17 @@ class Listener:
     def __init__(self) -> None:
         self.loop = asyncio.get_running_loop()
         self.sockets: list[socket.socket] = []
-        self.pending: dict[asyncio.Task[None], bool] = {}  # oldest first; whether being closed
+        self.pending: dict[asyncio.Task[None], bool] = {}  # oldest first; True while closing
         self.retries: dict[socket.socket, asyncio.TimerHandle] = {}
 
     def listen(
         self, address: str, protocol: Callable[[Admit], Connection], tls: SSLContext | None = None
     ) -> None:
-        """Accept at ``address``. ``protocol`` gets the function that ends the pending state."""
+        """Listen on ``address``.
+
+        ``protocol`` creates each Connection. Its argument is a callback that admits the connection,
+        which is then no longer pending.
+        """
         servers, problem = [], OSError()
         try:
             candidates = socket.getaddrinfo(*parse(address), type=socket.SOCK_STREAM)
@@ -68,7 +72,7 @@ class Listener:
     def accept(
         self, server: socket.socket, protocol: Callable[[Admit], Connection], tls: SSLContext | None
     ) -> None:
-        """Accept only one connection per call, so that evicted connections close in time."""
+        """Accept one connection; only one, so that an evicted one closes before the next call."""
         try:
             accepted, _ = server.accept()
         except (BlockingIOError, ConnectionError):
@@ -137,7 +141,7 @@ class Scrape(Connection):
         super().__init__()
         self.page, self.closed = page, lambda _: admit()
 
-    def take_frames(self) -> None:
+    def process_input(self) -> None:
         """Respond once the request is complete."""
         if b"\r\n\r\n" in self.inbox:
             is_metrics = self.inbox.startswith(b"GET /metrics ")

@@ -1,9 +1,10 @@
-"""The chain of arguments from an implementation to its safety.
+"""The chain of arguments, in five links, that shows an implementation to be safe.
 
 1. The code refines a spec: by model checking, within bounds.
 2. The spec is safe: by SMT solvers, for any number of nodes.
 3. The spec's quorum axioms hold: by cardinality theorems, for any number of nodes.
-4. The spec refines consensus or a replicated log, if a mapping exists: for any number of nodes.
+4. The spec refines consensus or a replicated log: by SMT solvers, for any number of nodes. This
+   link is omitted if the spec has no refinement mapping to either.
 5. The model's own properties hold: by a second search, within bounds.
 
 Each link states its claim and its assumptions. The chain holds if every link does.
@@ -156,7 +157,7 @@ def proved_links(scope: Scope, options: Options, progress: CounterFactory) -> It
     yield ChainLink(
         title="the spec is safe",
         claim=f"In every state that {system.name} reaches, {safety}",
-        scope=_any_number(system),
+        scope=_unbounded_scope(system),
         assumed=["the axioms of the spec (link 3)", INDUCTION, SOLVERS],
         verdict=FROM_PROOF.get(proofs.verdict, ChainVerdict.FAILED),
         seconds=proofs.seconds,
@@ -171,8 +172,8 @@ def proved_links(scope: Scope, options: Options, progress: CounterFactory) -> It
         yield _abstraction_link(system, abstraction, options, progress)
 
 
-def _any_number(system: System) -> str:
-    return f"any number of each of {', '.join(sort.__name__ for sort in system.sorts)}"
+def _unbounded_scope(system: System) -> str:
+    return f"any size of the sorts {', '.join(sort.__name__ for sort in system.sorts)}"
 
 
 def _axioms_link(scope: Scope, progress: CounterFactory, *, cross_check: bool) -> ChainLink:
@@ -208,8 +209,8 @@ def _axiom(scope: Scope, name: str, *, cross_check: bool) -> Axiom:
     elif reason in THEOREMS:
         unproved = quorum_mismatch(formula, THEOREMS[reason], scope)
     else:
-        unknown = f"no theorem is called {reason!r}" if reason else "it names no theorem"
-        unproved = f"{unknown}; paxiom prove quorum --show lists the names for @axiom(because=...)"
+        problem = f"no theorem is called {reason!r}" if reason else "it names no theorem"
+        unproved = f"{problem}; paxiom prove quorum --show lists the names for @axiom(because=...)"
     theorem, verdict = None, ChainVerdict.ASSUMED if unproved else ChainVerdict.HOLDS
     if reason in THEOREMS and not unproved:
         theorem = prove_one(THEOREMS[reason], cross_check=cross_check)
@@ -242,7 +243,7 @@ def _abstraction_link(
         title=f"the spec refines {name}",
         claim=f"Every initial state of {system.name} is an initial state of {name}, and each of "
         f"its steps is a step of {name} or a stuttering step.",
-        scope=_any_number(system),
+        scope=_unbounded_scope(system),
         assumed=["the invariants of the spec (link 2)", INDUCTION, SOLVERS],
         verdict=FROM_PROOF.get(proofs.verdict, ChainVerdict.FAILED),
         seconds=proofs.seconds,

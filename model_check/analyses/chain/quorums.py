@@ -5,10 +5,10 @@ from collections.abc import Callable
 from typing import Final
 
 from paxiom.model_check.analyses.chain.records import (
-    LooserRule,
     ProofVerdict,
     QuorumProofs,
     Theorem,
+    WeakenedTheorem,
     worst,
 )
 from paxiom.model_check.analyses.chain.specs import CROSS_CHECK
@@ -50,7 +50,7 @@ def prove_quorums(
 def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
     """Prove a theorem, and check that it is tight: false if any hypothesis is weakened by 1."""
     proof = prove(statement, cross_check=cross_check)
-    looser = [_loosened(statement, index) for index in range(len(statement.hypotheses))]
+    looser = [_prove_weakened(statement, index) for index in range(len(statement.hypotheses))]
     outcomes = {each.outcome for each in looser}
     verdict = worst(
         {ProofVerdict(proof.outcome), CROSS_CHECK[proof.cross_check] or ProofVerdict.PROVED}
@@ -73,10 +73,10 @@ def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
     )
 
 
-def _loosened(statement: Statement, index: int) -> LooserRule:
+def _prove_weakened(statement: Statement, index: int) -> WeakenedTheorem:
     looser = statement.loosened(index)
     proof = prove(looser)
-    return LooserRule(
+    return WeakenedTheorem(
         rule=format_conjunction(statement.hypotheses[index]),
         loosened=format_conjunction(looser.hypotheses[index]),
         outcome=ProofVerdict(proof.outcome),

@@ -18,7 +18,7 @@ class ProofVerdict(StrEnum):
 
     REFUTED = "refuted"
     VACUOUS = "vacuous"  # proved, but only vacuously
-    AUDIT_DIFFERS = "audit differs"  # a spec is wrong about which guards are needed
+    AUDIT_DIFFERS = "audit differs"  # the audit contradicts what the spec declares as needed
     NOT_TIGHT = "not tight"  # a theorem still holds with a weakened hypothesis
     INTERRUPTED = "interrupted"
     UNKNOWN = "unknown"
@@ -54,10 +54,10 @@ class ProofRecord(Struct, frozen=True, kw_only=True):
     cross_check: ProofVerdict | None  # of cvc5, if it was used
     seconds: float
     resources: int  # units of Z3's rlimit
-    seeds: int  # further seeds with which it was proved
+    seeds: int  # the number of additional solver seeds with which it was proved
     reason: str  # why the solver returned unknown
     cycle: list[str]  # a cycle in the quantifier alternation graph; empty for an EPR obligation
-    counterexample: list[tuple[str, str]]  # labels and lines
+    counterexample: list[tuple[str, str]]  # (label, text) rows
 
     @property
     def holds(self) -> bool:
@@ -106,7 +106,7 @@ class SpecProofs(Struct, frozen=True, kw_only=True):
 # --- quorums -----------------------------------------------------------------------------------
 
 
-class LooserRule(Struct, frozen=True, kw_only=True):
+class WeakenedTheorem(Struct, frozen=True, kw_only=True):
     """A variant of a theorem with one hypothesis weakened; it should have a counterexample."""
 
     rule: str
@@ -127,7 +127,7 @@ class Theorem(Struct, frozen=True, kw_only=True):
     cross_check: ProofVerdict | None  # of cvc5, if it was used
     seconds: float
     counterexample: str
-    looser: list[LooserRule]
+    looser: list[WeakenedTheorem]
 
     @property
     def tight(self) -> bool:

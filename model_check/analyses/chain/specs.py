@@ -31,7 +31,7 @@ CROSS_CHECK: Mapping[SatResult | None, ProofVerdict | None] = {
     SatResult.SAT: ProofVerdict.REFUTED,
     SatResult.UNKNOWN: ProofVerdict.UNKNOWN,
 }
-POSSIBLE = {SatResult.SAT: True, SatResult.UNSAT: False, SatResult.UNKNOWN: None}
+IS_SATISFIABLE = {SatResult.SAT: True, SatResult.UNSAT: False, SatResult.UNKNOWN: None}
 
 
 def prove_spec(
@@ -59,12 +59,12 @@ def prove_spec(
         goals, attempts = tuple(obligations(system)), prove_all(system, options)
     complete = True
     try:
-        _collect(map(_proof, attempts), proofs, progress(name, "obligations"))
+        _collect(map(_proof_record, attempts), proofs, progress(name, "obligations"))
         if not abstraction:
             results = vacuity.checks(system, LIMITS, workers)
-            _collect(map(_check, results), checks, progress(name, "checks"))
+            _collect(map(_vacuity_record, results), checks, progress(name, "checks"))
         if audit and all(each.holds for each in proofs):
-            omitted = map(_omission, auditing.audit(system, LIMITS, workers))
+            omitted = map(_omission_record, auditing.audit(system, LIMITS, workers))
             _collect(omitted, omissions, progress(name, "formulas omitted"))
     except KeyboardInterrupt:
         complete = False
@@ -99,20 +99,20 @@ def _verdict(
 ) -> ProofVerdict:
     outcomes = {each.verdict for each in proofs} | {each.cross_check for each in proofs}
     possible = {each.possible for each in checks}
-    undeclared = {each.needed for each in omissions if not each.as_declared}
+    unexpected = {each.needed for each in omissions if not each.as_declared}
     if ProofVerdict.REFUTED in outcomes:
         return ProofVerdict.REFUTED
     if False in possible:
         return ProofVerdict.VACUOUS
-    if undeclared - {None}:
+    if unexpected - {None}:
         return ProofVerdict.AUDIT_DIFFERS
     if not complete:
         return ProofVerdict.INTERRUPTED
-    unknown = ProofVerdict.UNKNOWN in outcomes or None in possible | undeclared
+    unknown = ProofVerdict.UNKNOWN in outcomes or None in possible | unexpected
     return ProofVerdict.UNKNOWN if unknown else ProofVerdict.PROVED
 
 
-def _proof(proof: proving.Proof) -> ProofRecord:
+def _proof_record(proof: proving.Proof) -> ProofRecord:
     counterexample = proof.counterexample
     return ProofRecord(
         name=proof.obligation.name,
@@ -127,17 +127,17 @@ def _proof(proof: proving.Proof) -> ProofRecord:
     )
 
 
-def _check(check: vacuity.Check) -> VacuityRecord:
+def _vacuity_record(check: vacuity.Check) -> VacuityRecord:
     trace = list(check.trace.lines()) if check.trace else []
-    return VacuityRecord(name=check.name, possible=POSSIBLE[check.answer], trace=trace)
+    return VacuityRecord(name=check.name, possible=IS_SATISFIABLE[check.answer], trace=trace)
 
 
-def _omission(omission: auditing.Omission) -> OmissionRecord:
+def _omission_record(omission: auditing.Omission) -> OmissionRecord:
     return OmissionRecord(
         kind=omission.kind,
         name=omission.name,
         formula=omission.formula,
-        needed=POSSIBLE[omission.answer],
+        needed=IS_SATISFIABLE[omission.answer],
         as_declared=omission.as_declared,
         breaks=omission.breaks,
     )

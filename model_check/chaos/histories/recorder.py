@@ -4,7 +4,7 @@ from dataclasses import dataclass, fields, is_dataclass, replace
 from math import inf
 from typing import Any
 
-from paxiom.impl.runtime.cluster import Checked
+from paxiom.impl.runtime.cluster import ValidatedService
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.service import Service, attempt
 from paxiom.model_check.chaos.histories.history import RETURNED_FALSE, SECOND, Event
@@ -49,7 +49,7 @@ class Recorder:
     """
 
     def __init__(self, service: Service, codec: Codec | None = None) -> None:
-        self.service = CatchingService(Checked(service, codec) if codec else service)
+        self.service = CatchingService(ValidatedService(service, codec) if codec else service)
         self.key_of = getattr(service, "key", lambda _: None)
         self.events: list[Event] = []
         self.calls: dict[int, Recorded] = {}

@@ -10,7 +10,7 @@ from typing import Annotated
 from msgspec import to_builtins
 from rich.text import Text
 
-from paxiom.model_check.analyses.point_of_no_return import no_return
+from paxiom.model_check.analyses.point_of_no_return import find_point_of_no_return
 from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import (
@@ -78,7 +78,7 @@ def check(
                 f"{result.violation.name!r} is a temporal property: it has no point of no return"
             )
         else:
-            point = no_return(instance, result.violation)
+            point = find_point_of_no_return(instance, result.violation)
 
     save_trace(output, record.trace, lambda trace: page_of(trace, point))
     suite = suite_of(

@@ -6,7 +6,7 @@ from cyclopts import Parameter
 from rich.text import Text
 
 from paxiom.model_check.analyses import rules
-from paxiom.model_check.analyses.point_of_no_return import no_return
+from paxiom.model_check.analyses.point_of_no_return import find_point_of_no_return
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.analyses.replay import compare_replay
 from paxiom.model_check.cli.commands.bugs import show_bug
@@ -71,7 +71,7 @@ def _explain_overrides(
         show(lambda width: [Text(), *result_lines(record, width)])
         return exit_code(result.verdict.value, result.stopped) or VIOLATED
     comparison = compare_replay(original, trace)
-    point = no_return(model, result.violation)
+    point = find_point_of_no_return(model, result.violation)
     traces = (
         TitledTrace(title=model.name, document=trace),
         TitledTrace(title="with the rule", document=comparison.document, taken=comparison.taken),

@@ -10,7 +10,7 @@ from paxiom.impl.zab import (
     Follower,
     History,
     Leader,
-    Named,
+    Nominee,
     Peer,
     Prospective,
     Report,
@@ -154,8 +154,8 @@ class CommitsFullHistory(Zab):
 class PicksPromisedEpoch(Zab):
     """A leader proposes an epoch that others may have promised already."""
 
-    def next_epoch(self, named: Named) -> int:
-        return min(promised for _, promised in named.promises) + 1
+    def next_epoch(self, nominee: Nominee) -> int:
+        return min(promised for _, promised in nominee.promises) + 1
 
 
 @bugs.add("ZB02", violates=SAFETY, length=16, found_at=TWO_LEADERS, missed_at={"leaders": 1})
@@ -372,5 +372,5 @@ class FollowsAnyLeader(Zab):
 class PicksEpochAlone(Zab):
     """A leader picks an epoch without a quorum. Nodes that have already promised it reject it."""
 
-    def may_pick_epoch(self, named: Named) -> bool:
+    def may_pick_epoch(self, nominee: Nominee) -> bool:
         return True

@@ -18,7 +18,7 @@ ENTRIES = 200  # more than a leader retains for lagging followers
 
 
 def test_a_lagging_node_gets_a_large_snapshot(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(chunks, "SIZE", 1_000)
+    monkeypatch.setattr(chunks, "CHUNK_BYTES", 1_000)
     store = Cluster(cluster(KeyValueStore(), "kv", NODES).replicated)
     store.is_lost = lambda send: send.to == N3
     store.fire(N1, Timer.ELECTION)
@@ -33,6 +33,6 @@ def test_a_lagging_node_gets_a_large_snapshot(monkeypatch: pytest.MonkeyPatch) -
     sent = [each.message for _, each in store.effects if isinstance(each, Send)]
     parts = [each.chunk for each in sent if isinstance(each, InstallSnapshot) and each.chunk]
     assert len(parts) > 1
-    assert max(map(len, parts)) == chunks.SIZE
+    assert max(map(len, parts)) == chunks.CHUNK_BYTES
     assert store.nodes[N3].machine == store.nodes[N1].machine
     assert len(store.nodes[N3].machine.machine) == ENTRIES - 1

@@ -129,10 +129,10 @@ def test_the_log_is_compacted_when_its_file_is_full(
 ) -> None:
     monkeypatch.setattr(Scripted, "timers", lambda *_: (SNAPSHOT,))
     monkeypatch.setattr(Scripted, "fire", lambda _, state, timer: Step(state, (Persist(timer),)))
-    driver.add(Receive(N2, (Persist("a" * 3 * Journal.small),)))
+    driver.add(Receive(N2, (Persist("a" * 3 * Journal.min_size),)))
     world.advance(99)
     world.sync()
-    assert driver.journal.record == "a" * 3 * Journal.small
+    assert driver.journal.record == "a" * 3 * Journal.min_size
     driver.add(Receive(N2, (Persist("b"),)))
     world.advance(0)
     world.sync()

@@ -64,7 +64,7 @@ def test_all_groups_get_keys() -> None:
 def test_keys_that_may_differ_between_processes_are_rejected(key: Any) -> None:
     refused = group_of(Countable(), Get(key), 2)
     assert isinstance(refused, Failure)
-    assert f"has the key {key!r}, and not text, bytes or an integer" in refused.reason
+    assert f"has the key {key!r}, which is not a str, bytes or an int" in refused.reason
 
 
 # --- one journal ----------------------------------------------------------------------------------
@@ -153,7 +153,9 @@ def test_clients_find_the_groups(tmp_path: Path) -> None:
     async def write() -> None:
         async with running(store, *configs), connect(Countable, *addresses.values()) as client:
             await asyncio.gather(*(client.call(Put(f"k{at}", str(at))) for at in range(30)))
-            with pytest.raises(OperationError, match=r"Count\(\) has the key None, and not text"):
+            with pytest.raises(
+                OperationError, match=r"Count\(\) has the key None, which is not a str"
+            ):
                 await client.call(Count())
 
     async def read() -> None:

@@ -65,7 +65,7 @@ records = st.builds(
 def test_the_file_may_be_truncated_anywhere(written: list[Stable], limit: int, cut: int) -> None:
     """A crash during the last write leaves the previous record, and the journal continues."""
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(Journal, "small", limit)
+        patched.setattr(Journal, "min_size", limit)
         disk = Memory()
         first, before = journal(disk), b""
         for record in written:

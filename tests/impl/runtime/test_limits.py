@@ -218,7 +218,7 @@ def test_a_client_that_never_reads_holds_little_memory(tmp_path: Path, *, is_sta
             connect(KeyValueStore, where.listen) as store,
         ):
             await store.call(Put("x", "v" * 1_000_000))
-            session = Client(store.channel().core.idle[0].client)
+            session = Client(store.channel().core.idle_sessions[0].client)
             greedy = await raw_client(where.listen)
             greedy.pause()
             for number in range(2, 1_000):
@@ -251,7 +251,7 @@ def test_requests_repeated_on_another_connection_do_not_block_the_first(
             for line in lines:
                 for number in (1, 2):
                     line.send(encode(Request(Client("twice"), number, Get("x"))))
-            await until(lambda: node.status().answered >= 2)
+            await until(lambda: node.status().completed_requests >= 2)
             for line in lines:
                 line.close()
             await asyncio.wait_for(until(lambda: not node.gateway.clients), 10)
@@ -278,7 +278,7 @@ def test_a_full_server_takes_no_large_request_from_any_connection(
                 submit()
 
             monkeypatch.setattr(own, "submit", measured)
-            await until(lambda: own.answered == 8)
+            await until(lambda: own.completed_requests == 8)
 
     asyncio.run(run())
     assert max(seen) == 1

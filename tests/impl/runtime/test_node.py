@@ -132,7 +132,7 @@ def test_each_call_counts_once_though_the_leader_stops(
 @pytest.mark.thorough
 def test_a_lagging_node_gets_a_snapshot(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The others no longer have the entries that it missed."""
-    monkeypatch.setattr(Journal, "small", 2_000)
+    monkeypatch.setattr(Journal, "min_size", 2_000)
     names = node_ids(3)
     cluster = with_short_timeouts(names)
     addresses = dict(zip(names, free_addresses(3), strict=True))
@@ -271,7 +271,7 @@ def test_prometheus_finds_the_metrics(tmp_path: Path) -> None:
             assert f"Content-Length: {len(body)}\r\n" in head
             found = dict(line.rsplit(" ", 1) for line in body.splitlines() if line[0] != "#")
             assert found["paxiom_leads"] == "1"
-            assert int(found["paxiom_answered_total"]) >= 2, "a session, and Put"
+            assert int(found["paxiom_completed_requests_total"]) >= 2, "a session, and Put"
             assert (
                 found["paxiom_sync_seconds_count"] == found['paxiom_sync_seconds_bucket{le="+Inf"}']
             )
@@ -380,7 +380,7 @@ def test_a_damaged_journal_is_left_alone(tmp_path: Path) -> None:
     content = file.read_bytes()
     broken = content[:50] + bytes([content[50] ^ 1]) + content[51:]
     file.write_bytes(broken)
-    assert "is corrupt. Do not repair it: n1 may have acknowledged what is lost" in refused(
+    assert "is corrupt. Do not repair it: n1 may have acknowledged the lost records" in refused(
         data, cluster
     )
     assert file.read_bytes() == broken
@@ -430,7 +430,7 @@ def test_nodes_have_the_names_in_their_certificates(tmp_path: Path, certificates
         (address,) = free_addresses(1)
         async with running(with_short_timeouts(), config(tmp_path / "data", address, own)):
             link = Link(N2, address, b"", Random(1), other)  # noqa: S311 - only for the backoff
-            assert await link.connect() == "the certificate there is for n1"
+            assert await link.connect() == "the certificate at that address is for n1"
 
     asyncio.run(run())
 

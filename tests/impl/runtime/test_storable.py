@@ -225,5 +225,5 @@ def test_generated_states_survive_snapshot_restart_and_failover(typed: Typed, da
                     assert exactly(state_of(node)) == exactly(tuple(acknowledged))
 
     with TemporaryDirectory() as directory, pytest.MonkeyPatch.context() as patched:
-        patched.setattr(Journal, "small", 500)
+        patched.setattr(Journal, "min_size", 500)
         asyncio.run(run(Path(directory)))

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, no_return
+from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, find_point_of_no_return
 from paxiom.model_check.explore.engine import explore as explore_natively
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.rerun import violation_at_end
@@ -27,7 +27,7 @@ pytestmark = pytest.mark.thorough
 
 V = TypeVar("V")
 BAD = 9
-STATES_MAX = 500  # limit for the brute-force search
+MAX_STATES = 500  # limit for the brute-force search
 
 
 @dataclass(frozen=True)
@@ -92,7 +92,7 @@ def along(model: Model, path: list[int]) -> Violation:
 def test_hand_made_graphs(edges: str, path: list[int], step: int) -> None:
     model = walking((int(edge[0]), int(edge[1])) for edge in edges.split())
 
-    found = no_return(model, along(model, path))
+    found = find_point_of_no_return(model, along(model, path))
     assert (found.step, found.doomed) == (step, step)
     assert found.states <= len({*edges.replace(" ", "")})
 
@@ -101,8 +101,8 @@ def test_a_pruned_step_is_not_an_escape() -> None:
     edges = [(0, 1), (1, 2), (2, 9), (1, 30)]
     free, tight = walking(edges), walking(edges, (Bound("small", lambda state: state <= BAD),))
 
-    assert no_return(free, along(free, [0, 1, 2, 9])).step == 2
-    assert no_return(tight, along(tight, [0, 1, 2, 9])).step == 0
+    assert find_point_of_no_return(free, along(free, [0, 1, 2, 9])).step == 2
+    assert find_point_of_no_return(tight, along(tight, [0, 1, 2, 9])).step == 0
 
 
 @given(st.frozensets(st.tuples(st.integers(0, 7), st.integers(0, 9)), min_size=6, max_size=24))
@@ -116,7 +116,7 @@ def test_random_graphs_match_the_definition(
 
     path = [0, *(step.outcome.local.state for step in violation.trace.steps)]
     doomed = [at for at, vertex in enumerate(path) if is_doomed(graph(edges), vertex)]
-    assert no_return(model, violation).step == doomed[0]
+    assert find_point_of_no_return(model, violation).step == doomed[0]
     assert doomed == list(range(doomed[0], len(path)))
 
 
@@ -148,7 +148,7 @@ def test_random_protocols_match_the_definition(model: Model, steps: int) -> None
     """Restricted to protocols that have a violation and a small state space."""
     assert isinstance(model.protocol, TableProtocol)
     model = replace(model, protocol=replace(model.protocol, steps=steps))
-    violation = explore(model, max_states=STATES_MAX).violation
+    violation = explore(model, max_states=MAX_STATES).violation
     if violation is None or not violation.trace.steps:
         return
     edges = everything(model, violation)
@@ -157,7 +157,7 @@ def test_random_protocols_match_the_definition(model: Model, steps: int) -> None
     event("compared")
     run = [violation.trace.initial, *(step.target for step in violation.trace.steps[:-1])]
     doomed = [at for at, state in enumerate(run) if is_doomed(edges, state)]
-    assert no_return(model, violation).step == min(doomed, default=len(run))
+    assert find_point_of_no_return(model, violation).step == min(doomed, default=len(run))
 
 
 def everything(model: Model, violation: Violation) -> dict[Hashable, set[Hashable]] | None:
@@ -174,7 +174,7 @@ def everything(model: Model, violation: Violation) -> dict[Hashable, set[Hashabl
                 if not fell and step.target and step.target not in found:
                     found[step.target] = set()
                     new.append(step.target)
-        if len(found) > STATES_MAX:
+        if len(found) > MAX_STATES:
             return None
     return found
 
@@ -183,7 +183,7 @@ def everything(model: Model, violation: Violation) -> dict[Hashable, set[Hashabl
 def test_an_undetermined_point_is_not_guessed(limit: int) -> None:
     """If the state limit is reached, only what is certain is reported."""
     model = walking([(0, 1), (1, 2), (2, 3), (3, 9), (3, 4), (4, 5), (5, 3), (0, 6)])
-    found = no_return(model, along(model, [0, 1, 2, 3, 9]), limit)
+    found = find_point_of_no_return(model, along(model, [0, 1, 2, 3, 9]), limit)
 
     assert found.states <= limit
     assert found.doomed >= 1
@@ -209,6 +209,6 @@ def test_of_p03_it_is_before_the_second_vote() -> None:
     violation = explore_natively(model).violation
     assert violation is not None
 
-    found = no_return(model, violation)
+    found = find_point_of_no_return(model, violation)
     assert found.step is not None
     assert 1 < found.step < 11

@@ -8,7 +8,12 @@ from typing import Any
 import pytest
 from hypothesis import assume, given
 
-from paxiom.model_check.analyses.replay import ReplayComparison, compared, replay, replayed
+from paxiom.model_check.analyses.replay import (
+    ReplayComparison,
+    compare_with_recorded,
+    replay,
+    rerun_recorded,
+)
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.rerun import TraceMismatchError
@@ -231,7 +236,7 @@ def test_an_error_in_a_users_file_names_its_line(paxiom: Run, mine: str) -> None
 
 def beside(model: Model, document: dict[str, Any]) -> ReplayComparison:
     free = unbounded(model, len(document["steps"]))
-    return compared(free, read(document), replayed(free, read(document)))
+    return compare_with_recorded(free, read(document), rerun_recorded(free, read(document)))
 
 
 @pytest.mark.parametrize("number", EACH_BUG)

@@ -15,7 +15,7 @@ from paxiom.impl.raft.core import Raft
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.runtime import client_core, digests
 from paxiom.impl.runtime.client_core import Call, ClientCore
-from paxiom.impl.runtime.cluster import Checked
+from paxiom.impl.runtime.cluster import ValidatedService
 from paxiom.impl.runtime.deploy import presets
 from paxiom.impl.runtime.digests import PERIOD, DivergedError
 from paxiom.impl.runtime.disk.journal import DamagedJournalError, Journal
@@ -126,7 +126,9 @@ def a_state_cannot_be_stored() -> None:
 
 
 def states_are_not_checked(patch: Patch) -> None:
-    patch.setattr(Checked, "apply", lambda self, *arguments: self.service.apply(*arguments))
+    patch.setattr(
+        ValidatedService, "apply", lambda self, *arguments: self.service.apply(*arguments)
+    )
 
 
 class Parser:
@@ -292,7 +294,7 @@ def clients_retry_in_a_new_session(patch: Patch) -> None:
 
     def careless(core: ClientCore, call: Call, operation: Any, answer: Response) -> None:
         if isinstance(answer.value, SessionExpired):
-            call.sends = 1
+            call.send_count = 1
         on_response(core, call, operation, answer)
 
     patch.setattr(ClientCore, "on_response", careless)
@@ -334,7 +336,7 @@ def data_is_resent_with_every_heartbeat(patch: Patch) -> None:
 def failover_with_a_follower_far_behind() -> None:
     """Writes resume within 3 s: 100 entries behind, at a round trip of 50 ms."""
     with Patch.context() as patch:
-        patch.setattr(ShortJournal, "small", Journal.small)  # or a snapshot would catch it up
+        patch.setattr(ShortJournal, "min_size", Journal.min_size)  # or a snapshot would catch it up
         scenario = Scenario()
         scenario.third.cut_power()
         for _ in range(100):

@@ -16,7 +16,7 @@ from paxiom.impl.paxos import Server as PaxosServer
 from paxiom.impl.protocol import Send
 from paxiom.impl.vr import Normal, Replica, ViewstampedReplication
 from paxiom.impl.vr import Timer as ViewTimer
-from paxiom.impl.zab import Named, Zab
+from paxiom.impl.zab import Nominee, Zab
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Delivery, Model, Network
@@ -60,9 +60,9 @@ class WaitsForTheNewView(ViewstampedReplication):
 class ProposesAPromisedEpoch(Zab):
     """A leader that proposes the highest epoch promised, which nobody promises again."""
 
-    def next_epoch(self, named: Named) -> int:
+    def next_epoch(self, nominee: Nominee) -> int:
         """Reuse the highest promised epoch."""
-        return max(1, *(promised for _, promised in named.promises))
+        return max(1, *(promised for _, promised in nominee.promises))
 
 
 class TriesOnePrimary(Pbft):

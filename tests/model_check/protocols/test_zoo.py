@@ -4,7 +4,7 @@ from inspect import signature
 
 import pytest
 
-from paxiom.model_check.analyses.replay import compared, replayed
+from paxiom.model_check.analyses.replay import compare_with_recorded, rerun_recorded
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
@@ -106,10 +106,10 @@ def test_a_recorded_counterexample_replays_only_without_the_rule(bug: Bug) -> No
     """Replay also detects the mutants whose search is too slow for CI."""
     recorded, correct = zoo_run(bug.number), bug.correct_model()
     document = read(recorded)
-    again = replayed(correct, document)
+    again = rerun_recorded(correct, document)
 
     assert (recorded["property"]["name"], len(recorded["steps"])) == (bug.violates, bug.length)
-    second = compared(correct, document, again)
+    second = compare_with_recorded(correct, document, again)
     assert second.diverges_at is not None or second.changed or again.mismatch
     assert again.violation is None
 

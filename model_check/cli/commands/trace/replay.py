@@ -2,7 +2,7 @@
 
 from rich.text import Text
 
-from paxiom.model_check.analyses.replay import compared, mismatch_text, replayed
+from paxiom.model_check.analyses.replay import compare_with_recorded, mismatch_text, rerun_recorded
 from paxiom.model_check.analyses.saved_model import as_recorded, model_of
 from paxiom.model_check.cli.commands.trace.show import TraceFile, read_trace
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
@@ -31,8 +31,8 @@ def replay(file: TraceFile, /, *model: ModelArgs, output: TraceOptions = TraceOp
     document = read_trace(file)
     with model_of(document.origin, model) as instance:
         unbounded_model = unbounded(as_recorded(instance, document), len(document.steps))
-        outcome = replayed(unbounded_model, document)
-        comparison = compared(unbounded_model, document, outcome)
+        outcome = rerun_recorded(unbounded_model, document)
+        comparison = compare_with_recorded(unbounded_model, document, outcome)
 
     def difference(width: int) -> list[Text]:
         if comparison.diverges_at is None:

@@ -5,7 +5,7 @@ from dataclasses import replace
 from rich.text import Text
 
 from paxiom.model_check.analyses.minimise_bounds import AXES, Shrinker, require_axes
-from paxiom.model_check.analyses.replay import replayed
+from paxiom.model_check.analyses.replay import rerun_recorded
 from paxiom.model_check.analyses.saved_model import as_recorded, family_of, model_of
 from paxiom.model_check.cli.commands.trace.show import TraceFile, read_trace
 from paxiom.model_check.cli.options import ModelArgs, Quiet, TraceOptions
@@ -56,7 +56,7 @@ def shrink(
         )
         require_axes(family, only)
         unbounded_model = unbounded(as_recorded(instance, document), len(document.steps))
-        violation = replayed(unbounded_model, document).violation
+        violation = rerun_recorded(unbounded_model, document).violation
         if violation is None:
             raise TraceMismatchError(
                 "this trace no longer violates anything: there is nothing to shrink"

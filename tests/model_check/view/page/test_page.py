@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from paxiom.model_check.analyses import bug_search as finding
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, no_return
+from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, find_point_of_no_return
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.traces.files import dumps
@@ -193,9 +193,9 @@ def test_the_point_of_no_return_of_a_bug_is_computed_once(
 
     def counted(model: Model, violation: Violation) -> PointOfNoReturn:
         asked.append(model.name)
-        return no_return(model, violation)
+        return find_point_of_no_return(model, violation)
 
-    monkeypatch.setattr(finding, "no_return", counted)
+    monkeypatch.setattr(finding, "find_point_of_no_return", counted)
 
     assert paxiom("bugs", "P13", "-q", "--html", "bug.html").code == 0
     assert asked == ["paxos"]
