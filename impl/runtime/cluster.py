@@ -69,9 +69,9 @@ class Cluster:
     @cached_property
     def replicated(self) -> Replicated:
         """The protocol whose nodes are replicas of the service, with sessions for its clients."""
-        checked = ValidatedService(self.service, self.codec_of_service)
+        validated = ValidatedService(self.service, self.codec_of_service)
         return DigestedReplicated(
-            log=self.log, service=self.sessions(service=checked, lifetime=LIFETIME)
+            log=self.log, service=self.sessions(service=validated, lifetime=LIFETIME)
         )
 
     @property

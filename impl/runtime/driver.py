@@ -294,9 +294,7 @@ class Driver(Generic[State]):
         """Note that ``node`` has received the last cumulative message."""
         sent = self.in_flight.pop(node, None)
         if sent and sent.has_data:
-            self.queued_cumulative.pop(
-                node, None
-            )  # the queued message would repeat the acknowledged data
+            self.queued_cumulative.pop(node, None)  # it would repeat the acknowledged data
 
     def on_probe(self, source: NodeId, probe: Probe | ProbeReply) -> None:
         """Handle a probe or its reply.

@@ -118,8 +118,8 @@ def require_quorum_loss(log: Membership, server: Server, alive: Mapping[NodeId, 
         status.leader not in (None, server.id) for status in alive.values() if not status.is_witness
     ):
         raise RefusedError(
-            f"the nodes that respond ({names}) may have a quorum: replace the failed nodes with "
-            "paxiom cluster member instead"
+            f"{names} responded, so the old cluster may have a quorum: replace the failed nodes "
+            "with paxiom cluster member instead"
         )
     for node, status in alive.items():
         if status.applied > server.last_index and not status.is_witness:

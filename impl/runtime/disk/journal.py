@@ -48,9 +48,7 @@ class Journal:
     def __init__(self, disk: Disk, codec: Codec, random: Random) -> None:
         self.disk, self.codec = disk, codec
         self.record: Any = None
-        self.growth_factor = random.uniform(
-            2, 3
-        )  # so that the nodes do not all take a snapshot at once
+        self.growth_factor = random.uniform(2, 3)  # so that nodes take snapshots at different times
         self.size = self.limit = self.sequence = 0  # at its limit, the file is replaced
         content = disk.read()
         self.is_new = not content

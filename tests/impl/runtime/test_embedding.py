@@ -75,7 +75,7 @@ def test_a_failure_reaches_the_host(tmp_path: Path, monkeypatch: pytest.MonkeyPa
         ({"n2": "127.0.0.1:1"}, "the address of this node, n1"),
         ({"n1": "127.0.0.1:1", "n2": "there"}, "'there' is not an address"),
         ({"n1": "127.0.0.1:1", "n2": "a..example:1"}, "is not an address"),
-        ({"n1": "a.example:1"}, "pass certificates= for TLS, or insecure=True"),
+        ({"n1": "a.example:1"}, "pass certificates= or insecure=True"),
     ],
 )
 def test_bad_arguments_are_rejected(tmp_path: Path, peers: dict[str, str], reason: str) -> None:
