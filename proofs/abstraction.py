@@ -16,7 +16,7 @@ def abstraction_obligations(system: System, abstraction: Abstraction) -> Iterato
     initial_formulas = dict(zip(system.initial, system.initial_formulas, strict=True))
     initial = {**axioms, **named("initially", initial_formulas)}
     yield Obligation(
-        name=f"initially: {abstraction.abstract.name} begins",
+        name=f"initially: an initial state of {abstraction.abstract.name}",
         given=tuple(initial.values()),
         goal=abstraction.initiation(),
         sources=tuple(initial),
@@ -24,7 +24,7 @@ def abstraction_obligations(system: System, abstraction: Abstraction) -> Iterato
     for action in system.actions.values():
         given = {**axioms, **named("invariant", system.inductive), **guards(action)}
         yield Obligation(
-            name=f"{action.name}: a step of {abstraction.abstract.name}, or nothing",
+            name=f"{action.name}: a step of {abstraction.abstract.name}, or stuttering",
             given=tuple(given.values()),
             goal=abstraction.simulation(action),
             parameters=action.parameters,

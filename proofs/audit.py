@@ -27,7 +27,7 @@ class Omission:
     name: str  # "cast[1]" or the name of a formula
     formula: str
     source: str  # the formula's label in Obligation.sources
-    unneeded: bool = False  # according to the spec
+    unneeded: bool = False  # whether the spec lists it as unneeded
     answer: SatResult = SatResult.UNKNOWN  # SAT if a proof breaks
     breaks: str = ""  # the first obligation with a counterexample
 
@@ -51,9 +51,9 @@ def audit(
 
     def reprove(omission: Omission) -> Omission:
         answer = SatResult.UNSAT
-        for each, used in proofs:
+        for each, core in proofs:
             is_own_goal = omission.source == f"invariant {each.formula}"
-            if omission.source in used and not is_own_goal:
+            if omission.source in core and not is_own_goal:
                 result = _check_without(system, each, omission.source, limits)
                 if result is SatResult.SAT:
                     return replace(omission, answer=result, breaks=each.name)

@@ -50,10 +50,10 @@ from paxiom.spec.logic.system import total_order
 
 
 def order_mismatch(axiom: Formula, scope: Scope) -> str | None:
-    """Return None if ``axiom`` follows from the orders of ``scope``, or else an error message."""
+    """Return None if ``axiom`` follows from the order axioms of ``scope``, or else an error."""
     if satisfiable(scope.system, (*_order_axioms(scope), ~axiom)).answer is SatResult.UNSAT:
         return None
-    return "it does not follow from total orders and their least elements"
+    return "it does not follow from the axioms of total orders and their least elements"
 
 
 def _order_axioms(scope: Scope) -> Iterator[Formula]:
@@ -76,9 +76,11 @@ def _order_axioms(scope: Scope) -> Iterator[Formula]:
                 x, y = sort("x"), sort("y")
                 fx, fy = result(name, (x,)), result(name, (y,))
                 images = [table[at,] for at in range(scope.sizes[sort])]
-                firsts = [each[:1] for each in scope.names[sort] if isinstance(each, tuple)]
-                projects = firsts == [(scope.names[result][at],) for at in images]
-                if projects and images == sorted(images):
+                first_components = [
+                    each[:1] for each in scope.names[sort] if isinstance(each, tuple)
+                ]
+                is_projection = first_components == [(scope.names[result][at],) for at in images]
+                if is_projection and images == sorted(images):
                     yield ForAll((x, y), implies(x <= y, fx <= fy))
                     if images[0] == 0:
                         yield ForAll((x, z), implies(ForAll((y,), x <= y), fx <= z))
@@ -117,7 +119,10 @@ def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | N
 
 
 def _intersection(formula: Formula) -> _Intersection | None:
-    """Parse an intersection axiom. Equality and orders are rejected: they could bound sizes."""
+    """Parse a quorum intersection axiom; return None if ``formula`` has another form.
+
+    It must not use equality or an order, because those could constrain the size of a sort.
+    """
     variables: Terms = ()
     premise = conjunction()
     while isinstance(formula, ForAll | Implies):
@@ -152,11 +157,11 @@ def _matches(
     for goal in theorem.goals:
         match goal.left.terms, goal.left.constant, goal.sign:
             case ((Measure("size", nodes), 1),), 0, "≥" if factors := _factors(nodes):
-                for chosen in product(
+                for literals in product(
                     *(positive if is_intersected else fixed for is_intersected in factors.values())
                 ):
-                    if len(set(chosen)) == len(claim.literals):
-                        pairs = zip(factors, chosen, strict=True)
+                    if len(set(literals)) == len(claim.literals):
+                        pairs = zip(factors, literals, strict=True)
                         yield goal, {name: each if factors[name] else ~each for name, each in pairs}
             case _:
                 pass
@@ -183,17 +188,21 @@ def _configurations(
 
     The results are grouped by the values of the variables that occur only in the premise.
     """
-    outer = set(free_variables(claim.premise)) - set(free_variables(conjunction(*claim.literals)))
+    premise_only = set(free_variables(claim.premise)) - set(
+        free_variables(conjunction(*claim.literals))
+    )
     members = {
         name: scope.rows_where((claim.node,), each, claim.variables) for name, each in sets.items()
     }
     cases = defaultdict[Row, list[Case]](list)
     for row in sorted(scope.rows_where(claim.variables, claim.premise)(())):
         key = tuple(
-            at for variable, at in zip(claim.variables, row, strict=True) if variable in outer
+            at
+            for variable, at in zip(claim.variables, row, strict=True)
+            if variable in premise_only
         )
         cases[key].append(
-            {name: frozenset(n for (n,) in of((), *row)) for name, of in members.items()}
+            {name: frozenset(n for (n,) in rows_of((), *row)) for name, rows_of in members.items()}
         )
     return cases
 
@@ -201,7 +210,9 @@ def _configurations(
 def _satisfied(
     hypotheses: Sequence[Comparison], cases: Sequence[Case], size: int, *, any_voters: bool
 ) -> bool:
-    """Whether some choice of the theorem's free numbers, sets and weights fits all ``cases``.
+    """Whether the ``hypotheses`` can hold in all ``cases`` at once.
+
+    The solver chooses the theorem's free numbers, sets and weights.
 
     The theorem is applied to a subset of the ``size`` nodes, the voters. A node must be a voter if
     adding or removing it can turn a quorum into a non-quorum. ``any_voters`` lifts this

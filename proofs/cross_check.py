@@ -33,7 +33,7 @@ class Cvc5MissingError(Exception):
 def require_cvc5() -> None:
     """Raise :class:`Cvc5MissingError` unless cvc5 can be imported."""
     try:
-        import cvc5  # noqa: F401, PLC0415 - an extra
+        import cvc5  # noqa: F401, PLC0415 - an optional dependency
     except ImportError as error:
         raise Cvc5MissingError(
             "cvc5, the second solver, is not installed: pip install 'paxiom[cvc5]'"
@@ -99,7 +99,7 @@ def by_cvc5(text: str) -> SatResult:
 
 
 def _run_cvc5(text: str, options: dict[str, str]) -> SatResult:
-    import cvc5  # noqa: PLC0415 - an extra
+    import cvc5  # noqa: PLC0415 - an optional dependency
 
     manager = cvc5.TermManager()
     solver = cvc5.Solver(manager)

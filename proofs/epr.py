@@ -82,28 +82,30 @@ def _walk(
 ) -> None:
     """Add the edges of a formula that occurs with the given polarity."""
 
-    def visit(part: Formula, *, same: bool = True, scope: Dependence = dependence) -> None:
-        _walk(graph, part, scope, positive=positive is same, because=because)
+    def visit(part: Formula, *, same_polarity: bool = True, scope: Dependence = dependence) -> None:
+        _walk(graph, part, scope, positive=positive is same_polarity, because=because)
 
     match formula:
         case Not(body):
-            visit(body, same=False)
+            visit(body, same_polarity=False)
         case Implies(left, right):
-            visit(left, same=False)
+            visit(left, same_polarity=False)
             visit(right)
         case Iff(left, right):
             for part in (left, right):
                 visit(part)
-                visit(part, same=False)
+                visit(part, same_polarity=False)
         case ForAll(variables, body) | Exists(variables, body):
             if isinstance(formula, ForAll) is positive:
                 visit(body, scope={**dependence, **{v: frozenset([type(v)]) for v in variables}})
                 return
-            needs = frozenset[type[Sort]]().union(*(dependence[v] for v in free_variables(formula)))
-            for universal_sort in sorted(needs, key=lambda sort: sort.__name__):
+            skolem_argument_sorts = frozenset[type[Sort]]().union(
+                *(dependence[v] for v in free_variables(formula))
+            )
+            for universal_sort in sorted(skolem_argument_sorts, key=lambda sort: sort.__name__):
                 for each in variables:
                     _add(graph, Edge(universal_sort.__name__, type(each).__name__, because))
-            visit(body, scope={**dependence, **dict.fromkeys(variables, needs)})
+            visit(body, scope={**dependence, **dict.fromkeys(variables, skolem_argument_sorts)})
         case _:
             for part in subformulas(formula):
                 visit(part)

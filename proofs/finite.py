@@ -24,7 +24,7 @@ from paxiom.spec.logic.formulas import LE, Formula, Ordered, Sort, Terms
 from paxiom.spec.logic.structure import Row, Rows
 from paxiom.spec.logic.system import System
 
-ELEMENTS = 5  # maximum size of a sort
+MAX_ELEMENTS = 5  # maximum size of a sort
 
 
 @dataclass(frozen=True)
@@ -33,9 +33,9 @@ class Structure:
 
     sizes: Mapping[type[Sort], int]
     relations: Mapping[str, Rows]
-    rigid: Mapping[str, Rows]  # except orders
+    rigid: Mapping[str, Rows]  # the rigid relations, except orders
     functions: Mapping[str, Mapping[Row, int]]
-    values: Row  # of the parameters
+    values: Row  # the values of the parameters
 
 
 def smallest(
@@ -44,24 +44,24 @@ def smallest(
     parameters: Terms = (),
     *,
     limits: SolverLimits = LIMITS,
-    elements: int = ELEMENTS,
+    elements: int = MAX_ELEMENTS,
     minimize_tuples: bool = True,
 ) -> Structure | None:
-    """Find a model with at most ``elements`` per sort, which is minimal unless Z3 gives up.
+    """Find a model with at most ``elements`` elements per sort; minimal unless Z3 gives up.
 
     ``minimize_tuples`` also minimizes the number of tuples.
     """
-    search = _ModelFinder(system, formulas, parameters, limits, elements)
-    sizes = search.smallest_sizes()
+    finder = _ModelFinder(system, formulas, parameters, limits, elements)
+    sizes = finder.smallest_sizes()
     if sizes is None:
         return None
-    search.pin(sizes)
-    atoms = search.atoms(sizes)
+    finder.fix_sizes(sizes)
+    atoms = finder.atoms(sizes)
     if minimize_tuples:
-        search.minimize_atoms(
+        finder.minimize_atoms(
             [atom for relation_atoms in atoms.values() for atom in relation_atoms.values()]
         )
-    return search.structure(sizes, atoms)
+    return finder.structure(sizes, atoms)
 
 
 def possible(
@@ -102,8 +102,8 @@ class _ModelFinder:
         for formula in formulas:
             self.solver.add(self.lowering.lower(formula, self.constants))
         self.elements = {
-            sort: [z3.Const(f"{sort.__name__}!!{number}", in_z3) for number in range(elements)]
-            for sort, in_z3 in self.lowering.sorts.items()
+            sort: [z3.Const(f"{sort.__name__}!!{number}", z3_sort) for number in range(elements)]
+            for sort, z3_sort in self.lowering.sorts.items()
         }
 
     # --- sizes ---------------------------------------------------------------------------------
@@ -136,7 +136,7 @@ class _ModelFinder:
             is_element = z3.Or([variable == each for each in self.elements[sort][:size]])
             self.solver.add(z3.ForAll([variable], is_element))
 
-    def pin(self, sizes: Sizes) -> None:
+    def fix_sizes(self, sizes: Sizes) -> None:
         """Make the elements distinct, and number those of each ordered sort in ascending order."""
         self.at_most(sizes)
         for sort, size in sizes.items():

@@ -30,7 +30,7 @@ class HashedOnce:
 
 
 def difference(first: Any, second: Any) -> Pair | None:
-    """Return the first pair of parts that distinguishes two equal values, or None.
+    """Return the first pair of parts that differ in two values that compare equal, or None.
 
     Unlike ``==``, this function compares the classes of numbers, strings and named tuples. It also
     compares fields with ``compare=False``.
@@ -74,7 +74,7 @@ def field_names(kind: type) -> tuple[str, ...]:
 
 @cache
 def _constructor(kind: type) -> Callable[..., Any] | None:
-    """Return the class itself if its constructor takes exactly its fields."""
+    """Return the class if its constructor takes exactly its fields, and None otherwise."""
     names = {field.name for field in fields(kind)}
     return kind if set(signature(kind).parameters) == names else None
 

@@ -92,15 +92,15 @@ def find(target: str) -> Target:
         return _in_file(path, name or DEFAULT_NAME)
     if target.replace("_", "-") in MODELS:
         return Target(target, _factory(target.replace("_", "-")))
-    require_name(target)
+    reject_malformed_target(target)
     raise UserError(
         f"there is no built-in model {target!r}{suggestion(target, MODELS)}; the built-in models "
         f"are {', '.join(MODELS)}. To check your own, give its file: my_protocol.py:{DEFAULT_NAME}"
     )
 
 
-def require_name(target: str) -> None:
-    """Raise UserError for ``FILE.py:NAME``; called when NAME is not a valid identifier."""
+def reject_malformed_target(target: str) -> None:
+    """Raise UserError if ``target``, which ``split_target`` could not split, is ``FILE.py:...``."""
     file, colon, name = target.rpartition(":")
     if colon and file.endswith(".py"):
         problem = f"{name!r} is not a Python name" if name else f"{target!r} ends with a colon"
@@ -121,7 +121,7 @@ def recorded_name(target: str) -> str:
 
 
 def split_target(target: str) -> tuple[Path | None, str | None]:
-    """Split PATH:NAME or PATH; a built-in target has no path."""
+    """Split PATH:NAME or PATH into a path and a name; the path of a built-in target is None."""
     match = TARGET.fullmatch(target)
     path, name = (match["path"], match["name"]) if match else (target, None)
     if name or path.endswith(".py") or "/" in path or "\\" in path:
@@ -176,7 +176,7 @@ def import_file(path: Path) -> ModuleType:
     sys.modules[module.__name__] = module  # dataclasses look their module up
     directory = str(path.resolve().parent)
     if directory not in sys.path:
-        sys.path.append(directory)  # last: must not shadow what paxiom imports
+        sys.path.append(directory)  # at the end, so that it shadows nothing that paxiom imports
     try:
         exec(compile(source, module.__file__, "exec"), vars(module))  # noqa: S102 - as an import does
     except ModelError as error:

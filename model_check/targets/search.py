@@ -94,9 +94,9 @@ class SearchOptions(Limits):
         if self.reference and self.workers:
             raise UserError("the reference explorer does not support --workers")
 
-    def explore(self, model: Model, watch: ProgressCallback) -> Result:
+    def explore(self, model: Model, on_progress: ProgressCallback) -> Result:
         """Search ``model``."""
-        return check(model, on_progress=watch, **self._as_kwargs())
+        return check(model, on_progress=on_progress, **self._as_kwargs())
 
 
 @Parameter(name="*")
@@ -113,12 +113,12 @@ class CheckOptions(SearchOptions):
     resume: Annotated[ExistingDirectory | None, CHECKPOINTS] = None
     """Resume the search saved in this directory and keep checkpointing there."""
     ray: Annotated[str | None, Parameter(name="--ray"), SEARCH] = None
-    """Distribute the search over the Ray cluster at this address; without one, use local Ray."""
+    """Distribute the search over the Ray cluster at this address (no address: on this machine)."""
 
     def __post_init__(self) -> None:
         SearchOptions.__post_init__(self)
         if self.reference and (self.checkpoint or self.resume):
-            raise UserError("the reference explorer cannot save a search")
+            raise UserError("the reference explorer does not support --checkpoint or --resume")
         if self.reference and self.ray is not None:
             raise UserError("the reference explorer does not support --ray")
 
@@ -135,13 +135,13 @@ class SimulationOptions(Limits):
     seed: Annotated[int, within(0, 2**64 - 1), SEARCH] = 0
     """Seed of the random choices: the same seed gives the same walks."""
     fault_one_in: Annotated[int, within(1, 1_000), Parameter(name="--fault-one-in"), SEARCH] = 20
-    """Make faults, message losses and stuttering steps this many times less likely."""
+    """Make faults, message losses and stuttering this many times less likely than other steps."""
 
-    def explore(self, model: Model, watch: ProgressCallback) -> Result:
+    def explore(self, model: Model, on_progress: ProgressCallback) -> Result:
         """Run random walks on ``model``."""
         from paxiom.model_check.explore.walks import simulate as simulator  # noqa: PLC0415 - slow to import
 
-        return simulator.simulate(model, on_progress=watch, **self._as_kwargs())
+        return simulator.simulate(model, on_progress=on_progress, **self._as_kwargs())
 
 
 def find(target: str) -> load.Target:
@@ -186,13 +186,13 @@ def _locating_errors(target: load.Target) -> Iterator[None]:
 def search(
     model: Model,
     options: SearchOptions | SimulationOptions,
-    watch: ProgressCallback = lambda _: None,
+    on_progress: ProgressCallback = lambda _: None,
     target: load.Target | None = None,
 ) -> Result:
     """Search ``model``; error messages name the line in ``target``'s file that raised."""
     with redirect_stdout(sys.stderr), _locating_errors(target) if target else nullcontext():
         try:
-            return options.explore(model, watch)
+            return options.explore(model, on_progress)
         except KeyboardInterrupt:  # from the reference explorer, or a second Ctrl-C
             return empty_result(model, options, INTERRUPTED)
         except MemoryError:
@@ -200,7 +200,7 @@ def search(
 
 
 def empty_result(model: Model, options: Limits, stopped: str) -> Result:
-    """Return an INCOMPLETE result for a search that was aborted without returning a result."""
+    """Return an INCOMPLETE result with zero counts, for a search that was aborted."""
     return Result(
         model=model.name,
         explorer="reference" if getattr(options, "reference", False) else "engine",

@@ -19,8 +19,9 @@ def find_service(target: str) -> tuple[str, Service]:
     if path is None:
         if target not in SERVICES:
             raise UserError(
-                f"there is no built-in service {target!r}{suggestion(target, SERVICES)}; there are "
-                f"{', '.join(SERVICES)}. To run your own, specify its file: counter.py:Counter"
+                f"there is no built-in service {target!r}{suggestion(target, SERVICES)}; the "
+                f"built-in services are {', '.join(SERVICES)}. "
+                "To run your own, specify its file: counter.py:Counter"
             )
         return target, SERVICES[target]()
     module = import_file(path)

@@ -15,12 +15,12 @@ PREFIX = "spec:"  # marks a spec where a model is expected: paxiom check spec:pa
 
 
 def find(target: str, other_names: tuple[str, ...] = ()) -> System:
-    """Build the spec named ``target``; an error lists ``other_names`` as valid names too."""
+    """Build the spec named ``target``; if there is none, the error lists ``other_names`` too."""
     path, name = load.split_target(target)
     if path:
         return _system(target, _in_file(path, name), path)
     if target not in SPECS:
-        load.require_name(target)
+        load.reject_malformed_target(target)
         names = (*SPECS, *other_names)
         raise UserError(
             f"there is no spec {target!r}{suggestion(target, names)}; the built-in specs are "
@@ -59,7 +59,11 @@ def _in_file(path: Path, name: str | None) -> type[Spec]:
         return candidates[0]
     names = ", ".join(each.__name__ for each in candidates)
     if name is None or not hasattr(module, name):
-        prefix = f"which spec? {path}" if name is None else f"{path} has no {name!r}; it"
+        prefix = (
+            f"specify a spec, as in {path}:NAME; the file"
+            if name is None
+            else f"{path} has no {name!r}; it"
+        )
         raise UserError(f"{prefix} defines {names}" if candidates else f"{prefix} defines no Spec")
     spec_class = getattr(module, name)
     if not (isinstance(spec_class, type) and issubclass(spec_class, Spec)):

@@ -28,10 +28,10 @@ from paxiom.model_check.view.text.result import verdict_lines
 from paxiom.model_check.view.text.trace import trace_lines
 
 NAME_MAX = 100
-PARSED = ("max_states", "max_memory")  # numbers that may have units: "10M"
+QUANTITY_OPTIONS = ("max_states", "max_memory")  # numbers that may have units: "10M"
 
 
-def _parsed(name: str, value: int | str) -> int:
+def _parse_quantity(name: str, value: int | str) -> int:
     try:
         return quantity(str(value))
     except ValueError as error:
@@ -85,12 +85,16 @@ class ModelCheck:
         __tracebackhide__ = True
         self.searches += 1
         options = {**self.options, **options}
-        incomplete, strict = (options.pop(name, False) for name in ("allow_incomplete", "strict"))
+        allow_incomplete, strict = (
+            options.pop(name, False) for name in ("allow_incomplete", "strict")
+        )
         try:
             result = self._search(model, options)
             record = record_of(model, result)
             self._report(record)
-            failure = self._failure(record, allow_incomplete=incomplete, strict=strict)
+            failure = self._failure_message(
+                record, allow_incomplete=allow_incomplete, strict=strict
+            )
         except UserError as error:
             raise pytest.fail.Exception(str(error), pytrace=False) from None
         if failure:
@@ -108,14 +112,18 @@ class ModelCheck:
     def _search(self, model: Model, options: Mapping[str, Any]) -> Result:
         if not isinstance(model, Model):
             raise ReportError(f"model_check takes a Model, not {describe_value(model)}")
-        known = [each.name for each in fields(SearchOptions)]
-        if unknown := [name for name in options if name not in known]:
-            available = ", ".join([*known, "allow_incomplete", "strict"])
+        option_names = [each.name for each in fields(SearchOptions)]
+        if unknown := [name for name in options if name not in option_names]:
+            available = ", ".join([*option_names, "allow_incomplete", "strict"])
             raise ReportError(f"model_check has no option {unknown[0]}; it has {available}")
         if self.baseline:
             baseline.require_usable(self.baseline, self.name, update=self.update)
         workers = None if options.get("reference") else _share_of_cores()
-        limits = {name: _parsed(name, options[name]) for name in PARSED if name in options}
+        limits = {
+            name: _parse_quantity(name, options[name])
+            for name in QUANTITY_OPTIONS
+            if name in options
+        }
         search_options = SearchOptions(**{"workers": workers, **options, **limits})
         result = search(model, search_options, target=Target(self.name, model, self.item.path))
         if result.stopped == INTERRUPTED:
@@ -129,10 +137,12 @@ class ModelCheck:
         for name, value in suite.metadata.items():
             self.item.user_properties.append((f"paxiom.{prefix}{name}", plain(value)))
 
-    def _failure(self, record: ResultRecord, *, allow_incomplete: bool, strict: bool) -> str:
+    def _failure_message(
+        self, record: ResultRecord, *, allow_incomplete: bool, strict: bool
+    ) -> str:
         """Return the failure message, if any. Save a counterexample, or delete a stale one."""
-        readable = re.sub(r"[^\w.-]+", "-", self.name).strip("-.")[:NAME_MAX]
-        file = f"{readable}-{sha256(self.name.encode()).hexdigest()[:8]}"
+        slug = re.sub(r"[^\w.-]+", "-", self.name).strip("-.")[:NAME_MAX]
+        file = f"{slug}-{sha256(self.name.encode()).hexdigest()[:8]}"
         trace, page = (self.artifacts / f"{file}{suffix}" for suffix in (".json", ".html"))
         if record.trace:
             text = as_text(trace_lines(record.trace, WIDTH_PIPED))
@@ -140,7 +150,7 @@ class ModelCheck:
         trace.unlink(missing_ok=True)
         page.unlink(missing_ok=True)
         if record.stopped:
-            return "" if allow_incomplete else _incomplete(record)
+            return "" if allow_incomplete else _incomplete_message(record)
         if record.verdict is not Verdict.HOLDS or (strict and record.warnings):
             return as_text(verdict_lines(record, WIDTH_PIPED))
         if self.baseline is None:
@@ -151,7 +161,7 @@ class ModelCheck:
         return f"{self.name} differs from the baseline {_relative(self.baseline)}:\n{case.detail}"
 
 
-def _incomplete(record: ResultRecord) -> str:
+def _incomplete_message(record: ResultRecord) -> str:
     return (
         f"{as_text(verdict_lines(record, 2 * WIDTH_PIPED))}\nRaise the limit, make the bounds "
         "smaller, or accept an incomplete search: allow_incomplete=True"

@@ -29,12 +29,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--paxiom-baseline",
         metavar="FILE",
-        help="Fail a test if the counts of its model differ from those in this file.",
+        help="Fail a test if its state or transition counts differ from those in this file.",
     )
     group.addoption(
         "--paxiom-update-baseline",
         action="store_true",
-        help="Record the counts of models that hold in the baseline.",
+        help="Update the baseline with the counts of each model whose verdict is HOLDS.",
     )
 
 
@@ -51,16 +51,16 @@ def model_check(request: pytest.FixtureRequest) -> "ModelCheck":
     from paxiom.model_check.testing.fixture import ModelCheck  # noqa: PLC0415 - see above
 
     config = request.config
-    here, baseline = config.invocation_params.dir, config.getoption("--paxiom-baseline")
+    directory, baseline = config.invocation_params.dir, config.getoption("--paxiom-baseline")
     options: dict[str, Any] = {}
     for mark in reversed(list(request.node.iter_markers("model_check"))):
         if mark.args:
-            pytest.fail(f"{mark.args[0]!r} has no name: {MARKER}", pytrace=False)
+            pytest.fail(f"{mark.args[0]!r} must be a keyword argument: {MARKER}", pytrace=False)
         options |= mark.kwargs
     return ModelCheck(
         request.node,
-        artifacts=here / config.getoption("--paxiom-artifacts"),
-        baseline=here / baseline if baseline else None,
+        artifacts=directory / config.getoption("--paxiom-artifacts"),
+        baseline=directory / baseline if baseline else None,
         update=config.getoption("--paxiom-update-baseline"),
         options=options,
     )

@@ -35,7 +35,7 @@ def check_saved_run(
     Args:
         trace: The JSON file of the trace.
         target: The model, named as for ``paxiom check``; by default, the one recorded in the trace.
-            A model file is looked up in the directories above the trace.
+            A model file is looked up in the trace's directory, then in its parents.
         options: The model's command-line options.
         diverges_at: The step at which the replay is known to diverge, to silence the warning.
 

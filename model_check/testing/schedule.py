@@ -1,4 +1,4 @@
-"""Builds a behaviour one move at a time, for random testing.
+"""Build a behaviour one move at a time, for random testing.
 
 A move picks one of the steps that :mod:`~paxiom.model_check.semantics.global_state` enables.
 Partitions and delays change no state. They only hide messages from that choice, so every behaviour
@@ -47,7 +47,7 @@ CACHE_SIZE = 20_000  # local states whose outcomes are cached
 
 
 class Move(StrEnum):
-    """A kind of move. The label of each fault is a move too."""
+    """A kind of move. Besides these, the label of each fault names the move that injects it."""
 
     DELIVER = "deliver"
     DUPLICATE = "duplicate"  # deliver a message again
@@ -60,7 +60,7 @@ class Move(StrEnum):
     HEAL = "heal"  # end the partition and all delays
 
 
-HIDING = (Move.PARTITION, Move.DELAY, Move.HEAL)
+NETWORK_MOVES = (Move.PARTITION, Move.DELAY, Move.HEAL)
 MOVES: dict[type[Event], Move] = {
     Lose: Move.DROP,
     Fire: Move.TIMER,
@@ -74,7 +74,7 @@ class InFlight:
     """The scheduler's metadata for a message in flight."""
 
     number: int  # the sequence number of its latest send
-    delivered: bool = False  # since that send
+    delivered: bool = False  # whether it has been delivered since that send
     delayed: bool = False
 
 
@@ -111,12 +111,12 @@ class Schedule:
         node, local = self.model.nodes[index], self.global_state.locals[index]
         if len(self.cache) >= CACHE_SIZE:
             self.cache.clear()
-        known = self.cache.setdefault((index, local), {})
+        cached = self.cache.setdefault((index, local), {})
         choices = defaultdict[str, list[Choice]](list)
         for event in (*local_events(self.model, local), *self._arrivals(node)):
-            if event not in known:
-                known[event] = tuple(outcomes(self.model, node, local, event))
-            for outcome in known[event]:
+            if event not in cached:
+                cached[event] = tuple(outcomes(self.model, node, local, event))
+            for outcome in cached[event]:
                 move = outcome.fault.label if outcome.fault else self._move(event)
                 choices[move].append((event, outcome))
         return choices
@@ -159,7 +159,7 @@ class Schedule:
         """
         if self.failed:
             return False
-        if move in HIDING:
+        if move in NETWORK_MOVES:
             return self._hide(move, self.model.nodes[index], pick)
         nodes = len(self.model.nodes)
         for at in (each % nodes for each in range(index, index + nodes)):
@@ -235,12 +235,12 @@ class Schedule:
             return Violation.of(None, trace)
         violated = violated_by_state(self.model, self.global_state)
         if self.steps:
-            violated += violated_by_step(self.model, self._before(), self.steps[-1])
+            violated += violated_by_step(self.model, self._previous_state(), self.steps[-1])
         if not violated:
             return None
         prop = min(violated, key=self.model.properties.index)
         return Violation.of(prop, trace)
 
-    def _before(self) -> GlobalState:
+    def _previous_state(self) -> GlobalState:
         earlier = self.steps[-2].target if len(self.steps) > 1 else None
         return earlier or self.initial

@@ -6,7 +6,7 @@ the enabled steps, so it can reproduce a failure.
 A single Hypothesis rule draws every move. With one rule per move, Hypothesis would choose uniformly
 and disable about half of the rules in each example, and an example that delivers no messages tests
 little. Instead, each example first draws a weight for each kind of fault, as in swarm testing, and
-then draws moves with those weights. Smaller numbers stand for simpler choices: 0 selects a
+then draws moves with those weights. Smaller numbers select simpler choices: 0 selects a
 delivery, the first node or the newest message.
 """
 
@@ -58,7 +58,7 @@ WEIGHTS: dict[str, int] = {
 }
 IN_EVERY_MIX = (Move.REQUEST, Move.RECOVER, Move.HEAL)
 INTENSITIES = (0, 1, 3)
-FAULTLESS = 4  # every fourth mix has no faults
+FAULT_FREE_ONE_IN = 4  # one mix in four has no faults
 WHEN_IDLE = (Move.TIMER, Move.REQUEST, Move.RECOVER)  # tried when no message is deliverable
 MAX_PICK = 119  # 120 values, which divide evenly among 1 to 6 choices
 
@@ -70,7 +70,7 @@ class Violated(AssertionError):  # noqa: N818 - named after the verdict
         super().__init__(model, violation)
         self.model = model
         self.violation = violation
-        self.path = path  # where it is saved
+        self.path = path  # where the counterexample is saved
 
     def document(self) -> TraceDocument:
         """Return the counterexample as a trace document."""
@@ -98,7 +98,7 @@ class RunStats:
 
 
 @dataclass
-class Plan:
+class SharedState:
     """The state shared by all runs of one state machine."""
 
     model: Model
@@ -109,8 +109,8 @@ class Plan:
 
     def failure(self, violation: Violation) -> Violated:
         """Shrink and save a counterexample; reuse the result when Hypothesis replays it."""
-        for known, failure in self.failures:
-            if known == violation:
+        for known_violation, failure in self.failures:
+            if known_violation == violation:
                 return failure
         name = re.sub(r"[^\w.-]+", "-", self.model.name).strip("-.") or "model"
         path = self.directory / f"{name}.json" if self.directory else None
@@ -125,39 +125,39 @@ class Plan:
 class ProtocolMachine(RuleBasedStateMachine):
     """One Hypothesis example. :func:`machine` creates a subclass for each model."""
 
-    plan: ClassVar[Plan]
+    shared: ClassVar[SharedState]
 
     def __init__(self) -> None:
         super().__init__()
-        self.schedule = Schedule(self.plan.model, self.plan.cache)
-        self.table: tuple[str, ...] = ()
+        self.schedule = Schedule(self.shared.model, self.shared.cache)
+        self.weighted_moves: tuple[str, ...] = ()
         self.moves: Counter[str] = Counter()
         self.reached: set[str] = set()
         self.checked = -1  # steps checked so far; -1 before the initial state is checked
 
     @initialize(mix=st.integers(0, MAX_PICK))
     def set_fault_mix(self, mix: int) -> None:
-        """Choose the weight of each kind of fault and, at the start of a run, Byzantine nodes."""
+        """Choose a weight for each kind of fault; at the start of a run, choose Byzantine nodes."""
         rng = Random(mix)  # noqa: S311 - the same number gives the same mix
-        for _ in range(self.plan.model.faults.byzantine if mix % FAULTLESS else 0):
+        for _ in range(self.shared.model.faults.byzantine if mix % FAULT_FREE_ONE_IN else 0):
             self.schedule.make(BYZANTINE.label, rng.randrange(MAX_PICK), 0)
         moves: list[str] = []
         for move, weight in WEIGHTS.items():
             intensity = 1
             if move not in IN_EVERY_MIX:
-                intensity = rng.choice(INTENSITIES) if mix % FAULTLESS else 0
+                intensity = rng.choice(INTENSITIES) if mix % FAULT_FREE_ONE_IN else 0
             moves += [move] * (weight * intensity)
         deliveries = max(DRAWS - len(moves), DRAWS // 4)
-        self.table = (Move.DELIVER,) * deliveries + tuple(moves)
+        self.weighted_moves = (Move.DELIVER,) * deliveries + tuple(moves)
 
     def step(self, index: int, pick: int, roll: int) -> None:
         """Make the move that ``roll`` selects, or a fallback move if that one is not enabled."""
         if roll >= DRAWS - MIX_DRAWS:
             self.set_fault_mix(pick)
             return
-        drawn = self.table[roll * len(self.table) // DRAWS]
-        turn = pick % len(WHEN_IDLE)
-        for move in (drawn, Move.DELIVER, *WHEN_IDLE[turn:], *WHEN_IDLE[:turn]):
+        drawn_move = self.weighted_moves[roll * len(self.weighted_moves) // DRAWS]
+        rotation = pick % len(WHEN_IDLE)
+        for move in (drawn_move, Move.DELIVER, *WHEN_IDLE[rotation:], *WHEN_IDLE[:rotation]):
             if self.schedule.make(move, index, pick):
                 self.moves[move] += 1
                 return
@@ -169,12 +169,12 @@ class ProtocolMachine(RuleBasedStateMachine):
             return
         self.checked = len(self.schedule.steps)
         if violation := self.schedule.violation():
-            raise self.plan.failure(violation)
+            raise self.shared.failure(violation)
         self.reached |= self.schedule.reached()
 
     def teardown(self) -> None:
         """Add this run to the statistics."""
-        stats = self.plan.stats
+        stats = self.shared.stats
         stats.runs += 1
         stats.steps += len(self.schedule.steps)
         stats.moves.update(self.moves)
@@ -220,7 +220,7 @@ def machine(
     class Machine(ProtocolMachine):
         """The machine of one model."""
 
-        plan = Plan(
+        shared = SharedState(
             model=model if bounded else unbounded(model, steps),
             directory=None if directory is None else Path(directory),
         )
@@ -261,4 +261,4 @@ def run(model: Model, *, runs: int = 100, seed: int | None = None, **options: An
         run_state_machine_as_test(
             machine_class, settings=settings(machine_class.TestCase.settings, database=None)
         )
-    return machine_class.plan.stats
+    return machine_class.shared.stats

@@ -11,11 +11,14 @@ from collections.abc import Iterable, Mapping
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Delivery
 from paxiom.model_check.traces.format import LocalRecord, TraceDocument
-from paxiom.model_check.traces.messages import End, Message
+from paxiom.model_check.traces.messages import Message, TransitEnd
 
 
 def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[int, set[int]]:
-    """Return the immediate predecessors of each step. A loss is not a step of the receiver."""
+    """Return the immediate predecessors of each step.
+
+    The loss of a message is not ordered with the steps of its receiver.
+    """
     message_at = {end.step: message for message in messages for end in message.ends}
     is_fifo = document.model.network.delivery is Delivery.FIFO
     predecessors = _predecessor_ends(messages) if is_fifo else {}
@@ -34,7 +37,7 @@ def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[in
     return by_step
 
 
-def _predecessor_ends(messages: tuple[Message, ...]) -> dict[int, tuple[End, ...]]:
+def _predecessor_ends(messages: tuple[Message, ...]) -> dict[int, tuple[TransitEnd, ...]]:
     """Map each message to the deliveries or losses of its predecessor on the same channel."""
     last: dict[tuple[str, str], Message] = {}
     ends = {}
@@ -49,9 +52,9 @@ def _content(node: LocalRecord) -> tuple[Json, ...]:
     return node.status, node.state, node.disk
 
 
-def past(seeds: Iterable[int], causes: Mapping[int, set[int]]) -> set[int]:
-    """Return the causal past of ``seeds``, including the seeds themselves."""
-    closure, frontier = set[int](), set(seeds)
+def causal_past(steps: Iterable[int], causes: Mapping[int, set[int]]) -> set[int]:
+    """Return the causal past of ``steps``, including those steps themselves."""
+    closure, frontier = set[int](), set(steps)
     while frontier:
         closure |= frontier
         frontier = set().union(*(causes[each] for each in frontier)) - closure

@@ -16,7 +16,7 @@ from paxiom.model_check.traces.format import VERSION, TraceDocument
 FORMAT = "paxiom trace"
 RESULT_FORMAT = "paxiom result"
 BUG_FORMAT = "paxiom bugs"
-MAX_BYTES = 32_000_000  # far above any trace that a person would read
+MAX_BYTES = 32_000_000  # far larger than any trace that a person would read
 
 
 class TraceFileError(UserError):

@@ -30,10 +30,12 @@ def paxiom_version() -> str:
 
 
 class NetworkSummary(Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """The network model. Without ``senders``, messages do not identify their sender.
+    """The network model. If ``senders`` is false, messages do not identify their sender.
 
-    With ``newest``, a new message replaces any message in flight that differs from it only in its
-    rounds. The two nodes of each pair in ``partitioned`` cannot reach each other.
+    If ``newest`` is true, a new message replaces any message in flight that differs from it only
+    in its round numbers.
+
+    The two nodes of each pair in ``partitioned`` cannot reach each other.
     """
 
     delivery: Delivery
@@ -98,9 +100,9 @@ class PropertySummary(Struct, frozen=True, kw_only=True):
 
 
 class ViolatedProperty(PropertySummary, frozen=True, kw_only=True):
-    """The property that is violated, or still pending.
+    """The property that is violated or, in an inconclusive trace, still pending.
 
-    ``parts`` are the entries of the history that contradict each other.
+    ``parts`` are the entries of the history variable that contradict each other.
     """
 
     explanation: str | None
@@ -119,7 +121,7 @@ class LocalRecord(Struct, frozen=True, kw_only=True):
 
 
 class NodeRecord(LocalRecord, frozen=True, kw_only=True):
-    """A node in the initial state; ``shows`` is its observation, which properties read."""
+    """A node in the initial state; ``shows`` is its observation: what properties see of it."""
 
     node: str
     shows: Json
@@ -135,7 +137,7 @@ class InFlightRecord(Struct, frozen=True, kw_only=True):
 
 
 class FoundQuorumRecord(Struct, frozen=True, kw_only=True):
-    """A quorum that a handler found; ``field`` is the quorum system's name in the protocol."""
+    """A quorum that a handler found; ``field`` is the protocol's field with the quorum system."""
 
     field: str
     members: list[str]
@@ -207,7 +209,7 @@ class CycleRecord(Struct, frozen=True, kw_only=True):
 
 
 class EvidenceRecord(Struct, frozen=True, kw_only=True):
-    """A value that the violated property read: a node's observation, or the history."""
+    """A value that the violated property read: a node's observation, or the history variable."""
 
     of: str
     value: Json
@@ -242,6 +244,6 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
         if (self.property is None) != (self.verdict == "EXAMPLE"):
             raise ValueError("`property` must be null if the verdict is EXAMPLE, and only then")
         if self.cycle and self.cycle.first > len(self.steps) + 1:
-            raise ValueError(f"`cycle` begins after step {len(self.steps)}, the last")
+            raise ValueError(f"`cycle` begins after the last step, which is step {len(self.steps)}")
         if self.gst is not None and not 0 <= self.gst <= len(self.steps):
             raise ValueError(f"`gst` must be the number of one of {len(self.steps)} steps, or 0")

@@ -14,11 +14,11 @@ Route = tuple[str | None, str, str]  # source, receiver, message as text
 
 
 @dataclass(frozen=True, slots=True)
-class End:
-    """A step that delivers or removes a message; ``how`` is "delivered", "discarded" or "lost"."""
+class TransitEnd:
+    """A step that ends a message's transit; ``outcome`` is "delivered", "discarded" or "lost"."""
 
     step: int
-    how: str
+    outcome: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Message:
     to: str
     body: Json
     sent: tuple[int, ...]
-    ends: tuple[End, ...]
+    ends: tuple[TransitEnd, ...]
     fate: str
 
 
@@ -68,7 +68,7 @@ def discards(step: EventRecord) -> bool:
 
 @dataclass
 class _Tracked:
-    """A message in flight."""
+    """A mutable ``Message``, updated as the steps of the trace are read."""
 
     number: int
     source: str
@@ -76,7 +76,7 @@ class _Tracked:
     body: Json
     sent: list[int]
     is_dropped: bool
-    ends: list[End] = field(default_factory=list)
+    ends: list[TransitEnd] = field(default_factory=list)
 
     def message(self) -> Message:
         ends = tuple(self.ends)
@@ -84,11 +84,11 @@ class _Tracked:
         return Message(self.number, self.source, self.to, self.body, tuple(self.sent), ends, fate)
 
 
-def _fate(ends: tuple[End, ...]) -> str:
-    arrivals = [end for end in ends if end.how == "delivered"]
+def _fate(ends: tuple[TransitEnd, ...]) -> str:
+    arrivals = [end for end in ends if end.outcome == "delivered"]
     if len(arrivals) > 1:
         return "duplicated"
-    return arrivals[0].how if arrivals else ends[-1].how if ends else "in flight"
+    return arrivals[0].outcome if arrivals else ends[-1].outcome if ends else "in flight"
 
 
 class _Network:
@@ -112,14 +112,14 @@ class _Network:
         queue.append(tracked)
         return tracked.number
 
-    def end(self, step: int, how: str, source: str | None, to: str, body: Json) -> int:
+    def end(self, step: int, outcome: str, source: str | None, to: str, body: Json) -> int:
         """Deliver, discard or lose the oldest matching message."""
         queue = self.in_flight[_route(source, to, body)]
         if not queue:
             raise TraceFileError(f"step {step} of this trace takes a message that is not in flight")
         tracked = queue[0]
-        tracked.ends.append(End(step, how))
-        if how == "lost" or self.delivery is not Delivery.DUPLICATING:
+        tracked.ends.append(TransitEnd(step, outcome))
+        if outcome == "lost" or self.delivery is not Delivery.DUPLICATING:
             queue.popleft()
         return tracked.number
 
@@ -131,11 +131,13 @@ def _route(source: str | None, to: str, body: Json) -> Route:
 def _apply_step(network: _Network, step: StepRecord) -> StepMessages:
     received = None
     if (kind := step.event.get("$")) in ("Deliver", "Lose"):
-        how = "lost" if kind == "Lose" else "discarded" if discards(step) else "delivered"
-        number = network.end(step.number, how, step.source, step.node, step.message)
+        outcome = "lost" if kind == "Lose" else "discarded" if discards(step) else "delivered"
+        number = network.end(step.number, outcome, step.source, step.node, step.message)
         received = number if kind == "Deliver" else None
         route = _route(step.source, step.node, step.message)
-        if how == "lost" and not network.in_flight[route]:  # a duplicate may outlive the original
+        if (
+            outcome == "lost" and not network.in_flight[route]
+        ):  # a duplicate may outlive the original
             remaining = (_route(each.source, each.to, each.message) for each in step.flight)
             if route in remaining:
                 network.in_flight[route].append(network.messages[number - 1])

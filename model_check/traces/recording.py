@@ -167,7 +167,7 @@ def summary_of(model: Model) -> ModelSummary:
 
 def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]:
     """Return the initial state and the steps of a trace as records."""
-    missing = [prop for prop in model.properties if prop.kind is Kind.REACHABLE]
+    unreached = [prop for prop in model.properties if prop.kind is Kind.REACHABLE]
     trace = _without_undelivered(trace)
     routes = _routes(model, trace)
     _, flight = next(routes)
@@ -185,14 +185,16 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
         flight=_flight(model, flight),
         history=to_json(trace.initial.history),
         violates=[prop.name for prop in violated_by_state(model, trace.initial)],
-        examples=_first_satisfied(model, trace.initial, missing),
+        examples=_first_satisfied(model, trace.initial, unreached),
     )
     state, steps, phases = trace.initial, list[StepRecord](), [model]
     for number, (step, (source, flight)) in enumerate(
         zip(trace.steps, routes, strict=True), start=1
     ):
         if number - 1 == trace.gst and model.after_gst:
-            missing += [prop for prop in model.after_gst.properties if prop.kind is Kind.REACHABLE]
+            unreached += [
+                prop for prop in model.after_gst.properties if prop.kind is Kind.REACHABLE
+            ]
             phases.append(model.after_gst)
         outcome, after = step.outcome, step.target
         local = state.locals[model.nodes.index(step.node)]
@@ -214,7 +216,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
                 shows=to_json(visible(observation(model, outcome.local))),
                 quorums=_quorums(model, local, step),
                 violates=_violated(phases, before, step),
-                examples=_first_satisfied(model, state, missing),
+                examples=_first_satisfied(model, state, unreached),
                 untrusted=source in model.nodes
                 and before.locals[model.nodes.index(source)].status is Status.BYZANTINE,
             )
@@ -230,8 +232,8 @@ def _without_undelivered(trace: Trace) -> Trace:
         return trace
     honest = {envelope for envelope, _ in trace.initial.flight}
     honest.update(*(each.sent for each in outcomes if each not in byzantine))
-    arriving = {step.event.envelope for step in trace.steps if isinstance(step.event, Deliver)}
-    undelivered = {envelope for each in byzantine for envelope in each.sent} - honest - arriving
+    delivered = {step.event.envelope for step in trace.steps if isinstance(step.event, Deliver)}
+    undelivered = {envelope for each in byzantine for envelope in each.sent} - honest - delivered
     steps = []
     for step, outcome in zip(trace.steps, outcomes, strict=True):
         state, done = step.target, outcome.executed_effects
@@ -239,7 +241,7 @@ def _without_undelivered(trace: Trace) -> Trace:
             flight = frozenset(each for each in state.flight if each[0] not in undelivered)
             state = replace(state, flight=flight)
         if outcome in byzantine:
-            used = {(each.source, each.to, each.message) for each in arriving - honest}
+            used = {(each.source, each.to, each.message) for each in delivered - honest}
             done = tuple(
                 each
                 for each in done
@@ -287,11 +289,11 @@ def _with_sender(node: NodeId, envelopes: Iterable[Envelope]) -> tuple[Envelope,
     return tuple(replace(each, source=node) for each in envelopes)
 
 
-def _first_satisfied(model: Model, state: GlobalState, missing: list[Property]) -> list[str]:
-    """Return the ``missing`` properties that ``state`` satisfies, and remove them from the list."""
-    reached = [prop for prop in missing if satisfied(model, state, prop)]
+def _first_satisfied(model: Model, state: GlobalState, unreached: list[Property]) -> list[str]:
+    """Remove from ``unreached`` the properties that ``state`` satisfies; return their names."""
+    reached = [prop for prop in unreached if satisfied(model, state, prop)]
     for prop in reached:
-        missing.remove(prop)
+        unreached.remove(prop)
     return [prop.name for prop in reached]
 
 
@@ -411,7 +413,7 @@ def _quorum_systems(model: Model) -> Iterator[tuple[str, QuorumSystem]]:
 
 def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[EvidenceRecord]:
     """Return the values that violate ``prop``; for an exception, the state of the failing node."""
-    before, after = _last_two(trace)
+    before, after = _last_two_states(trace)
     if prop is None:
         node = trace.steps[-1].node
         state = after.locals[model.nodes.index(node)].state
@@ -424,7 +426,7 @@ def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[Evidenc
     if prop.kind.is_liveness:
         indexes = failing_group(model, trace, prop)
     else:
-        indexes, _ = _violation(model, trace, prop)
+        indexes, _ = _falsifying_arguments(model, trace, prop)
     evidence = [
         read(
             str(model.nodes[index]),
@@ -444,7 +446,7 @@ def _explanation(
     """Return why ``prop`` is false at the end of ``trace``, and the conflicting history entries."""
     if prop is None or prop.explain is None:
         return None, []
-    indexes, arguments = _violation(model, trace, prop)
+    indexes, arguments = _falsifying_arguments(model, trace, prop)
     names = (
         () if prop.subject is Subject.HISTORY else (tuple(model.nodes[index] for index in indexes),)
     )
@@ -454,11 +456,11 @@ def _explanation(
     return explanation.description, to_json(explanation.parts)
 
 
-def _violation(
+def _falsifying_arguments(
     model: Model, trace: Trace, prop: Property
 ) -> tuple[tuple[int, ...], tuple[Hashable, ...]]:
     """Return the nodes and the arguments for which ``prop`` is false."""
-    before, after = _last_two(trace)
+    before, after = _last_two_states(trace)
     if prop.kind is Kind.STEP and prop.subject is Subject.HISTORY:
         return (), (before.history, after.history)
     nodes = [observation(model, local) for local in after.locals]
@@ -475,10 +477,11 @@ def _violation(
             if not evaluate_property(prop, *arguments):
                 return indexes, arguments
     raise ModelError(
-        f"{model.name}: {prop.name!r} was violated, but holds when it is evaluated again"
+        f"{model.name}: {prop.name!r} was violated, but holds when it is evaluated again; "
+        "a property must be a pure function of its arguments"
     )
 
 
-def _last_two(trace: Trace) -> tuple[GlobalState, GlobalState]:
+def _last_two_states(trace: Trace) -> tuple[GlobalState, GlobalState]:
     global_states = [trace.initial, *(each.target for each in trace.steps if each.target)]
     return global_states[-2:][0], global_states[-1]

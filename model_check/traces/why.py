@@ -1,8 +1,8 @@
 """Explain a violation by the conflicting events and the quorums behind them.
 
-A property names the entries of the history that contradict each other. Each entry was recorded by
-some step. If that step's handler found a quorum, the explanation lists the members and the message
-from each, and shows whether and where two such quorums intersect.
+A property names the entries of the history variable that contradict each other. Each entry was
+recorded by some step. If that step's handler found a quorum, the explanation lists the members and
+the message from each, and shows whether and where two such quorums intersect.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -11,7 +11,7 @@ from itertools import pairwise
 
 from paxiom.model_check.model.json_values import Json, message_class, short
 from paxiom.model_check.model.model import Status
-from paxiom.model_check.traces.causes import past
+from paxiom.model_check.traces.causes import causal_past
 from paxiom.model_check.traces.format import FoundQuorumRecord, StepRecord, TraceDocument
 from paxiom.model_check.traces.messages import Message
 
@@ -43,8 +43,8 @@ class _FoundQuorum:
     def reason(self, member: str) -> str:
         """Describe why a member was counted."""
         if member not in self.messages_from:
-            whom = "itself" if member == self.node else f"for {self.node}"
-            return f"counted {whom} at step {self.step}"
+            beneficiary = "itself" if member == self.node else f"for {self.node}"
+            return f"counted {beneficiary} at step {self.step}"
         message = self.messages_from[member]
         to = "itself" if message.to == member else message.to
         when = f"at step {message.sent[0]}" if message.sent[0] else "before the first step"
@@ -71,20 +71,20 @@ def why(
     yield from (each.description() for each in quorums)
     for first, second in pairwise(quorums):
         yield from _intersection(first, second)
-        for quorum, rival in ((first, second), (second, first)):
+        for quorum, other in ((first, second), (second, first)):
             yield from _disjoint_quorums(
-                document, quorum, past([rival.step], causes) - {rival.step}
+                document, quorum, causal_past([other.step], causes) - {other.step}
             )
 
 
 def _intersection(first: _FoundQuorum, second: _FoundQuorum) -> Iterator[str]:
     """Describe the intersection of two quorums, and what its members did."""
-    shared = [member for member in first.members if member in second.members]
-    if not shared:
+    common_members = [member for member in first.members if member in second.members]
+    if not common_members:
         yield f"The quorums {_set(first.members)} and {_set(second.members)} share no node."
-    for member in shared:
+    for member in common_members:
         reasons = f"{first.reason(member)} and {second.reason(member)}"
-        yield f"Both quorums have {member}, which {reasons}."
+        yield f"Both quorums contain {member}, which {reasons}."
 
 
 def _disjoint_quorums(
@@ -124,7 +124,10 @@ def _contains(value: Json, part: Json) -> bool:
 def _found_quorum(
     document: TraceDocument, messages: tuple[Message, ...], step: StepRecord
 ) -> _FoundQuorum:
-    """Find the message counted from each member, among those of the class just received."""
+    """Find the message that the node counted from each member of the quorum of ``step``.
+
+    Only messages of the same class as the one received in ``step`` are considered.
+    """
     node, number, received = step.node, step.number, step.message
     last_crash = max(
         (
@@ -142,7 +145,7 @@ def _found_quorum(
             if (each.source, each.to) == (member, node)
             and message_class(each.body) == message_class(received)
             for end in each.ends
-            if last_crash < end.step <= number and end.how == "delivered"
+            if last_crash < end.step <= number and end.outcome == "delivered"
         ]
         if candidates:
             messages_from[member] = max(candidates, key=lambda each: each[:2])[2]

@@ -96,7 +96,7 @@ def test_a_decision_without_a_quorum_is_not_a_choice() -> None:
         if each.outcome is ProofOutcome.REFUTED
     )
 
-    assert failed.obligation.name == "decide: a step of Consensus, or nothing"
+    assert failed.obligation.name == "decide: a step of Consensus, or stuttering"
     assert failed.counterexample is not None
     told = dict(rows_of(failed.counterexample))
     assert told["step"].startswith("decide(")

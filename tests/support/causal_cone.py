@@ -4,8 +4,8 @@ from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.traces.causal_analysis import analyse_trace
 from paxiom.model_check.traces.recording import trace_document
-from paxiom.model_check.traces.story import story
 
 
 def replay_causal_cone(model: Model, violation: Violation) -> Violation | None:
@@ -14,11 +14,11 @@ def replay_causal_cone(model: Model, violation: Violation) -> Violation | None:
     The model's bounds are lifted, because some traces stay within the network's capacity only by
     losing messages.
     """
-    moments = story(trace_document(model, violation)).moments
+    causal_steps = analyse_trace(trace_document(model, violation)).causal_steps
     steps = [
         step
-        for step, moment in zip(steps_of(violation.trace), moments, strict=True)
-        if moment.matters
+        for step, causal_step in zip(steps_of(violation.trace), causal_steps, strict=True)
+        if causal_step.relevant
     ]
     found = rerun(unbounded(model, len(steps)), steps, violation.name).violation
     assert found is None or len(found.trace) == len(steps), "a step that matters was not possible"

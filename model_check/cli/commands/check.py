@@ -102,7 +102,7 @@ def check(
     )
     if result.verdict is Verdict.INCOMPLETE and (directory := next(checkpoints, None)):
         notify(f"the search is saved: resume it with --resume {directory}")
-    return VIOLATED if code == SUCCESS and suite.having(CaseOutcome.FAILED) else code
+    return VIOLATED if code == SUCCESS and suite.with_outcome(CaseOutcome.FAILED) else code
 
 
 def _workspace() -> Path:

@@ -1,4 +1,4 @@
-"""Search from any state for the nearest violation or state that satisfies a reachability goal."""
+"""Search from a given state for the nearest violation, or example of a reachability property."""
 
 from paxiom.model_check.analyses.nearest import nearest
 from paxiom.model_check.explore.result import RAISED, Verdict

@@ -81,7 +81,7 @@ class Server(ThreadingHTTPServer):
 def _path(request: dict[str, Json]) -> list[int]:
     path = request.get("path")
     if not isinstance(path, list) or not all(type(each) is int for each in path):
-        raise RequestError("a path is a list of integers")
+        raise RequestError("the path must be a list of integers")
     return path
 
 
@@ -140,7 +140,7 @@ class Handler(BaseHTTPRequestHandler):
         if self.headers.get("Content-Type") != "application/json" or not length.isdecimal():
             raise RequestError("a request needs the type application/json and a Content-Length")
         if int(length) > REQUEST_MAX:
-            raise RequestError(f"a request has at most {REQUEST_MAX:,} bytes")
+            raise RequestError(f"a request may have at most {REQUEST_MAX:,} bytes")
         content = self.rfile.read(int(length))
         self.close_connection = should_close
         try:
@@ -148,7 +148,7 @@ class Handler(BaseHTTPRequestHandler):
         except (ValueError, RecursionError):
             request = None
         if not isinstance(request, dict):
-            raise RequestError("a request is a JSON object")
+            raise RequestError("the request body must be a JSON object")
         return request
 
     # --- responses -----------------------------------------------------------------------------

@@ -43,7 +43,7 @@ class Session:
         """Take the steps of a path."""
         state, steps = self.initial, list[Transition]()
         if len(path) > PATH_MAX:
-            raise PathError(f"a path has at most {PATH_MAX:,} steps, not {len(path):,}")
+            raise PathError(f"a path may have at most {PATH_MAX:,} steps, not {len(path):,}")
         for number, index in enumerate(path, start=1):
             enabled = self._successors(state)
             step = enabled[index] if 0 <= index < len(enabled) else None
@@ -76,7 +76,7 @@ class Session:
         _, (recorded,) = record(self.model, Trace(state, (step,)))
         extra = {
             "headline": spans_of(headline(recorded)),
-            "place": index,
+            "index": index,
             "pruned_by": step.pruned_by,
         }
         choice: dict[str, Json] = msgspec.to_builtins(recorded) | extra

@@ -3,7 +3,7 @@
 ``FORMATS`` is what the command line offers. ``choose`` finds a format by its name or by the suffix
 of the file to write, ``write`` returns the content for standard output, ``save`` writes a file::
 
-    name = choose(form, out, {name: each.suffix for name, each in FORMATS.items()})
+    name = choose(requested, out, {name: each.suffix for name, each in FORMATS.items()})
     FORMATS[name].write(trace)  # bytes
     save(trace, name, out)
 
@@ -35,7 +35,7 @@ class Format:
 
     suffix: str
     write: Callable[[TraceDocument], bytes]
-    needs: str | None = None  # the format of a companion file with the same stem
+    companion: str | None = None  # the format of a companion file with the same stem
 
 
 def _text(trace: TraceDocument) -> bytes:
@@ -45,7 +45,7 @@ def _text(trace: TraceDocument) -> bytes:
 FORMATS: Mapping[str, Format] = {
     "text": Format(".txt", _text),
     "html": Format(".html", lambda trace: page_of(trace).encode()),
-    "test": Format(".py", to_pytest, needs="json"),
+    "test": Format(".py", to_pytest, companion="json"),
     "json": Format(".json", lambda trace: dumps(trace).encode()),
     "mermaid": Format(".mmd", to_mermaid),
     "itf": Format(".itf.json", lambda trace: dumps(to_itf(trace)).encode()),
@@ -71,10 +71,10 @@ def choose(name: str | None, out: Path | None, suffixes: Mapping[str, str]) -> s
 
 def save(trace: TraceDocument, name: str, out: Path) -> None:
     """Write ``trace`` to ``out``, and its companion file if the format has one."""
-    form = FORMATS[name]
-    save_bytes(form.write(trace), out)
-    if form.needs:
-        save(trace, form.needs, out.with_suffix(FORMATS[form.needs].suffix))
+    trace_format = FORMATS[name]
+    save_bytes(trace_format.write(trace), out)
+    if trace_format.companion:
+        save(trace, trace_format.companion, out.with_suffix(FORMATS[trace_format.companion].suffix))
 
 
 def save_bytes(content: bytes, out: Path) -> None:

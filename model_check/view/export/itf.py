@@ -17,8 +17,8 @@ import msgspec
 
 from paxiom.model_check.model.json_values import Json, plain, short
 from paxiom.model_check.model.model import Delivery
+from paxiom.model_check.traces.causal_analysis import ending
 from paxiom.model_check.traces.format import InFlightRecord, LocalRecord, TraceDocument
-from paxiom.model_check.traces.story import ending
 from paxiom.model_check.view.text.trace import headline
 
 SPECIFICATION = "https://apalache-mc.org/docs/adr/015adr-trace.html"

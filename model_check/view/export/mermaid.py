@@ -8,9 +8,9 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from paxiom.model_check.model.json_values import plain, short
 from paxiom.model_check.model.model import UserError
+from paxiom.model_check.traces.causal_analysis import CausalAnalysis, analyse_trace
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
-from paxiom.model_check.traces.messages import End, Message, discards
-from paxiom.model_check.traces.story import Story, story
+from paxiom.model_check.traces.messages import Message, TransitEnd, discards
 from paxiom.model_check.view.text.layout import count
 
 MAX_TEXT = 50_000  # mermaid's own limit, maxTextSize
@@ -21,7 +21,7 @@ ARROWS = {"delivered": "->>", "discarded": "--)", "lost": "--x", "in flight": "-
 
 def to_mermaid(document: TraceDocument) -> bytes:
     """Write a trace as a sequence diagram; omit irrelevant steps if the diagram is too long."""
-    analysis = story(document)
+    analysis = analyse_trace(document)
     for all_steps in (True, False):
         text = (
             "\n".join(["sequenceDiagram", *_lines(document, analysis, all_steps=all_steps)]) + "\n"
@@ -29,24 +29,24 @@ def to_mermaid(document: TraceDocument) -> bytes:
         if len(text) <= MAX_TEXT:
             return text.encode()
     raise UserError(
-        f"a trace of {count(len(analysis.moments), 'step')} is more than mermaid draws "
-        f"({MAX_TEXT:,} characters), even without the irrelevant ones; html has no limit"
+        f"a trace of {count(len(analysis.causal_steps), 'step')} exceeds Mermaid's size limit "
+        f"({MAX_TEXT:,} characters), even without irrelevant steps; use --format html"
     )
 
 
-def _lines(document: TraceDocument, analysis: Story, *, all_steps: bool) -> Iterator[str]:
+def _lines(document: TraceDocument, analysis: CausalAnalysis, *, all_steps: bool) -> Iterator[str]:
     names = {node: f"p{number}" for number, node in enumerate(_participants(analysis), start=1)}
     for node, name in names.items():
         yield f"    participant {name} as {_text(node)}"
     arrivals = {end.step: (message, end) for message in analysis.messages for end in message.ends}
     skipped = 0
-    for step, moment in zip(document.steps, analysis.moments, strict=True):
-        if not (all_steps or moment.matters):
+    for step, causal_step in zip(document.steps, analysis.causal_steps, strict=True):
+        if not (all_steps or causal_step.relevant):
             skipped += 1
             continue
         yield from _skipped(names.values(), skipped)
         skipped = 0
-        yield from _step(step, names, arrivals.get(moment.number))
+        yield from _step(step, names, arrivals.get(causal_step.number))
     yield from _skipped(names.values(), skipped)
     for message in analysis.messages:
         if all_steps and not message.ends:
@@ -55,21 +55,21 @@ def _lines(document: TraceDocument, analysis: Story, *, all_steps: bool) -> Iter
         yield _note(names.values(), f"{prop.name} is violated: {prop.description}")
 
 
-def _participants(analysis: Story) -> tuple[str, ...]:
-    acting = (moment.node for moment in analysis.moments)
-    sending = (each for message in analysis.messages for each in (message.source, message.to))
-    return tuple(dict.fromkeys([*analysis.nodes, *acting, *sending]))
+def _participants(analysis: CausalAnalysis) -> tuple[str, ...]:
+    step_nodes = (causal_step.node for causal_step in analysis.causal_steps)
+    endpoints = (each for message in analysis.messages for each in (message.source, message.to))
+    return tuple(dict.fromkeys([*analysis.nodes, *step_nodes, *endpoints]))
 
 
 def _step(
-    step: StepRecord, names: Mapping[str, str], arrival: tuple[Message, End] | None
+    step: StepRecord, names: Mapping[str, str], arrival: tuple[Message, TransitEnd] | None
 ) -> Iterator[str]:
     node = names[step.node]
     if arrival is None:
         yield f"    Note over {node}: {_text(f'{step.number}. {_label(step)}')}"
     else:
         message, end = arrival
-        yield _arrow(message, end.how, names, f"{step.number}. {_label(step)}")
+        yield _arrow(message, end.outcome, names, f"{step.number}. {_label(step)}")
     for outcome in _outcomes(step):
         yield f"    Note over {node}: {_text(outcome)}"
 
@@ -123,8 +123,8 @@ def _note(names: Iterable[str], text: str) -> str:
 
 def _arrow(message: Message, fate: str, names: Mapping[str, str], text: str) -> str:
     source, to = names[message.source], names[message.to]
-    since = f", sent in step {message.sent[0]}" if message.sent[0] else ", sent at the start"
-    return f"    {source}{ARROWS[fate]}{to}: {_text(text + since)}"
+    send_note = f", sent in step {message.sent[0]}" if message.sent[0] else ", sent at the start"
+    return f"    {source}{ARROWS[fate]}{to}: {_text(text + send_note)}"
 
 
 def _text(text: str) -> str:

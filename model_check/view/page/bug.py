@@ -1,4 +1,4 @@
-"""The page of a mutant: its counterexample beside the same schedule with the rule in place."""
+"""The page of a mutant: its counterexample, beside a replay of it on the unmutated protocol."""
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import ReplayComparison

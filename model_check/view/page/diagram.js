@@ -1,51 +1,51 @@
 // The sequence diagram: a lane for each node, a row for each step.
 //
-// Horizontal positions are percentages of the width of all lanes, which the style sheet decides.
+// Horizontal positions are percentages of the total width of the lanes, set by the style sheet.
 
 import { h, s } from "./dom.js";
 import { leads, textOf } from "./trace.js";
 import { kindOf, plain, short } from "./values.js";
 
 export const ROW = 30; // pixels, as in the style sheet
-const REACH = { flight: 0.42, lost: 0.72 }; // how far messages that do not arrive are drawn
+const DRAWN_FRACTION = { flight: 0.42, lost: 0.72 }; // the fraction drawn of an undelivered arrow
 
-/** The middle of a row. */
+/** The y coordinate of the middle of a row. */
 const yOf = (row) => (row + 0.5) * ROW;
 
 /**
  * The rows shared by all traces. Consecutive hidden steps collapse into one row.
  * @returns {Array<{from: number, to: number, hidden: boolean}>}
  */
-export function rowsOf(traces, onlyMatters) {
+export function rowsOf(traces, onlyRelevant) {
   const rows = [];
   const last = Math.max(...traces.map((trace) => trace.last));
   for (let number = 0; number <= last; number++) {
-    const hidden = onlyMatters && number < last && traces[0].moments[number]?.matters === false;
+    const hidden = onlyRelevant && number < last && traces[0].steps[number]?.relevant === false;
     if (hidden && rows.at(-1).hidden) rows.at(-1).to = number;
     else rows.push({ from: number, to: number, hidden });
   }
   return rows;
 }
 
-/** The row of each step. */
-export const placesOf = (rows) =>
+/** The row index of each step, by step number. */
+export const rowIndicesOf = (rows) =>
   rows.flatMap(({ from, to }, at) => new Array(to - from + 1).fill(at));
 
 /**
  * The arrows of a trace: from a message's latest send to each delivery, loss or discard.
- * `how` is "delivered", "duplicated", "lost", "discarded" or "flight".
+ * `outcome` is "delivered", "duplicated", "lost", "discarded" or "flight".
  */
 export function arrowsOf({ messages }) {
   return messages.flatMap(({ source, to, body, sent, ends }) => {
-    const arrival = ends.find(({ how }) => how === "delivered");
+    const arrival = ends.find(({ outcome }) => outcome === "delivered");
     const arrows = ends.map((end) => ({
-      how: end.how === "delivered" && end !== arrival ? "duplicated" : end.how,
+      outcome: end.outcome === "delivered" && end !== arrival ? "duplicated" : end.outcome,
       from: sent.findLast((each) => each < end.step) ?? sent[0],
       to: end.step,
     }));
     const last = sent.at(-1);
     if (!arrival && !(ends.at(-1)?.step >= last))
-      arrows.push({ how: "flight", from: last, to: last });
+      arrows.push({ outcome: "flight", from: last, to: last });
     return arrows.map((each) => ({ ...each, source, target: to, body }));
   });
 }
@@ -55,10 +55,10 @@ export function diagram(trace, rows, { title, notes, side }) {
   const xOf = new Map(
     trace.nodes.map((node, at) => [node, ((at + 0.5) / trace.nodes.length) * 100]),
   );
-  const places = placesOf(rows);
+  const rowIndices = rowIndicesOf(rows);
   const arrows = arrowsOf(trace)
     .filter(({ source, target }) => xOf.has(source) && xOf.has(target))
-    .filter(({ how, from, to }) => how === "flight" || places[from] !== places[to]);
+    .filter(({ outcome, from, to }) => outcome === "flight" || rowIndices[from] !== rowIndices[to]);
   const element = h(
     "div",
     {
@@ -86,10 +86,8 @@ export function diagram(trace, rows, { title, notes, side }) {
         "svg",
         { class: "picture", "aria-hidden": "true" },
         trace.nodes.map((node) => lane(trace, node, rows, `${xOf.get(node)}%`)),
-        arrows.map((arrow) => arrowLine(arrow, xOf, places, isByzantine(trace, arrow))),
-        rows.map(
-          ({ to, hidden }, at) => !hidden && to > 0 && mark(trace.moments[to], xOf, yOf(at)),
-        ),
+        arrows.map((arrow) => arrowLine(arrow, xOf, rowIndices, isByzantine(trace, arrow))),
+        rows.map(({ to, hidden }, at) => !hidden && to > 0 && mark(trace.steps[to], xOf, yOf(at))),
       ),
     ),
   );
@@ -97,7 +95,7 @@ export function diagram(trace, rows, { title, notes, side }) {
   return element;
 }
 
-/** Mark a step of a diagram, and the messages sent and received at it. */
+/** Highlight a step of a diagram, and the messages sent and received at it. */
 export function select(diagram, step) {
   for (const each of diagram.querySelectorAll("[aria-selected=true]")) each.ariaSelected = "false";
   for (const each of diagram.querySelectorAll(".message.now")) each.classList.remove("now");
@@ -112,10 +110,10 @@ export function select(diagram, step) {
 // --- rows ----------------------------------------------------------------------------------------
 
 function rowOf(trace, { from, to, hidden }, { note, side }) {
-  const moment = hidden ? null : trace.moments[to];
+  const stepRecord = hidden ? null : trace.steps[to];
   const option = { role: "option", "aria-selected": "false", "data-step": to, "data-side": side };
   const id = `step-${side + 1}-${to}`;
-  if (!moment) {
+  if (!stepRecord) {
     const hiding = from === to ? `step ${to} hidden` : `steps ${from} to ${to} hidden`;
     return h(
       "div",
@@ -125,20 +123,20 @@ function rowOf(trace, { from, to, hidden }, { note, side }) {
       !hidden && note && h("span", { class: "chip note" }, note),
     );
   }
-  const classes = ["row", moment.event?.$, moment.violates.length && "violates"];
-  if (!moment.matters) classes.push("aside");
-  if (trace.repeats && to >= trace.repeats) classes.push("repeated");
+  const classes = ["row", stepRecord.event?.$, stepRecord.violates.length && "violates"];
+  if (!stepRecord.relevant) classes.push("aside");
+  if (trace.cycleStart && to >= trace.cycleStart) classes.push("repeated");
   return h(
     "div",
-    { ...option, id, class: classes.filter(Boolean).join(" "), title: textOf(moment) },
+    { ...option, id, class: classes.filter(Boolean).join(" "), title: textOf(stepRecord) },
     h("span", { class: "number" }, to),
-    headlineOf(moment),
-    chips(moment),
+    headlineOf(stepRecord),
+    chips(stepRecord),
     note && h("span", { class: "chip note" }, note),
   );
 }
 
-/** The headline of a step, its nodes and values marked. */
+/** The headline of a step, with its nodes and values highlighted. */
 export const headlineOf = ({ headline }) =>
   h(
     "span",
@@ -161,42 +159,42 @@ function lane(trace, node, rows, x) {
   const segments = [];
   rows.forEach(({ to }, at) => {
     const local = trace.at(to).locals.get(node);
-    const how = leads(local) ? "leads" : local.status;
-    if (segments.at(-1)?.how !== how) segments.push({ how, from: at });
+    const role = leads(local) ? "leads" : local.status;
+    if (segments.at(-1)?.role !== role) segments.push({ role, from: at });
     segments.at(-1).to = at + 1;
   });
-  return segments.map(({ how, from, to }) =>
-    s("line", { class: `lane ${how}`, x1: x, x2: x, y1: yOf(from), y2: yOf(to) }),
+  return segments.map(({ role, from, to }) =>
+    s("line", { class: `lane ${role}`, x1: x, x2: x, y1: yOf(from), y2: yOf(to) }),
   );
 }
 
-const isByzantine = (trace, { how, to }) => how !== "flight" && trace.moments[to].untrusted;
+const isByzantine = (trace, { outcome, to }) => outcome !== "flight" && trace.steps[to].untrusted;
 
-function arrowLine({ how, from, to, source, target, body }, xOf, places, byzantine) {
-  const [x1, y1] = [xOf.get(source), yOf(places[from])];
-  const height = how === "flight" ? ROW * 0.75 : yOf(places[to]) - y1;
-  const reach = REACH[how] ?? 1;
+function arrowLine({ outcome, from, to, source, target, body }, xOf, rowIndices, byzantine) {
+  const [x1, y1] = [xOf.get(source), yOf(rowIndices[from])];
+  const height = outcome === "flight" ? ROW * 0.75 : yOf(rowIndices[to]) - y1;
+  const reach = DRAWN_FRACTION[outcome] ?? 1;
   const [x2, y2] = [x1 + (xOf.get(target) - x1) * reach, y1 + height * reach];
   const line =
     source === target
       ? s(
           "svg",
           { x: `${x1}%`, y: y1 },
-          s("path", { class: `arrow ${how}`, d: `M4 0C26 4 26 ${height - 4} 0 ${height}` }),
+          s("path", { class: `arrow ${outcome}`, d: `M4 0C26 4 26 ${height - 4} 0 ${height}` }),
         )
-      : s("line", { class: `arrow ${how}`, x1: `${x1}%`, y1, x2: `${x2}%`, y2 });
+      : s("line", { class: `arrow ${outcome}`, x1: `${x1}%`, y1, x2: `${x2}%`, y2 });
   const label = { class: "label", x: `${(x1 + x2) / 2}%`, y: (y1 + y2) / 2 - 4 };
   return s(
     "g",
     { class: byzantine ? "message byzantine" : "message", "data-from": from, "data-to": to },
     line,
-    how !== "flight" && s("text", label, kindOf(body)),
+    outcome !== "flight" && s("text", label, kindOf(body)),
   );
 }
 
-function mark(moment, xOf, y) {
-  if (!moment || !xOf.has(moment.node)) return null;
-  const { event, fault, error, action, after, violates } = moment;
+function mark(stepRecord, xOf, y) {
+  if (!stepRecord || !xOf.has(stepRecord.node)) return null;
+  const { event, fault, error, action, after, violates } = stepRecord;
   const isFailure = event.$ === "Fail";
   const discards = event.$ === "Deliver" && action.startsWith("discard ");
   const kind =
@@ -206,6 +204,6 @@ function mark(moment, xOf, y) {
     discards ? "discard" : event.$ !== "Lose" && kind,
     fault !== null && !isFailure && "fault",
   ];
-  const x = `${xOf.get(moment.node)}%`;
+  const x = `${xOf.get(stepRecord.node)}%`;
   return shapes.filter(Boolean).map((shape) => s("use", { href: `#mark-${shape}`, x, y }));
 }

@@ -5,7 +5,7 @@ import { $, h, put, section } from "./dom.js";
 import { Viewer } from "./viewer.js";
 import { plain } from "./values.js";
 
-const ORDER = ["ClientRequest", "Fire", "Deliver", "Recover", "Fail", "Lose"]; // of the choices
+const ORDER = ["ClientRequest", "Fire", "Deliver", "Recover", "Fail", "Lose"]; // of the choice list
 
 /** Send a request to the server; throw an Error with the reason if it fails. */
 async function request(name, body) {
@@ -15,7 +15,7 @@ async function request(name, body) {
     body: JSON.stringify(body),
   }).catch(() => {
     throw new Error(
-      "paxiom explore has ended. Start it again, and add what follows # to its address.",
+      "paxiom explore has ended. Restart it, and append this URL's #fragment to its new URL.",
     );
   });
   const result = await response.json();
@@ -25,13 +25,13 @@ async function request(name, body) {
 
 /** A viewer whose trace can be extended. Each path taken is an entry in the browser's history. */
 class Explorer extends Viewer {
-  path = []; // of the trace shown: the index of each step among its choices
-  choices = new Map(); // by path
-  wanted = null; // the path requested last; responses may arrive out of order
-  outcome = null; // of the last search
+  path = []; // for each step of the trace, its index among the enabled steps
+  choices = new Map(); // the enabled steps, by path
+  requestedPath = null; // the path requested last; responses may arrive out of order
+  outcome = null; // the outcome of the last search
 
   /** The path to the state that is shown. */
-  get here() {
+  get currentPath() {
     return this.path.slice(0, this.step);
   }
 
@@ -43,33 +43,33 @@ class Explorer extends Viewer {
 
   async follow(fragment) {
     const path = new URLSearchParams(fragment.slice(1)).get("path") ?? "";
-    const asked = /^\d+(\.\d+)*$/.test(path) ? path.split(".").map(Number) : [];
-    this.wanted = asked;
-    if (asked.join() !== this.path.join()) await this.show(asked);
-    if (this.wanted === asked) super.follow(fragment);
+    const parsedPath = /^\d+(\.\d+)*$/.test(path) ? path.split(".").map(Number) : [];
+    this.requestedPath = parsedPath;
+    if (parsedPath.join() !== this.path.join()) await this.show(parsedPath);
+    if (this.requestedPath === parsedPath) super.follow(fragment);
   }
 
   /** Show the last state of a path, unless another path is requested meanwhile. */
   async show(path) {
-    this.wanted = path;
-    await this.trying(async () => {
+    this.requestedPath = path;
+    await this.reportingErrors(async () => {
       const trace = await request("trace", { path });
-      if (this.wanted !== path) return;
+      if (this.requestedPath !== path) return;
       this.load(trace);
       this.path = path;
       this.go(path.length);
     });
   }
 
-  async trying(action) {
+  async reportingErrors(action) {
     this.showError(null);
     await action().catch((error) => this.showError(error.message));
   }
 
   render() {
     super.render();
-    if (!this.took || !this.choices.get(this.here.join())) return;
-    this.took = false; // the choice that had the focus has gone
+    if (!this.needsFocus || !this.choices.get(this.currentPath.join())) return;
+    this.needsFocus = false; // the focused button was replaced, so focus a new one
     document.querySelector(".choice:enabled")?.focus({ preventScroll: true });
   }
 
@@ -83,17 +83,17 @@ class Explorer extends Viewer {
   // --- choices -----------------------------------------------------------------------------------
 
   /** The choices in the state that is shown; null until the server has responded. */
-  choicesHere() {
-    const path = this.here;
+  currentChoices() {
+    const path = this.currentPath;
     const key = path.join();
     if (!this.choices.has(key)) {
       this.choices.set(key, null);
-      this.trying(async () => {
-        const found = await request("choices", { path }).finally(() => this.choices.delete(key));
+      this.reportingErrors(async () => {
+        const choices = await request("choices", { path }).finally(() => this.choices.delete(key));
         const rank = ({ event }) => ORDER.indexOf(event.$);
         this.choices.set(
           key,
-          found.toSorted((one, other) => rank(one) - rank(other)),
+          choices.toSorted((one, other) => rank(one) - rank(other)),
         );
         this.render();
       });
@@ -102,31 +102,31 @@ class Explorer extends Viewer {
   }
 
   choiceList() {
-    const found = this.choicesHere();
-    if (!found) return h("p", { class: "hint" }, "…");
-    if (!found.length) return h("p", { class: "hint" }, "none: the trace ends here");
-    const cut = found.filter((each) => each.pruned_by);
+    const choices = this.currentChoices();
+    if (!choices) return h("p", { class: "hint" }, "…");
+    if (!choices.length) return h("p", { class: "hint" }, "none: the trace ends here");
+    const pruned = choices.filter((each) => each.pruned_by);
     return [
-      found.filter((each) => !each.pruned_by).map((each) => this.choice(each)),
-      cut.length > 0 &&
+      choices.filter((each) => !each.pruned_by).map((each) => this.choice(each)),
+      pruned.length > 0 &&
         section(
           "cut",
-          `pruned by a bound: ${cut.length}`,
-          cut.map((each) => this.choice(each)),
+          `pruned by a bound: ${pruned.length}`,
+          pruned.map((each) => this.choice(each)),
         ),
     ];
   }
 
   choice(step) {
-    const isTaken = this.path[this.step] === step.place;
+    const isTaken = this.path[this.step] === step.index;
     return h(
       "button",
       {
         type: "button",
-        id: `choice-${step.place}`,
+        id: `choice-${step.index}`,
         class: isTaken ? "choice taken" : "choice",
         disabled: step.pruned_by !== null,
-        click: () => this.take(step.place),
+        click: () => this.take(step.index),
       },
       headlineOf(step),
       chips(step),
@@ -135,12 +135,12 @@ class Explorer extends Viewer {
     );
   }
 
-  async take(place) {
-    const { here } = this;
-    this.took = true;
-    if (this.path[here.length] === place) return this.go(here.length + 1);
+  async take(index) {
+    const { currentPath } = this;
+    this.needsFocus = true;
+    if (this.path[currentPath.length] === index) return this.go(currentPath.length + 1);
     history.pushState(null, "", location.href);
-    await this.show([...here, place]);
+    await this.show([...currentPath, index]);
   }
 
   searchForm() {
@@ -170,8 +170,8 @@ class Explorer extends Viewer {
   async find(goal) {
     this.outcome = "searching …";
     this.render();
-    await this.trying(async () => {
-      const query = { goal, path: this.here };
+    await this.reportingErrors(async () => {
+      const query = { goal, path: this.currentPath };
       const { outcome, path } = await request("find", query).finally(() => (this.outcome = null));
       this.outcome = `${plain(goal)}: ${outcome}`;
       if (!path) return this.render();

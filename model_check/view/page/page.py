@@ -7,7 +7,7 @@ contents of a trace are displayed but never executed.
 
 The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
 
-    {"traces": [{"title", "document", "story", "headlines", "constraints", "taken"}, ...],
+    {"traces": [{"title", "document", "analysis", "headlines", "constraints", "taken"}, ...],
      "diverges_at": step | null, "divergence_reason": "..." | null,   # where the two differ
      "no_return": step | null, "no_return_note": "..." | null}
 """
@@ -28,9 +28,9 @@ from rich.text import Text
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import outcome_of
 from paxiom.model_check.model.json_values import Json
+from paxiom.model_check.traces.causal_analysis import analyse_trace
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
-from paxiom.model_check.traces.story import story
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.model_check.view.text.trace import BAD, NODE_STYLE, event_text, headline, why_fair
 
@@ -56,7 +56,7 @@ class TitledTrace:
         return {
             "title": self.title,
             "document": msgspec.to_builtins(self.document),
-            "story": msgspec.to_builtins(story(self.document)),
+            "analysis": msgspec.to_builtins(analyse_trace(self.document)),
             "headlines": [spans_of(headline(step)) for step in self.document.steps],
             "constraints": [
                 [spans_of(event_text(each)), why_fair(each)]
@@ -114,7 +114,7 @@ def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = 
 
     With ``connects``, the page's scripts may send same-origin requests.
     """
-    style, script = text_of("page.css"), joined(start)
+    style, script = read_asset("page.css"), bundle(start)
     policy = [
         "default-src 'none'",
         f"script-src {_hash(script)}",
@@ -129,9 +129,9 @@ def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = 
         "title": "paxiom",
         "css": style,
         "js": script,
-        "data": embedded(data),
+        "data": embeddable_json(data),
     }
-    return re.sub(r"\{\{(\w+)\}\}", lambda match: parts[match[1]], text_of("page.html"))
+    return re.sub(r"\{\{(\w+)\}\}", lambda match: parts[match[1]], read_asset("page.html"))
 
 
 def page_of(trace: TraceDocument, point_of_no_return: PointOfNoReturn | None = None) -> str:
@@ -144,13 +144,13 @@ def page_of(trace: TraceDocument, point_of_no_return: PointOfNoReturn | None = N
     )
 
 
-def embedded(data: Mapping[str, Json]) -> str:
+def embeddable_json(data: Mapping[str, Json]) -> str:
     """Return data as JSON with HTML's special characters escaped."""
     try:
         text = json.dumps(data, ensure_ascii=True, allow_nan=False, separators=(",", ":"))
     except ValueError:
         raise TraceFileError(
-            "this trace has a number that JSON does not have, such as NaN or Infinity"
+            "this trace contains a number that JSON cannot represent, such as NaN or Infinity"
         ) from None
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
 
@@ -161,29 +161,29 @@ def _hash(text: str) -> str:
 
 
 @cache
-def text_of(name: str) -> str:
+def read_asset(name: str) -> str:
     """Return the content of a file in this package."""
     return files(__package__).joinpath(name).read_text(encoding="utf-8")
 
 
 @cache
-def joined(start: str) -> str:
+def bundle(start: str) -> str:
     """Join a module and its imports into one script, in dependency order."""
-    return "\n".join(_as_function(name) for name in _in_order(start, set()))
+    return "\n".join(_as_function(name) for name in _dependency_order(start, set()))
 
 
-def _in_order(name: str, visited: set[str]) -> Iterator[str]:
+def _dependency_order(name: str, visited: set[str]) -> Iterator[str]:
     if name in visited:
         return
     visited.add(name)
-    for _, needed in IMPORT.findall(text_of(name)):
-        yield from _in_order(needed, visited)
+    for _, needed in IMPORT.findall(read_asset(name)):
+        yield from _dependency_order(needed, visited)
     yield name
 
 
 def _as_function(name: str) -> str:
     """Wrap a module in a function that returns its exports: its other names stay local."""
-    source = text_of(name)
+    source = read_asset(name)
     exports = ", ".join(EXPORT.findall(source))
     body = EXPORT.sub(lambda match: match[0].removeprefix("export "), source)
     body = IMPORT.sub(lambda match: f"const {{{match[1]}}} = {_variable(match[2])};", body)

@@ -2,12 +2,12 @@
 
 import { headlineOf } from "./diagram.js";
 import { h, linked, section, stepLink } from "./dom.js";
-import { cards, differences, drawnChange, valueOf } from "./state.js";
+import { cards, differences, renderChange, valueOf } from "./state.js";
 import { disjoint, leads } from "./trace.js";
 import { plain, short } from "./values.js";
 
 const PAIRS_MAX = 6;
-const STEPS_MAX = 3; // named for each property
+const STEPS_MAX = 3; // steps listed for each property
 
 /** The sections for the state of `trace` after `step`; `other` is the trace to compare with. */
 export function panelOf(trace, step, { other, extra }) {
@@ -19,7 +19,7 @@ export function panelOf(trace, step, { other, extra }) {
     extra,
     other &&
       section("apart", `Compared with: ${plain(other.title)}`, comparison(trace, other, step)),
-    trace.nodes.some((node) => logOf(shownBy(trace, node, step))) &&
+    trace.nodes.some((node) => logOf(observationOf(trace, node, step))) &&
       section("log", "Logs", logTable(trace, step)),
     quorums.length > 0 && section("quorum", "Quorums found so far", quorumTable(trace, quorums)),
     section("nodes", "Nodes", cards(trace, step)),
@@ -32,20 +32,22 @@ export function panelOf(trace, step, { other, extra }) {
 }
 
 function stepHead(trace, step) {
-  const moment = trace.moments[step];
+  const stepRecord = trace.steps[step];
   const number = h("span", { class: "number" }, step);
-  if (!moment)
+  if (!stepRecord)
     return h("header", { class: "step" }, h("h2", {}, number, "not enabled in this trace"));
-  const { violates, examples, error, changes, quorums, causes, matters } = moment;
+  const { violates, examples, error, changes, quorums, causes, relevant } = stepRecord;
   return h(
     "header",
     { class: "step" },
-    h("h2", {}, number, headlineOf(moment)),
+    h("h2", {}, number, headlineOf(stepRecord)),
     violates.map((name) => h("p", { class: "violated" }, `✗ violates ${plain(name)}`)),
-    examples.map((name) => h("p", { class: "witnessed" }, `✓ first state with ${plain(name)}`)),
+    examples.map((name) =>
+      h("p", { class: "witnessed" }, `✓ first state that satisfies ${plain(name)}`),
+    ),
     error && h("p", { class: "violated" }, plain(error)),
-    changes.length > 0 && h("ul", { class: "tree" }, changes.map(drawnChange)),
-    h("ul", { class: "tree" }, effectsOf(moment)),
+    changes.length > 0 && h("ul", { class: "tree" }, changes.map(renderChange)),
+    h("ul", { class: "tree" }, effectsOf(stepRecord)),
     (quorums ?? []).map(({ field, members }) =>
       h("p", {}, `finds a quorum (${plain(field)}): ${members.map(plain).join(", ")}`),
     ),
@@ -55,7 +57,7 @@ function stepHead(trace, step) {
         { class: "hint" },
         causes.length ? "caused by step " : "caused by no earlier step",
         causes.map((each, at) => [at ? ", " : "", stepLink(each)]),
-        matters ? "" : "; the violation does not depend on it",
+        relevant ? "" : "; the violation does not depend on it",
       ),
   );
 }
@@ -69,7 +71,7 @@ function effectsOf({ effects }) {
     if (isSend && lines.at(-1)?.text === text) lines.at(-1).to.push(short(effect.to));
     else
       lines.push({
-        verb: isSend ? "send" : text ? "do" : "write to disk",
+        verb: isSend ? "send" : text ? "emit" : "write to disk",
         text,
         to: isSend ? [short(effect.to)] : [],
       });
@@ -81,17 +83,17 @@ function effectsOf({ effects }) {
 
 /** How the nodes differ from those of another trace after the same step. */
 function comparison(trace, other, step) {
-  const [here, there] = [trace, other].map((each) => each.at(step).locals);
-  const found = trace.nodes
-    .filter((node) => there.has(node))
-    .map((node) => [node, differences(here.get(node).state, there.get(node).state)])
+  const [locals, otherLocals] = [trace, other].map((each) => each.at(step).locals);
+  const differing = trace.nodes
+    .filter((node) => otherLocals.has(node))
+    .map((node) => [node, differences(locals.get(node).state, otherLocals.get(node).state)])
     .filter(([, changes]) => changes.length);
-  if (!found.length) return h("p", { class: "hint" }, "all nodes are in the same state");
+  if (!differing.length) return h("p", { class: "hint" }, "all nodes are in the same state");
   return [
     h("p", { class: "hint" }, "this trace → the other"),
-    found.map(([node, changes]) => [
+    differing.map(([node, changes]) => [
       h("b", {}, plain(node)),
-      h("ul", { class: "tree" }, changes.map(drawnChange)),
+      h("ul", { class: "tree" }, changes.map(renderChange)),
     ]),
   ];
 }
@@ -99,45 +101,45 @@ function comparison(trace, other, step) {
 // --- logs ----------------------------------------------------------------------------------------
 
 /** A node's observation, or its last one if the node is down. */
-function shownBy(trace, node, step) {
-  const isShown = (moment) => moment.locals.get(node).shows !== null;
-  return trace.until(step).findLast(isShown)?.locals.get(node).shows ?? null;
+function observationOf(trace, node, step) {
+  const hasObservation = (stepRecord) => stepRecord.locals.get(node).shows !== null;
+  return trace.until(step).findLast(hasObservation)?.locals.get(node).shows ?? null;
 }
 
 /** The log in an observation, recognized by entries with terms, or null. */
-function logOf(shown) {
-  const log = shown?.log;
+function logOf(observation) {
+  const log = observation?.log;
   return Array.isArray(log) && log.every((each) => each?.term !== undefined) ? log : null;
 }
 
 function logTable(trace, step) {
-  const rows = trace.nodes.map((node) => [node, shownBy(trace, node, step)]);
-  const width = Math.max(1, ...rows.map(([, shown]) => logOf(shown)?.length ?? 0));
-  const places = Array.from({ length: width }, (_, at) => at + 1);
+  const rows = trace.nodes.map((node) => [node, observationOf(trace, node, step)]);
+  const width = Math.max(1, ...rows.map(([, observation]) => logOf(observation)?.length ?? 0));
+  const indices = Array.from({ length: width }, (_, at) => at + 1);
   return [
     table(
       "logs",
-      ["log", "term", ...places],
-      rows.map(([node, shown]) => {
+      ["log", "term", ...indices],
+      rows.map(([node, observation]) => {
         const local = trace.at(step).locals.get(node);
         const state = local.status === "up" ? (leads(local) ? " ♛" : "") : " (down)";
-        const cells = places.map((at) => logCell(logOf(shown)?.[at - 1], at, shown));
-        return [`${plain(node)}${state}`, h("td", {}, short(shown?.term ?? "")), cells];
+        const cells = indices.map((at) => logCell(logOf(observation)?.[at - 1], at, observation));
+        return [`${plain(node)}${state}`, h("td", {}, short(observation?.term ?? "")), cells];
       }),
     ),
-    h("p", { class: "hint" }, "♛ leads, ✓ applied, ┃ committed up to here"),
+    h("p", { class: "hint" }, "♛ leader, ✓ applied, ┃ committed up to here"),
   ];
 }
 
-function logCell(entry, at, shown) {
-  const edge = at === shown?.commit ? "commit" : "";
+function logCell(entry, at, observation) {
+  const edge = at === observation?.commit ? "commit" : "";
   if (!entry) return h("td", { class: edge });
   const command = entry.command ?? null;
-  const isApplied = at <= shown.applied;
+  const isApplied = at <= observation.applied;
   const parts = [
     `entry ${at}: term ${short(entry.term)}`,
     command === null ? "no-op" : short(command),
-    at <= shown.commit && "committed",
+    at <= observation.commit && "committed",
     isApplied && "applied",
   ];
   const label = parts.filter(Boolean).join(", ");
@@ -155,24 +157,24 @@ function logCell(entry, at, shown) {
 // --- quorums, properties, messages ---------------------------------------------------------------
 
 function quorumTable(trace, quorums) {
-  const apart = disjoint(quorums);
-  const named = ({ step, field, members }) =>
+  const disjointPairs = disjoint(quorums);
+  const describe = ({ step, field, members }) =>
     `${plain(field)} {${members.map(plain).join(", ")}} of step ${step}`;
   return [
     table(
       "quorums",
       ["quorum", "found by", "at step", ...trace.nodes.map(plain)],
       quorums.map((quorum) => [
-        `${plain(quorum.field)}${apart.some((pair) => pair.includes(quorum)) ? " ✗" : ""}`,
+        `${plain(quorum.field)}${disjointPairs.some((pair) => pair.includes(quorum)) ? " ✗" : ""}`,
         h("td", {}, plain(quorum.node)),
         h("td", {}, stepLink(quorum.step)),
         trace.nodes.map((node) => h("td", {}, quorum.members.includes(node) ? "●" : "·")),
       ]),
     ),
-    apart
+    disjointPairs
       .slice(0, PAIRS_MAX)
       .map((pair) =>
-        h("p", { class: "violated" }, `✗ ${pair.map(named).join(" and ")} do not intersect`),
+        h("p", { class: "violated" }, `✗ ${pair.map(describe).join(" and ")} do not intersect`),
       ),
   ];
 }

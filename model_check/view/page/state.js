@@ -5,7 +5,7 @@ import { leads } from "./trace.js";
 import { fieldsOf, isEmpty, isObject, plain, same, shapeOf, short } from "./values.js";
 
 const LONG = 64; // characters; longer values are expanded field by field
-const SHORT = 32; // shorter ones are compared as a whole
+const SHORT = 32; // characters; shorter values are compared as a whole
 
 const field = (name) => h("span", { class: "field" }, plain(name));
 
@@ -36,18 +36,18 @@ function partsOf(value) {
   }
 }
 
-/** A change as the trace format has it: `{path, before, after}` or `{path, added, removed}`. */
-export function drawnChange({ path, before, after, added = [], removed = [] }) {
+/** Render a change from the trace format: `{path, before, after}` or `{path, added, removed}`. */
+export function renderChange({ path, before, after, added = [], removed = [] }) {
   const old = before === undefined ? removed : [before];
-  const fresh = after === undefined ? added : [after];
+  const newValues = after === undefined ? added : [after];
   return h(
     "li",
     {},
     field(path || "state"),
-    fresh.length === 0 && "− ",
+    newValues.length === 0 && "− ",
     old.map((each) => [h("del", {}, short(each)), " "]),
-    fresh.length > 0 && (old.length ? "→ " : "+ "),
-    fresh.map((each) => [h("ins", {}, short(each)), " "]),
+    newValues.length > 0 && (old.length ? "→ " : "+ "),
+    newValues.map((each) => [h("ins", {}, short(each)), " "]),
   );
 }
 
@@ -62,12 +62,12 @@ export function differences(before, after, path = "") {
 }
 
 /**
- * The fields of a node's state that its disk does not hold, so that a crash loses them. The disk
- * holds a field under its name, or as the whole record if the field is of the record's class.
- * @returns {Array<{name: string, value, disk}>} `disk` is the value on disk, if there is another
+ * The fields of a node's state that are not on disk, so that a crash loses them. A field is looked
+ * up on disk by name; if it has the class of the disk record, it is compared with the whole record.
+ * @returns {Array<{name: string, value, disk}>} `disk` is the stale value on disk, if any
  */
 export function notOnDisk({ node, state, disk }) {
-  const kept = (name, value) => {
+  const valueOnDisk = (name, value) => {
     if (!isObject(disk)) return undefined;
     if (Object.hasOwn(disk, name)) return disk[name];
     return isObject(value) && value.$ !== undefined && value.$ === disk.$ ? disk : undefined;
@@ -75,7 +75,7 @@ export function notOnDisk({ node, state, disk }) {
   if (shapeOf(state) !== "record")
     return [{ name: "state", value: state, disk: disk ?? undefined }];
   return fieldsOf(state)
-    .map((name) => ({ name, value: state[name], disk: kept(name, state[name]) }))
+    .map((name) => ({ name, value: state[name], disk: valueOnDisk(name, state[name]) }))
     .filter(({ value, disk: saved }) => value !== node && !same(value, saved))
     .filter(({ value, disk: saved }) => saved !== undefined || !isEmpty(value));
 }
@@ -85,42 +85,42 @@ const NOT_UP = { down: "down", stopped: "crashed permanently", byzantine: "Byzan
 /** A card for each node after `step`. */
 export function cards(trace, step) {
   const { locals } = trace.at(step);
-  const own = trace.moments[step]?.node;
+  const actingNode = trace.steps[step]?.node;
   const before = trace.at(Math.max(step - 1, 0)).locals;
   const cardOf = (node) => {
     const [local, previous] = [locals.get(node), before.get(node)];
     return h(
       "section",
-      { class: node === own ? "card own" : "card" },
+      { class: node === actingNode ? "card own" : "card" },
       h("h3", {}, plain(node), leads(local) && " ♛ leads"),
       local.status !== "up" && h("p", { class: "bad" }, NOT_UP[local.status]),
-      trace.persists ? stores({ ...local, node }, previous) : stateOf(local, previous),
+      trace.persists ? diskAndMemory({ ...local, node }, previous) : stateOf(local, previous),
     );
   };
   return h("div", { class: "cards" }, trace.nodes.map(cardOf));
 }
 
 const stateOf = ({ state, status }, before) =>
-  (status === "up" || state !== null) && fieldList(recordOf(state), recordOf(before.state));
+  (status === "up" || state !== null) && fieldList(fieldPairs(state), fieldPairs(before.state));
 
-/** What a node has on disk, and what it has in memory alone. */
-function stores(local, before) {
+/** What a node has on disk, and what it has only in memory. */
+function diskAndMemory(local, before) {
   const unsaved = notOnDisk(local).map(({ name, value, disk }) => [name, value, disk]);
   return [
     h("h4", {}, "on disk"),
-    fieldList(recordOf(local.disk), recordOf(before.disk)),
+    fieldList(fieldPairs(local.disk), fieldPairs(before.disk)),
     local.status === "up" && [
       h("h4", {}, "in memory: a crash loses this"),
-      fieldList(unsaved, recordOf(before.state)),
+      fieldList(unsaved, fieldPairs(before.state)),
     ],
   ];
 }
 
-/** The fields of a record as pairs; another value is one without a name. */
-const recordOf = (value) =>
+/** A record as [name, value] pairs; any other value becomes one pair with an empty name. */
+const fieldPairs = (value) =>
   shapeOf(value) === "record" ? fieldsOf(value).map((name) => [name, value[name]]) : [["", value]];
 
-/** A list of fields; those with another value than `before` are marked. */
+/** A list of fields; those whose value differs from `before` are highlighted. */
 function fieldList(fields, before) {
   const old = new Map(before);
   if (!fields.length) return h("p", { class: "hint" }, "nothing else");

@@ -3,40 +3,40 @@
 import { isObject } from "./values.js";
 
 /**
- * One trace. `moments[n]` is step n with the state after it, `moments[0]` the initial state. If
- * the trace replays another's schedule, `moments` has a hole at each step that was not enabled.
+ * One trace. `steps[n]` is step n with the state after it, `steps[0]` the initial state. If
+ * the trace replays another's schedule, `steps` has a hole at each step that was not enabled.
  */
 export class Trace {
-  constructor({ title, document, story, headlines, constraints, taken }) {
-    const scheduled = (number) => (number && taken ? taken[number - 1] : number);
-    Object.assign(this, { title, document, constraints, ending: story.ending });
+  constructor({ title, document, analysis, headlines, constraints, taken }) {
+    const originalNumber = (number) => (number && taken ? taken[number - 1] : number);
+    Object.assign(this, { title, document, constraints, ending: analysis.ending });
     this.nodes = document.initial.nodes.map(({ node }) => node);
     let locals = new Map(document.initial.nodes.map((each) => [each.node, each]));
-    const start = { number: 0, headline: [["initial state", ""]], matters: true, causes: [] };
-    this.moments = [{ ...document.initial, ...start, effects: [], changes: [], locals }];
+    const start = { number: 0, headline: [["initial state", ""]], relevant: true, causes: [] };
+    this.steps = [{ ...document.initial, ...start, effects: [], changes: [], locals }];
     document.steps.forEach((step, at) => {
-      const { matters, causes } = story.moments[at];
-      const number = scheduled(step.number);
+      const { relevant, causes } = analysis.causal_steps[at];
+      const number = originalNumber(step.number);
       if (step.after) locals = new Map(locals).set(step.node, { ...step.after, shows: step.shows });
-      this.moments[number] = {
+      this.steps[number] = {
         ...step,
         number,
         headline: headlines[at],
-        matters,
-        causes: causes.map(scheduled),
+        relevant,
+        causes: causes.map(originalNumber),
         locals,
       };
     });
-    this.messages = story.messages.map((message) => ({
+    this.messages = analysis.messages.map((message) => ({
       ...message,
-      sent: message.sent.map(scheduled),
-      ends: message.ends.map(({ step, how }) => ({ step: scheduled(step), how })),
+      sent: message.sent.map(originalNumber),
+      ends: message.ends.map(({ step, outcome }) => ({ step: originalNumber(step), outcome })),
     }));
-    this.last = this.moments.length - 1;
+    this.last = this.steps.length - 1;
     const first = document.cycle?.first;
     /** The first step of the lasso's cycle, or null. */
-    this.repeats = first <= document.steps.length ? scheduled(first) : null;
-    this.persists = this.moments.some((each) =>
+    this.cycleStart = first <= document.steps.length ? originalNumber(first) : null;
+    this.persists = this.steps.some((each) =>
       [...each.locals.values()].some(({ disk }) => disk !== null),
     );
   }
@@ -44,16 +44,16 @@ export class Trace {
   /** The last step that this trace took up to `number`. */
   at(number) {
     let at = Math.min(number, this.last);
-    while (!this.moments[at]) at -= 1;
-    return this.moments[at];
+    while (!this.steps[at]) at -= 1;
+    return this.steps[at];
   }
 
   /** All steps that this trace took up to `number`, the initial state first. */
   until(number) {
-    return this.moments.filter((each) => each.number <= number);
+    return this.steps.filter((each) => each.number <= number);
   }
 
-  /** The quorums found up to `number`, each set once for each node and purpose. */
+  /** The quorums found up to `number`, without duplicates of (node, quorum system, members). */
   quorums(number) {
     const seen = new Set();
     return this.until(number)
@@ -71,29 +71,29 @@ export class Trace {
     const until = this.until(number);
     return this.document.properties.map((property) => {
       const kind = property.kind === "reachable" ? "examples" : "violates";
-      const found = until.filter((each) => each[kind].includes(property.name));
-      return { ...property, steps: found.map((each) => each.number) };
+      const matching = until.filter((each) => each[kind].includes(property.name));
+      return { ...property, steps: matching.map((each) => each.number) };
     });
   }
 }
 
-/** Whether a node leads: it tracks the progress of its peers. */
+/** Whether a node is a leader, recognized by a `progress` field in its observation. */
 export const leads = ({ status, shows }) =>
   status === "up" &&
   isObject(shows) &&
   typeof shows.progress === "object" &&
   shows.progress !== null;
 
-/** The headline of a step as one text. */
+/** The headline of a step as plain text. */
 export const textOf = ({ headline }) => headline.map(([text]) => text).join("");
 
-/** Disjoint pairs of quorums from different quorum systems, or from the only one. */
+/** The pairs of disjoint quorums. With several quorum systems, only pairs from different ones. */
 export function disjoint(quorums) {
-  const isOnly = new Set(quorums.map(({ field }) => field)).size === 1;
+  const hasOneSystem = new Set(quorums.map(({ field }) => field)).size === 1;
   return quorums.flatMap((one, at) =>
     quorums
       .slice(at + 1)
-      .filter(({ field }) => isOnly || one.field !== field)
+      .filter(({ field }) => hasOneSystem || one.field !== field)
       .filter(({ members }) => !one.members.some((each) => members.includes(each)))
       .map((other) => [one, other]),
   );

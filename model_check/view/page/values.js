@@ -8,7 +8,7 @@ const POSITIONAL = 3; // records with at most this many fields are shown without
 export const isObject = (value) =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
-const own = (value, key) => Object.hasOwn(value, key);
+const hasKey = (value, key) => Object.hasOwn(value, key);
 
 /** What kind of value it is: "list", "set", "map", "record" or "atom". */
 export function shapeOf(value) {
@@ -16,7 +16,7 @@ export function shapeOf(value) {
   if (!isObject(value)) return "atom";
   if (Array.isArray(value.$set)) return "set";
   if (Array.isArray(value.$map)) return "map";
-  return fieldsOf(value).length || own(value, "$") ? "record" : "atom";
+  return fieldsOf(value).length || hasKey(value, "$") ? "record" : "atom";
 }
 
 /** The names of a record's fields. */
@@ -39,22 +39,22 @@ const quoted = (text) => {
   return mark + plain(escaped) + mark;
 };
 
-/** Show a value on one line, as briefly as it stays clear. */
+/** Format a value compactly on one line. */
 export function short(value) {
   if (value === null || value === undefined) return "None";
   if (value === true) return "True";
   if (value === false) return "False";
   if (typeof value === "string") return BARE.test(value) ? value : quoted(value);
-  if (Array.isArray(value)) return `(${listed(value)}${value.length === 1 ? ",)" : ")"}`;
+  if (Array.isArray(value)) return `(${commaSeparated(value)}${value.length === 1 ? ",)" : ")"}`;
   if (isObject(value)) return shortObject(value);
   return String(value);
 }
 
 function shortObject(value) {
-  if (Array.isArray(value.$set)) return `{${listed(value.$set)}}`;
+  if (Array.isArray(value.$set)) return `{${commaSeparated(value.$set)}}`;
   if (Array.isArray(value.$map)) return `{${value.$map.map(pair).join(", ")}}`;
-  if (own(value, "$enum") && typeof value.name === "string") return plain(value.name);
-  if (own(value, "$") && typeof value.$text === "string") return plain(value.$text);
+  if (hasKey(value, "$enum") && typeof value.name === "string") return plain(value.name);
+  if (hasKey(value, "$") && typeof value.$text === "string") return plain(value.$text);
   for (const key of ["$int", "$float", "$repr"]) {
     if (typeof value[key] === "string") return plain(value[key]);
   }
@@ -64,7 +64,7 @@ function shortObject(value) {
   return `{${parts.join(", ")}}`;
 }
 
-const listed = (values) => values.map(short).join(", ");
+const commaSeparated = (values) => values.map(short).join(", ");
 
 const pair = (value) =>
   Array.isArray(value) && value.length === 2
@@ -74,7 +74,7 @@ const pair = (value) =>
 function args(value) {
   const parts = Object.entries(value).filter(([name]) => name !== "$");
   if (parts.length <= POSITIONAL && !parts.some(([, each]) => typeof each === "boolean")) {
-    return listed(parts.map(([, each]) => each));
+    return commaSeparated(parts.map(([, each]) => each));
   }
   return parts
     .filter(([, each]) => !isEmpty(each))
@@ -82,7 +82,7 @@ function args(value) {
     .join(", ");
 }
 
-/** Whether there is nothing in `value`: None, False, an empty list, set or map. */
+/** Whether `value` is None, False, or an empty list, set or map. */
 export function isEmpty(value) {
   if (value === null || value === undefined || value === false) return true;
   const members = Array.isArray(value) ? value : (value.$set ?? value.$map);
@@ -99,7 +99,7 @@ export const same = (one, other) => one === other || keyOf(one) === keyOf(other)
 export function kindOf(value) {
   if (isObject(value)) {
     if (typeof value.$ === "string") return plain(value.$);
-    if (own(value, "$enum")) return short(value);
+    if (hasKey(value, "$enum")) return short(value);
   }
   return typeof value === "string" ? plain(value) : short(value);
 }

@@ -1,6 +1,6 @@
 // The viewer: tracks the selected trace and step.
 
-import { diagram, placesOf, rowsOf, select, ROW } from "./diagram.js";
+import { diagram, rowIndicesOf, rowsOf, select, ROW } from "./diagram.js";
 import { $, h, linked, put } from "./dom.js";
 import { panelOf } from "./panel.js";
 import { Trace } from "./trace.js";
@@ -15,7 +15,7 @@ const KEYS = {
   k: (viewer) => viewer.move(-1),
   Home: (viewer) => viewer.go(0),
   End: (viewer) => viewer.go(Infinity),
-  m: (viewer) => viewer.filter(!viewer.onlyMatters),
+  m: (viewer) => viewer.filter(!viewer.onlyRelevant),
   c: (viewer) => viewer.go(viewer.step, viewer.traces.length - 1 - viewer.side),
   "?": () => $("help").togglePopover(),
 };
@@ -23,7 +23,7 @@ const KEYS = {
 /** Shows page data (see paxiom.model_check.view.page.page) in the elements of page.html. */
 export class Viewer {
   constructor(data) {
-    Object.assign(this, { step: 0, side: 0, onlyMatters: false });
+    Object.assign(this, { step: 0, side: 0, onlyRelevant: false });
     this.load(data);
     $("previous").addEventListener("click", () => this.move(-1));
     $("next").addEventListener("click", () => this.move(1));
@@ -33,7 +33,7 @@ export class Viewer {
       if (step) this.go(Number(step), Number(side ?? this.side));
     });
     document.addEventListener("keydown", (event) => this.#pressed(event));
-    // The address may have changed again: render() writes it too.
+    // Use the event's URL: render() may have overwritten location.hash since the event was queued.
     window.addEventListener("hashchange", ({ newURL }) => this.follow(new URL(newURL).hash));
   }
 
@@ -49,24 +49,24 @@ export class Viewer {
   load(data) {
     this.data = data;
     this.traces = data.traces.map((each) => new Trace(each));
-    const { document: recorded } = this.traces[0];
-    document.title = titleOf(recorded);
+    const { document: traceDocument } = this.traces[0];
+    document.title = titleOf(traceDocument);
     $("title").textContent = document.title;
-    $("matters").parentElement.hidden = !recorded.property || Boolean(this.traces[0].ending);
-    put($("why"), summary(recorded), reasons(data));
+    $("matters").parentElement.hidden = !traceDocument.property || Boolean(this.traces[0].ending);
+    put($("why"), summary(traceDocument), reasons(data));
     this.#layOut();
   }
 
   /** Draw the diagrams: they depend on the filter, not on the step. */
   #layOut() {
-    this.rows = rowsOf(this.traces, this.onlyMatters);
-    this.places = placesOf(this.rows);
+    this.rows = rowsOf(this.traces, this.onlyRelevant);
+    this.rowIndices = rowIndicesOf(this.rows);
     const { no_return: last, diverges_at: divergence } = this.data;
     const diagrams = this.traces.map((trace, side) => {
       const notes = new Map();
       if (last !== null && !side) notes.set(last, "⚑ point of no return");
       if (divergence !== null) notes.set(divergence, "≠ differs");
-      if (trace.repeats) notes.set(trace.last, `↻ back to step ${trace.repeats}`);
+      if (trace.cycleStart) notes.set(trace.last, `↻ back to step ${trace.cycleStart}`);
       else if (trace.ending)
         notes.set(trace.last, trace.document.bound ? "leaves the bounds" : "stutters forever");
       return diagram(trace, this.rows, { title: this.traces[1] && trace.title, notes, side });
@@ -76,26 +76,26 @@ export class Viewer {
 
   /** Show the state after `step` in the trace at `side`. */
   go(step, side = this.side) {
-    this.step = Math.max(0, Math.min(step, this.places.length - 1));
+    this.step = Math.max(0, Math.min(step, this.rowIndices.length - 1));
     this.side = side;
-    if (this.rows[this.places[this.step]].hidden) this.filter(false);
+    if (this.rows[this.rowIndices[this.step]].hidden) this.filter(false);
     else this.render();
   }
 
   /** Go to the next step that is not hidden, or to the previous; a lasso wraps around. */
   move(direction) {
-    let at = this.places[this.step] + direction;
+    let at = this.rowIndices[this.step] + direction;
     while (this.rows[at]?.hidden) at += direction;
-    const { last, repeats } = this.traces[this.side];
-    if (direction > 0 && this.step === last && repeats) this.go(repeats);
+    const { last, cycleStart } = this.traces[this.side];
+    if (direction > 0 && this.step === last && cycleStart) this.go(cycleStart);
     else if (this.rows[at]) this.go(this.rows[at].to);
   }
 
   /** Show only the relevant steps, or all. */
-  filter(onlyMatters) {
-    this.onlyMatters = onlyMatters;
+  filter(onlyRelevant) {
+    this.onlyRelevant = onlyRelevant;
     this.#layOut();
-    if (this.rows[this.places[this.step]].hidden) this.move(1);
+    if (this.rows[this.rowIndices[this.step]].hidden) this.move(1);
     else this.render();
   }
 
@@ -114,8 +114,8 @@ export class Viewer {
     const focused = panel.contains(document.activeElement) ? document.activeElement : null;
     put(panel, panelOf(traces[side], step, { other: traces[1 - side], extra: this.extra() }));
     if (focused) ((focused.id && $(focused.id)) || panel).focus({ preventScroll: true });
-    $("position").value = `${step} of ${this.places.length - 1}`;
-    $("matters").checked = this.onlyMatters;
+    $("position").value = `${step} of ${this.rowIndices.length - 1}`;
+    $("matters").checked = this.onlyRelevant;
     // A page embedded in a notebook has no URL of its own.
     if (location.protocol !== "about:") history.replaceState(null, "", `#${this.address()}`);
   }
@@ -129,15 +129,15 @@ export class Viewer {
   address() {
     const parts = new URLSearchParams({ step: this.step });
     if (this.side) parts.set("trace", 2);
-    if (this.onlyMatters) parts.set("only", "matters");
+    if (this.onlyRelevant) parts.set("only", "matters");
     return parts;
   }
 
   /** Restore the view from a URL fragment; by default the last step. */
   follow(fragment) {
     const parts = new URLSearchParams(fragment.slice(1));
-    const onlyMatters = parts.get("only") === "matters";
-    if (onlyMatters !== this.onlyMatters) this.filter(onlyMatters);
+    const onlyRelevant = parts.get("only") === "matters";
+    if (onlyRelevant !== this.onlyRelevant) this.filter(onlyRelevant);
     const step = parts.get("step") ?? "";
     const side = parts.get("trace") === "2" ? this.traces.length - 1 : 0;
     this.go(/^\d+$/.test(step) ? Number(step) : Infinity, side);
@@ -153,11 +153,12 @@ export class Viewer {
 // --- the top of the page -------------------------------------------------------------------------
 
 function titleOf({ property, steps, model, shortest, verdict }) {
-  const what = `${steps.length} ${steps.length === 1 ? "step" : "steps"} of ${plain(model.name)}`;
-  if (!property) return `Trace: ${what}`;
-  if (verdict === "INCONCLUSIVE") return `Inconclusive trace for ${plain(property.name)}: ${what}`;
+  const subject = `${steps.length} ${steps.length === 1 ? "step" : "steps"} of ${plain(model.name)}`;
+  if (!property) return `Trace: ${subject}`;
+  if (verdict === "INCONCLUSIVE")
+    return `Inconclusive trace for ${plain(property.name)}: ${subject}`;
   const kind = shortest === false ? "Counterexample" : "Shortest counterexample";
-  return `${kind} to ${plain(property.name)}: ${what}`;
+  return `${kind} to ${plain(property.name)}: ${subject}`;
 }
 
 function summary({ property, origin, model }) {
@@ -187,9 +188,9 @@ function summary({ property, origin, model }) {
 }
 
 function reasons({ traces, no_return_note: note, diverges_at: step, divergence_reason: why }) {
-  const { why: explained, ending } = traces[0].story;
+  const { why: explanation, ending } = traces[0].analysis;
   const { gst } = traces[0].document;
-  const paragraphs = ending ? [`Ending: ${ending}.`, ...explained] : [...explained];
+  const paragraphs = ending ? [`Ending: ${ending}.`, ...explanation] : [...explanation];
   if (typeof gst === "number")
     paragraphs.unshift(gst ? `GST occurs after step ${gst}.` : "GST occurs in the initial state.");
   if (note) paragraphs.push(`⚑ ${note}`);

@@ -58,7 +58,9 @@ def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Cas
     if old and diff and not update:
         diff.append(SAME_CLAIM if old.claim == new.claim else OTHER_CLAIM)
         if old.paxiom != new.paxiom:
-            diff.append(f"They were counted by paxiom {plain(old.paxiom)}: that may be the reason.")
+            diff.append(
+                f"The baseline is from paxiom {plain(old.paxiom)}, which may count differently."
+            )
         diff.append(f"If this is intended: {UPDATE}")
     return Case(
         name="baseline",

@@ -1,4 +1,4 @@
-"""Suites for GitHub Actions: annotations, and a summary in Markdown.
+"""Test suites reported to GitHub Actions: annotations, and a summary in Markdown.
 
 Annotations are workflow commands on standard error, one per line:
 ``::error file=F,line=N,title=T::MESSAGE``. They are escaped as in actions/toolkit
@@ -16,15 +16,18 @@ from paxiom.model_check.view.reports.suites import Case, CaseOutcome, Suite
 
 MESSAGE_MAX = 4096
 SUMMARY_MAX = 2**20
-IN_MESSAGES = {"%": "%25", "\n": "%0A"}  # no other control character is left
-IN_PROPERTIES = IN_MESSAGES | {":": "%3A", ",": "%2C"}
-MARKDOWN = str.maketrans({mark: f"\\{mark}" for mark in string.punctuation})
+MESSAGE_ESCAPES = {"%": "%25", "\n": "%0A"}  # plain_lines has escaped all other control characters
+PROPERTY_ESCAPES = MESSAGE_ESCAPES | {":": "%3A", ",": "%2C"}
+MARKDOWN_ESCAPES = str.maketrans({mark: f"\\{mark}" for mark in string.punctuation})
 
 
 def annotations(suites: Iterable[Suite]) -> Iterator[str]:
     """Annotate failed cases, unknown cases and warnings; a suite with no errors gets a notice."""
     for suite in suites:
-        failed, unknown = suite.having(CaseOutcome.FAILED), suite.having(CaseOutcome.UNKNOWN)
+        failed, unknown = (
+            suite.with_outcome(CaseOutcome.FAILED),
+            suite.with_outcome(CaseOutcome.UNKNOWN),
+        )
         for case in failed:
             yield _command("error", suite, f"{case.name}: {case.verdict}", _message(case))
         if unknown:
@@ -47,8 +50,8 @@ def _message(case: Case) -> str:
 
 def _command(kind: str, suite: Suite, title: str, message: str) -> str:
     parts = {"title": f"{suite.name}: {title}"}
-    if suite.place and not suite.place.file.is_absolute():
-        parts = {"file": str(suite.place.file), "line": str(suite.place.line)} | parts
+    if suite.location and not suite.location.file.is_absolute():
+        parts = {"file": str(suite.location.file), "line": str(suite.location.line)} | parts
     return _line(kind, parts, message)
 
 
@@ -58,14 +61,14 @@ def usage_error(message: str) -> str:
 
 
 def _line(kind: str, properties: Mapping[str, str], message: str) -> str:
-    listed = ",".join(
-        f"{name}={_escaped(each, IN_PROPERTIES)}" for name, each in properties.items()
+    property_list = ",".join(
+        f"{name}={_escaped(each, PROPERTY_ESCAPES)}" for name, each in properties.items()
     )
-    return f"::{kind} {listed}::{_escaped(message, IN_MESSAGES)}"
+    return f"::{kind} {property_list}::{_escaped(message, MESSAGE_ESCAPES)}"
 
 
-def _escaped(text: str, marks: dict[str, str]) -> str:
-    return "".join(marks.get(each, each) for each in plain_lines(text))
+def _escaped(text: str, escapes: dict[str, str]) -> str:
+    return "".join(escapes.get(each, each) for each in plain_lines(text))
 
 
 # --- the summary -------------------------------------------------------------------------------
@@ -98,19 +101,19 @@ def _suite(suite: Suite, *, with_details: bool) -> Iterator[str]:
     yield ""
     for case in suite.cases:
         if case.detail and with_details:
-            yield _folded(case.name, case.detail)
+            yield _collapsible(case.name, case.detail)
     metadata = [f"{name}: {value}" for name, value in suite.metadata.items()]
-    yield _folded("What was checked", "\n".join(metadata))
+    yield _collapsible("What was checked", "\n".join(metadata))
 
 
-def _folded(title: str, text: str) -> str:
+def _collapsible(title: str, text: str) -> str:
     """Return a collapsible section; its title is HTML, where Markdown escapes do not apply."""
     return f"<details><summary>{escape(plain(title))}</summary>\n\n{_fenced(text)}\n</details>\n"
 
 
 def _markdown(text: str) -> str:
     """Backslash-escape all ASCII punctuation, as Markdown allows."""
-    return plain(" ".join(text.split())).translate(MARKDOWN)
+    return plain(" ".join(text.split())).translate(MARKDOWN_ESCAPES)
 
 
 def _fenced(text: str) -> str:

@@ -11,7 +11,7 @@ from paxiom.model_check.model.json_values import plain_lines
 from paxiom.model_check.view.reports.suites import Case, CaseOutcome, Suite
 
 TAGS = {CaseOutcome.FAILED: "failure", CaseOutcome.UNKNOWN: "error", CaseOutcome.SKIPPED: "skipped"}
-COUNTED = {
+COUNT_ATTRIBUTES = {
     "failures": CaseOutcome.FAILED,
     "errors": CaseOutcome.UNKNOWN,
     "skipped": CaseOutcome.SKIPPED,
@@ -35,8 +35,8 @@ def _add_suite(root: ET.Element, suite: Suite) -> None:
     element = ET.SubElement(
         root, "testsuite", name=plain_lines(suite.name), tests=str(len(suite.cases))
     )
-    for name, outcome in COUNTED.items():
-        element.set(name, str(len(suite.having(outcome))))
+    for name, outcome in COUNT_ATTRIBUTES.items():
+        element.set(name, str(len(suite.with_outcome(outcome))))
     element.set("time", f"{suite.seconds:.3f}")
     properties = ET.SubElement(element, "properties")
     for name, value in suite.metadata.items():

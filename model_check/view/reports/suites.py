@@ -36,7 +36,7 @@ class CaseOutcome(Enum):
     PASSED = "passed"
     FAILED = "failed"
     UNKNOWN = "unknown"  # the search was incomplete, or a solver gave up
-    SKIPPED = "skipped"  # not decided: a failure elsewhere came first
+    SKIPPED = "skipped"  # not decided, because another case failed first
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,9 +62,9 @@ class Suite:
     metadata: Mapping[str, str]
     warnings: tuple[str, ...] = ()
     seconds: float = 0.0
-    place: SourceLocation | None = None
+    location: SourceLocation | None = None
 
-    def having(self, outcome: CaseOutcome) -> tuple[Case, ...]:
+    def with_outcome(self, outcome: CaseOutcome) -> tuple[Case, ...]:
         """Return the cases with the given ``outcome``."""
         return tuple(case for case in self.cases if case.outcome is outcome)
 
@@ -80,7 +80,7 @@ class Suite:
         return replace(self, cases=(*self.cases, case))
 
 
-PROPERTIES = {
+PROPERTY_OUTCOMES = {
     "holds": CaseOutcome.PASSED,
     "reached": CaseOutcome.PASSED,
     "violated": CaseOutcome.FAILED,
@@ -102,7 +102,7 @@ def suite_of(name: str, result: ResultRecord, location: SourceLocation | None = 
         cases=tuple(
             Case(
                 name=each.name,
-                outcome=PROPERTIES.get(each.verdict, default_outcome),
+                outcome=PROPERTY_OUTCOMES.get(each.verdict, default_outcome),
                 verdict=each.verdict,
                 description=each.description,
                 detail=trace if each.verdict == "violated" else "",
@@ -112,7 +112,7 @@ def suite_of(name: str, result: ResultRecord, location: SourceLocation | None = 
         metadata=_metadata(result, location),
         warnings=tuple(result.warnings),
         seconds=result.seconds,
-        place=location,
+        location=location,
     )
 
 
@@ -133,13 +133,13 @@ def _metadata(result: ResultRecord, location: SourceLocation | None) -> dict[str
 
 # --- proofs and chains -------------------------------------------------------------------------
 
-PROOFS = {
+PROOF_OUTCOMES = {
     ProofVerdict.PROVED: CaseOutcome.PASSED,
     ProofVerdict.UNKNOWN: CaseOutcome.UNKNOWN,
     ProofVerdict.INTERRUPTED: CaseOutcome.UNKNOWN,
 }  # every other verdict is a failure
-YES_OR_NO = {True: CaseOutcome.PASSED, False: CaseOutcome.FAILED, None: CaseOutcome.UNKNOWN}
-LINKS = {ChainVerdict.HOLDS: CaseOutcome.PASSED, ChainVerdict.FAILED: CaseOutcome.FAILED}
+BOOLEAN_OUTCOMES = {True: CaseOutcome.PASSED, False: CaseOutcome.FAILED, None: CaseOutcome.UNKNOWN}
+LINK_OUTCOMES = {ChainVerdict.HOLDS: CaseOutcome.PASSED, ChainVerdict.FAILED: CaseOutcome.FAILED}
 REMAINING_CASES = Case(name="the rest", outcome=CaseOutcome.UNKNOWN, verdict="interrupted")
 
 
@@ -157,12 +157,14 @@ def suite_of_spec(spec: SpecProofs) -> Suite:
 
 def _spec_cases(spec: SpecProofs) -> Iterator[Case]:
     for proof in spec.proofs:
-        agreed = proof.holds or proof.verdict is not ProofVerdict.PROVED
-        verdict = proof.verdict if agreed or proof.cross_check is None else proof.cross_check
+        solvers_agree = proof.holds or proof.verdict is not ProofVerdict.PROVED
+        verdict = proof.verdict if solvers_agree or proof.cross_check is None else proof.cross_check
         yield Case(
             name=proof.name,
-            outcome=PROOFS.get(verdict, CaseOutcome.FAILED),
-            verdict=proof.verdict if agreed else f"proved, but cvc5 reports {proof.cross_check}",
+            outcome=PROOF_OUTCOMES.get(verdict, CaseOutcome.FAILED),
+            verdict=proof.verdict
+            if solvers_agree
+            else f"proved, but cvc5 reports {proof.cross_check}",
             detail=as_text(failure_lines(proof, WIDTH_PIPED)).strip("\n"),
             seconds=proof.seconds,
         )
@@ -170,14 +172,14 @@ def _spec_cases(spec: SpecProofs) -> Iterator[Case]:
         labels = {True: "possible", False: "impossible", None: "unknown"}
         yield Case(
             name=f"possible: {check.name}",
-            outcome=YES_OR_NO[check.possible],
+            outcome=BOOLEAN_OUTCOMES[check.possible],
             verdict=labels[check.possible],
         )
     for each in spec.audit:
         labels = {True: "needed", False: "not needed", None: "unknown"}
         yield Case(
             name=f"without {each.kind} {each.name}: {each.formula}",
-            outcome=YES_OR_NO[None if each.needed is None else each.as_declared],
+            outcome=BOOLEAN_OUTCOMES[None if each.needed is None else each.as_declared],
             verdict=labels[each.needed] + ("" if each.as_declared else ", not as declared"),
         )
 
@@ -188,7 +190,7 @@ def suite_of_quorums(quorums: QuorumProofs) -> Suite:
     cases = [
         Case(
             name=each.name,
-            outcome=PROOFS.get(each.verdict, CaseOutcome.FAILED),
+            outcome=PROOF_OUTCOMES.get(each.verdict, CaseOutcome.FAILED),
             verdict=each.outcome if each.verdict is ProofVerdict.PROVED else each.verdict,
             description=each.description,
             detail=""
@@ -210,15 +212,15 @@ def suite_of_quorums(quorums: QuorumProofs) -> Suite:
 
 def suite_of_chain(chain: ChainRecord) -> Suite:
     """Convert a refinement chain to a suite with one case per link."""
-    holding = sum(each.verdict is ChainVerdict.HOLDS for each in chain.links)
+    links_holding = sum(each.verdict is ChainVerdict.HOLDS for each in chain.links)
     return Suite(
         name=chain.name,
         verdict=chain.verdict,
-        summary=f"{holding} of {count(len(chain.links), 'link')} hold",
+        summary=f"{links_holding} of {count(len(chain.links), 'link')} hold",
         cases=tuple(
             Case(
                 name=link.title,
-                outcome=LINKS.get(link.verdict, CaseOutcome.UNKNOWN),
+                outcome=LINK_OUTCOMES.get(link.verdict, CaseOutcome.UNKNOWN),
                 verdict=link.verdict,
                 description=link.claim,
                 detail=""

@@ -77,8 +77,8 @@ def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
     yield from row("found at", _bounds(bug, bug.found_at), width, LABEL)
     yield from row("missed at", _bounds(bug, bug.missed_at), width, LABEL)
     if bug.examples is not None or bug.random_miss:
-        within = f"find it within {count(bug.examples or 0, 'example')}"
-        tests = f"may miss it: {bug.random_miss}" if bug.random_miss else within
+        found_within = f"find it within {count(bug.examples or 0, 'example')}"
+        tests = f"may miss it: {bug.random_miss}" if bug.random_miss else found_within
         yield from row("random tests", tests, width, LABEL)
     yield from row("source", bug.source, width, LABEL)
     if bug.note:

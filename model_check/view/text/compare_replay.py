@@ -48,8 +48,10 @@ def _differences(step: StepRecord, replayed: StepRecord) -> list[str]:
     if replayed.error:
         return [f"its handler raises {plain(replayed.error)}"]
     old, new = step.effects, replayed.effects
-    differences = _effects([each for each in new if each not in old], "sends", "does")
-    differences += _effects([each for each in old if each not in new], "does not send", "does not")
+    differences = _effects([each for each in new if each not in old], "sends", "emits")
+    differences += _effects(
+        [each for each in old if each not in new], "does not send", "does not emit"
+    )
     for name in ("state", "disk"):
         before, after = (getattr(each.after, name, None) for each in (step, replayed))
         differences += map(_change, changes(before, after, name))
@@ -58,7 +60,7 @@ def _differences(step: StepRecord, replayed: StepRecord) -> list[str]:
 
 
 def _effects(effects: list[Json], send_verb: str, other_verb: str) -> list[str]:
-    """Describe effects, without writes to disk: the disk itself is compared."""
+    """Describe effects other than writes to disk, whose results are compared separately."""
     receivers: dict[str, list[str]] = {}
     phrases = []
     for each in effects:

@@ -21,9 +21,9 @@ def shrink_lines(shrinker: Shrinker, recorded_length: int, width: int) -> Iterat
     yield from hang("", Text.assemble((name, "bold"), summary), width)
     rows = list(_rows(shrinker))
     column = max((len(name) for name, _, _ in rows), default=0)
-    for name, change, below in rows:
+    for name, change, smaller_values in rows:
         head = Text.assemble(f"  {name:<{column}}  ", (f"{change:<12}", "bold"), "  ")
-        yield from hang(head, Text(below, DIM), width)
+        yield from hang(head, Text(smaller_values, DIM), width)
     yield from hang("", Text(_verdict(shrinker)), width)
 
 
@@ -38,8 +38,8 @@ def _rows(shrinker: Shrinker) -> Iterator[tuple[str, str, str]]:
             each for each in shrinker.attempts.get(option.name, ()) if each.verdict in VERDICTS
         ]
         if attempts or old != new:
-            below = "; ".join(map(_format_attempt, attempts)) or "nothing below"
-            yield option.name, new if old == new else f"{old} -> {new}", below
+            smaller_values = "; ".join(map(_format_attempt, attempts)) or "no smaller value"
+            yield option.name, new if old == new else f"{old} -> {new}", smaller_values
 
 
 def _format_attempt(attempt: Attempt) -> str:

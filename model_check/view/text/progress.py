@@ -30,9 +30,9 @@ class ProgressLine:
 
     def __init__(self, clock: Callable[[], float]) -> None:
         self.clock = clock
-        self.began = clock()
+        self.started_at = clock()
         self.last = SearchProgress("starting")
-        self.recent = deque([(self.began, 0)], RATE_SNAPSHOTS)  # (time, state or step count)
+        self.recent = deque([(self.started_at, 0)], RATE_SNAPSHOTS)  # (time, state or step count)
 
     def update(self, progress: SearchProgress) -> None:
         """Record a snapshot."""
@@ -44,7 +44,7 @@ class ProgressLine:
 
     def text(self) -> str:
         """Return the line."""
-        last, elapsed = self.last, duration(self.clock() - self.began)
+        last, elapsed = self.last, duration(self.clock() - self.started_at)
         if last.phase in PHASES:
             return f"{PHASES[last.phase]}  {elapsed}"
         if last.phase == "walking":
@@ -64,7 +64,7 @@ class ProgressLine:
 def progress(
     *, quiet: bool, clock: Callable[[], float] = time.monotonic
 ) -> Iterator[ProgressCallback]:
-    """Show the snapshots passed to the yielded function while the block runs."""
+    """Yield a callback for progress snapshots, and display them while the block runs."""
     console = Console(stderr=True, highlight=False)
     line = ProgressLine(clock)
     if quiet:
@@ -90,19 +90,19 @@ def progress(
 
 def _plain(console: Console, line: ProgressLine) -> ProgressCallback:
     """Print a line every ten seconds, and also when the slow kernel compilation starts."""
-    printed = line.began
+    printed_at = line.started_at
     announced = False
 
-    def watch(snapshot: SearchProgress) -> None:
-        nonlocal printed, announced
+    def report(snapshot: SearchProgress) -> None:
+        nonlocal printed_at, announced
         line.update(snapshot)
         now = line.clock()
         compiling = snapshot.phase == "compiling" and not announced
-        if compiling or now - printed >= PLAIN_SECONDS:
-            printed, announced = now, announced or compiling
+        if compiling or now - printed_at >= PLAIN_SECONDS:
+            printed_at, announced = now, announced or compiling
             console.print(Text(line.text()), soft_wrap=True)
 
-    return watch
+    return report
 
 
 @contextmanager
@@ -113,7 +113,7 @@ def counting(*, quiet: bool) -> Iterator[CounterFactory]:
         if quiet or not terminal.is_terminal:
             status.stop()
 
-        def watch(name: str, noun: str) -> Callable[[int], None]:
+        def report(name: str, noun: str) -> Callable[[int], None]:
             return lambda number: status.update(f"{name}: {number} {noun}")
 
-        yield watch
+        yield report

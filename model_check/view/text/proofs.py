@@ -15,6 +15,7 @@ from paxiom.model_check.analyses.chain.records import (
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import BAD, DIM, HEAD, count, duration, hang, row, table
 
+PROVED = Text.assemble(("PROVED", "bold green"), "  ")
 ASSUMED = (
     "Assumed: the axioms; induction over steps, which is done outside the solver; the solver and "
     "our translation to it."
@@ -46,6 +47,9 @@ def specs_lines(specs: Sequence[SpecProofs], width: int) -> Iterator[Text]:
     for spec in specs:
         yield from spec_details(spec, width)
     yield Text()
+    if all(spec.verdict is ProofVerdict.PROVED for spec in specs):
+        names = ", ".join(plain(spec.name) for spec in specs)
+        yield from hang(PROVED, f"{names}: every proof obligation holds", width)
     yield from hang("", Text(ASSUMED, DIM), width)
 
 
@@ -110,12 +114,14 @@ def _details(spec: SpecProofs, width: int) -> Iterator[Text]:
         yield from failure_lines(proof, width)
     for check in spec.checks:
         if check.possible is None:
-            yield from row("unknown", f"whether it is possible: {check.name}", width)
+            yield from row(
+                "unknown", f"the solver could not decide the vacuity check {check.name}", width
+            )
         elif not check.possible:
             yield from row("vacuous", f"impossible: {check.name}", width)
     if spec.audit:
         needed = sum(each.needed is True for each in spec.audit)
-        text = f"{needed} of {len(spec.audit)} are needed: removing any one of them breaks a proof"
+        text = f"{needed} of {len(spec.audit)} assumptions are needed: omitting one breaks a proof"
         yield from row("audit", text, width)
     for omission in spec.audit:
         yield from _omission(omission, width)
@@ -129,7 +135,9 @@ def failure_lines(proof: ProofRecord, width: int) -> Iterator[Text]:
         return
     yield Text()
     if proof.verdict is ProofVerdict.UNKNOWN:
-        yield from row("unknown", f"{proof.name}: {proof.reason or 'no reason'}", width)
+        yield from row(
+            "unknown", f"{proof.name}: {proof.reason or 'the solver gave no reason'}", width
+        )
         return
     yield from row("refuted", proof.name, width)
     no_example = "Z3 reports sat, but found no model that is small enough to show"
@@ -142,10 +150,14 @@ def failure_lines(proof: ProofRecord, width: int) -> Iterator[Text]:
 def _omission(omission: OmissionRecord, width: int) -> Iterator[Text]:
     name = f"{omission.kind} {omission.name}: {omission.formula}"
     if omission.needed is None:
-        yield from row("unknown", f"whether it is needed: {name}", width)
+        yield from row(
+            "unknown", f"the solver could not decide whether a proof needs {name}", width
+        )
     elif not omission.as_declared:
         reason = f"{omission.breaks} needs it" if omission.breaks else "no proof needs it"
-        yield from row("wrong", f"{name} ({reason}, contrary to the spec's unneeded)", width)
+        yield from row("wrong", f"{name} ({reason}; correct the spec's `unneeded` list)", width)
+    elif not omission.needed and omission.kind == "safety":
+        yield from row("goal only", f"{name} (no other proof assumes it)", width)
     elif not omission.needed:
         yield from row("unneeded", name, width)
 
@@ -175,6 +187,8 @@ def quorums_lines(quorums: QuorumProofs, width: int, *, details: bool) -> Iterat
         yield Text()
         yield from row("interrupted", f"{len(theorems)} of {quorums.expected} tried", width)
     yield Text()
+    if quorums.verdict is ProofVerdict.PROVED:
+        yield from hang(PROVED, f"{plain(quorums.name)}: every theorem holds", width)
     yield from hang("", Text(ASSUMED_OF_QUORUMS, DIM), width)
 
 
@@ -186,7 +200,7 @@ def theorem_lines(theorem: Theorem, width: int) -> Iterator[Text]:
     yield from row("", theorem.description, width)
     yield from row("statement", theorem.statement, width)
     if theorem.counterexample:
-        yield from row("but", theorem.counterexample, width)
+        yield from row("refuted by", theorem.counterexample, width)
     if theorem.cross_check not in (None, ProofVerdict.PROVED):
         yield from row("cvc5", f"reports {theorem.cross_check}", width)
     yield from row("source", theorem.source, width)

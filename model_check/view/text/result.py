@@ -12,8 +12,8 @@ from paxiom.model_check.analyses.record import ResultRecord, Walks
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.json_values import Json, plain, short
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Delivery
+from paxiom.model_check.traces.causal_analysis import ending
 from paxiom.model_check.traces.format import NetworkSummary
-from paxiom.model_check.traces.story import ending
 from paxiom.model_check.view.text.layout import (
     BAD,
     DIM,
@@ -77,7 +77,7 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
         case Verdict.UNREACHED:
             missing = [each for each in result.properties if each.verdict == "never reached"]
             names = ", ".join(each.name for each in missing)
-            reason = f"{names}, in no state within these bounds"
+            reason = f"{names}, satisfied by no state within these bounds"
             descriptions = [each.description for each in missing]
         case Verdict.INCONCLUSIVE:
             pending = [each for each in result.properties if each.verdict == "inconclusive"]
@@ -157,7 +157,7 @@ def _network(network: NetworkSummary) -> str:
     if network.newest:
         return (
             "in any order; a message is lost if its receiver would ignore it, or if a later one "
-            "differs from it only in rounds"
+            "differs from it only in round numbers"
         )
     delivery = {
         Delivery.ONCE: "in any order, each message at most once",
@@ -166,8 +166,8 @@ def _network(network: NetworkSummary) -> str:
     }[network.delivery]
     drops = network.drops
     lost = "none" if not network.lossy else "any" if drops is None else f"up to {drops}"
-    senders = "" if network.senders else "; without senders"
-    partitions = "".join(f"; none between {_names(pair)}" for pair in network.partitioned)
+    senders = "" if network.senders else "; senders are anonymous"
+    partitions = "".join(f"; no link between {_names(pair)}" for pair in network.partitioned)
     return f"{delivery}, {lost} lost{senders}{partitions}"
 
 
@@ -255,13 +255,13 @@ def _search(result: ResultRecord) -> Iterator[Row]:
 
 
 def _walks(result: ResultRecord, simulation: Walks) -> Iterator[Row]:
-    stuck = (
+    terminal_note = (
         f"; {simulation.terminal_walks:,} ended in a terminal state"
         if simulation.terminal_walks
         else ""
     )
     limit = count(simulation.limit, "step")
-    yield "walks", f"{simulation.walks:,} of up to {limit}{stuck}"
+    yield "walks", f"{simulation.walks:,} of up to {limit}{terminal_note}"
     yield "steps", f"{result.transitions:,}; the longest walk took {result.depth:,}"
     yield "states", f"{'' if simulation.exact else 'about '}{result.states:,} distinct"
     fault_one_in = f", faults, losses and stuttering steps {simulation.fault_one_in:,} times rarer"

@@ -11,6 +11,7 @@ from rich.text import Text
 from paxiom.model_check.model.json_values import Change, Json, changes, plain, short
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.semantics.fairness import Fairness
+from paxiom.model_check.traces.causal_analysis import CausalAnalysis, CausalStep, analyse_trace
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import (
     CycleRecord,
@@ -22,7 +23,6 @@ from paxiom.model_check.traces.format import (
     ViolatedProperty,
 )
 from paxiom.model_check.traces.messages import discards
-from paxiom.model_check.traces.story import CausalStep, Story, story
 from paxiom.model_check.view.text.lanes import UNICODE, Glyphs, Lanes
 from paxiom.model_check.view.text.layout import count, hang, packed, rows
 from paxiom.spec.property import Kind
@@ -64,9 +64,9 @@ def trace_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> li
 def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]:
     yield from _title(document, width)
     yield Text()
-    analysis = story(document)
+    analysis = analyse_trace(document)
     lanes = Lanes(document, width, view.glyphs)
-    if view.detail is Detail.DETAILS or not lanes.fits or not analysis.moments:
+    if view.detail is Detail.DETAILS or not lanes.fits or not analysis.causal_steps:
         yield from _initial_state(document, width)
         yield from _steps(document, _notes(document, analysis), width)
     else:
@@ -124,7 +124,7 @@ def _margin(document: TraceDocument) -> str:
     return " " * (len(str(len(document.steps))) + 2)
 
 
-def _notes(document: TraceDocument, analysis: Story) -> dict[int, Text]:
+def _notes(document: TraceDocument, analysis: CausalAnalysis) -> dict[int, Text]:
     """Return the notes between steps, keyed by the number of the step that follows."""
     notes: dict[int, str] = {}
     if document.verdict == "EXAMPLE":  # only example traces name the goals they reach
@@ -164,22 +164,27 @@ def _steps(document: TraceDocument, notes: dict[int, Text], width: int) -> Itera
 
 
 def _lane_lines(
-    document: TraceDocument, analysis: Story, lanes: Lanes, view: View
+    document: TraceDocument, analysis: CausalAnalysis, lanes: Lanes, view: View
 ) -> Iterator[Text]:
     """Draw the relevant steps beside their lanes."""
     yield from _flight(document, _margin(document), lanes.width)
     yield from lanes.heading()
-    pairs, notes = zip(document.steps, analysis.moments, strict=True), _notes(document, analysis)
+    pairs, notes = (
+        zip(document.steps, analysis.causal_steps, strict=True),
+        _notes(document, analysis),
+    )
     for is_relevant, group in groupby(
-        pairs, key=lambda each: each[1].matters or view.detail is Detail.ALL
+        pairs, key=lambda each: each[1].relevant or view.detail is Detail.ALL
     ):
         if is_relevant:
-            for step, moment in group:
+            for step, causal_step in group:
                 if note := notes.get(step.number):
                     yield from lanes.note(note)
-                yield from lanes.step(step, _step_lines(step, moment, analysis, lanes.text_width))
+                yield from lanes.step(
+                    step, _step_lines(step, causal_step, analysis, lanes.text_width)
+                )
         else:
-            numbers = [moment.number for _, moment in group]
+            numbers = [causal_step.number for _, causal_step in group]
             yield from lanes.note(_omitted(numbers))
     if note := notes.get(len(document.steps) + 1):
         yield from lanes.note(note)
@@ -187,42 +192,42 @@ def _lane_lines(
 
 def _omitted(numbers: list[int]) -> Text:
     first, last = numbers[0], numbers[-1]
-    which = f"step {first} is" if first == last else f"steps {first} to {last} are"
-    return Text(f"{which} not relevant (--detail all)", DIM)
+    subject = f"step {first} is" if first == last else f"steps {first} to {last} are"
+    return Text(f"{subject} not relevant (--detail all)", DIM)
 
 
 def _step_lines(
-    step: StepRecord, moment: CausalStep, analysis: Story, width: int
+    step: StepRecord, causal_step: CausalStep, analysis: CausalAnalysis, width: int
 ) -> Iterator[Text]:
     """Describe a step, its changes, and its messages that are not delivered exactly once."""
-    sent = analysis.messages[moment.received - 1].sent[0] if moment.received else 0
-    earlier = sent not in (0, moment.number - 1) and not step.untrusted
-    yield headline(step, sent if earlier else None)
+    sent = analysis.messages[causal_step.received - 1].sent[0] if causal_step.received else 0
+    is_delayed = sent not in (0, causal_step.number - 1) and not step.untrusted
+    yield headline(step, sent if is_delayed else None)
     yield from packed(map(_change, step.changes), width)
     for kind, group in groupby(step.effects, key=_group_key):
         effects = list(group)
         if kind[0] not in ("send", "Persist"):
             yield from _effect(effects)
-    yield from _undelivered(moment, analysis)
+    yield from _irregular_deliveries(causal_step, analysis)
     yield from _outcome(step)
     for name in step.violates:
         yield Text.assemble(("violates ", BAD), (plain(name), BAD))
 
 
-def _undelivered(moment: CausalStep, analysis: Story) -> Iterator[Text]:
+def _irregular_deliveries(causal_step: CausalStep, analysis: CausalAnalysis) -> Iterator[Text]:
     """Describe messages that do not arrive, or arrive more than once."""
-    messages = [analysis.messages[number - 1] for number in moment.sent]
+    messages = [analysis.messages[number - 1] for number in causal_step.sent]
     irregular = [
-        each for each in messages if each.sent[0] == moment.number and each.fate != "delivered"
+        each for each in messages if each.sent[0] == causal_step.number and each.fate != "delivered"
     ]
     for (body, fate), group in groupby(irregular, key=lambda each: (short(each.body), each.fate)):
         receivers = ", ".join(short(each.to) for each in group)
-        what = {
+        fate_text = {
             "lost": "is lost",
             "duplicated": "arrives more than once",
             "discarded": "is discarded",
         }.get(fate, "stays in flight")
-        yield Text.assemble((body, "bold"), (f" to {receivers} {what}", DIM))
+        yield Text.assemble((body, "bold"), (f" to {receivers} {fate_text}", DIM))
 
 
 def _in_flight(entry: InFlightRecord) -> str:
@@ -277,12 +282,12 @@ def event_text(step: EventRecord) -> Text:
 def _effects(step: StepRecord, disks: dict[str, Json]) -> Iterator[Text]:
     """List the effects in order; a message to several nodes takes one line."""
     disk = disks.get(step.node)
-    listed = [(change["path"], change.get("after")) for change in step.changes]
+    reported_changes = [(change["path"], change.get("after")) for change in step.changes]
     for _, group in groupby(step.effects, key=_group_key):
         effects = list(group)
         match effects[0]:
             case {"$": "Persist", "record": record}:
-                yield _persist(disk, effects[-1].get("record", record), listed)
+                yield _persist(disk, effects[-1].get("record", record), reported_changes)
                 disk = effects[-1].get("record", record)
             case {"$": "Send", "to": _, "message": message}:
                 receivers = ", ".join(short(each["to"]) for each in effects)
@@ -311,8 +316,8 @@ def _group_key(effect: Json) -> tuple[Json, ...]:
             return ("", short(effect))
 
 
-def _persist(disk: Json, record: Json, listed: list[tuple[str, Json]]) -> Text:
-    """Describe the changes on disk; for a change already in ``listed``, show only its path."""
+def _persist(disk: Json, record: Json, reported_changes: list[tuple[str, Json]]) -> Text:
+    """Describe the changes on disk; for a change in ``reported_changes``, show only its path."""
     verb = ("persist ", DIM)
     if disk is None:
         return Text.assemble(verb, short(record))
@@ -320,7 +325,9 @@ def _persist(disk: Json, record: Json, listed: list[tuple[str, Json]]) -> Text:
     if not disk_changes:
         return Text.assemble(verb, "the same record again")
     parts = [
-        plain(each["path"]) if (each["path"], each.get("after")) in listed else _change(each).plain
+        plain(each["path"])
+        if (each["path"], each.get("after")) in reported_changes
+        else _change(each).plain
         for each in disk_changes
     ]
     return Text.assemble(verb, ", ".join(parts))
@@ -369,7 +376,11 @@ def _abbreviated(value: Json) -> str:
 
 
 def _explanation(
-    document: TraceDocument, prop: ViolatedProperty, analysis: Story, width: int, view: View
+    document: TraceDocument,
+    prop: ViolatedProperty,
+    analysis: CausalAnalysis,
+    width: int,
+    view: View,
 ) -> Iterator[Text]:
     """Explain the violation, falling back on the values that the property read."""
     yield from hang("", _violation_heading(document, prop), width)
@@ -383,7 +394,7 @@ def _violation_heading(document: TraceDocument, prop: ViolatedProperty) -> str:
     last = len(document.steps)
     where = f"after step {last}" if last else "in the initial state"
     if last and document.steps[-1].error is not None:
-        return "The state in which it was raised"
+        return "The state in which the handler raised"
     match prop.kind:
         case Kind.EVENTUALLY | Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
             return f"Still pending, {where}"

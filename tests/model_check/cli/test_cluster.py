@@ -63,7 +63,10 @@ nothing = 7
     [
         (
             "locks",
-            "there is no built-in service 'locks' (did you mean lock?); there are kv, lock. ",
+            (
+                "there is no built-in "
+                "service 'locks' (did you mean lock?); the built-in services are kv, lock. "
+            ),
         ),
         ("no.py:Counter", "cannot read no.py: No such file or directory"),
         ("counter.py", "specify a service in counter.py, as in counter.py:NAME; its services are"),

@@ -101,6 +101,7 @@ def test_a_proved_spec_exits_with_0(paxiom: Run) -> None:
         ["consensus", "6", "6"],
         ["replicated-log", "2", "2"],
     ]
+    assert "PROVED consensus, replicated-log: every proof obligation holds" in one_line(ran.out)
     assert "Assumed: the axioms; induction over steps" in one_line(ran.out)
 
 
@@ -110,6 +111,7 @@ def test_a_missing_guard_is_shown_by_a_counterexample_to_induction(paxiom: Run, 
 
     assert ran.code == 1
     assert "REFUTED" in shown
+    assert "PROVED" not in shown
     assert "refuted take: exclusion" in shown
     assert "Possibly unreachable" in shown
     assert "elements member0, member1" in shown
@@ -131,7 +133,10 @@ def test_inconsistent_axioms_prove_nothing(paxiom: Run, lock: str) -> None:
 
 
 def test_an_audit_fails_if_no_proof_needs_a_guard(paxiom: Run, lock: str) -> None:
-    assert paxiom("prove", f"{lock}:Good", "--audit").code == 0
+    good = paxiom("prove", f"{lock}:Good", "--audit")
+
+    assert good.code == 0
+    assert "goal only safety exclusion" in one_line(good.out)
 
     ran = paxiom("prove", f"{lock}:Idle", "--audit")
 

@@ -80,7 +80,7 @@ def test_json_has_the_counterexample_of_each_looser_rule(paxiom: Run) -> None:
     ("statement", "message"),
     [
         (SLACK, "not tight with 3|A| ≥ 2n ∧ 3|B| ≥ 2n for"),
-        (FALSE, "but n=2, R=2, W=1, A={1}, B={2}"),
+        (FALSE, "refuted by n=2, R=2, W=1, A={1}, B={2}"),
     ],
 )
 def test_a_wrong_theorem_exits_with_1(

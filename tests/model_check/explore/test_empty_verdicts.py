@@ -392,7 +392,9 @@ def test_an_unreached_property_is_reported_first_and_fails(paxiom: Run) -> None:
     ran = paxiom("check", f"{write('mine.py', MINE)}:missing", "--reference")
 
     assert ran.code == 1
-    assert ran.out.startswith("UNREACHED  idle: something, in no state within these bounds")
+    assert ran.out.startswith(
+        "UNREACHED  idle: something, satisfied by no state within these bounds"
+    )
 
 
 def test_an_interrupted_strict_search_is_incomplete(paxiom: Run) -> None:

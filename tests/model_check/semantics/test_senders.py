@@ -9,8 +9,8 @@ from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.model.model import Delivery, Model, ModelError, Network
 from paxiom.model_check.testing.stateful import Violated, run
+from paxiom.model_check.traces.causal_analysis import analyse_trace
 from paxiom.model_check.traces.recording import trace_document
-from paxiom.model_check.traces.story import story
 from paxiom.model_check.view.text.trace import headline
 from paxiom.spec.property import Subject, always
 from support.explorers import Explore, both_explorers
@@ -75,7 +75,7 @@ def test_receivers_get_none_but_traces_show_the_sender(explore: Explore) -> None
     assert violation is not None
     assert violation.trace.steps[-1].outcome.local.state == (N3, None, None)
     document = trace_document(model, violation)
-    assert {each.source for each in story(document).messages} == {N1, N2}
+    assert {each.source for each in analyse_trace(document).messages} == {N1, N2}
     assert {headline(step).plain for step in document.steps} == {
         "timer greet fires at n2",
         "n3 receives hello from n1",
@@ -89,7 +89,7 @@ def test_random_testing_supports_networks_without_senders(delivery: Delivery) ->
     with pytest.raises(Violated) as found:
         run(greeting(delivery=delivery, lossy=True, senders=False), runs=50, seed=1)
 
-    assert story(found.value.document()).messages
+    assert analyse_trace(found.value.document()).messages
 
 
 def test_fifo_requires_senders() -> None:

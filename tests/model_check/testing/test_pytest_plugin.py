@@ -126,7 +126,9 @@ def test_a_property_never_reached_fails(pytester: pytest.Pytester) -> None:
     ran = run(pytester, HOLDS.replace("SMALL", "replace(SMALL, bounds=(Bound('<', (2).__ge__),))"))
 
     ran.assert_outcomes(failed=1)
-    ran.stdout.fnmatch_lines(["UNREACHED  counter: three, in no state within these bounds"])
+    ran.stdout.fnmatch_lines(
+        ["UNREACHED  counter: three, satisfied by no state within these bounds"]
+    )
 
 
 def test_a_violation_can_be_expected(pytester: pytest.Pytester) -> None:
@@ -175,7 +177,7 @@ def test_a_marker_requires_keyword_arguments(pytester: pytest.Pytester) -> None:
     ran = run(pytester, "@pytest.mark.model_check(1000)\n" + HOLDS)
 
     ran.assert_outcomes(errors=1)
-    ran.stdout.fnmatch_lines(["*1000 has no name: model_check(**options)*"])
+    ran.stdout.fnmatch_lines(["*1000 must be a keyword argument: model_check(**options)*"])
 
 
 # --- what is kept ------------------------------------------------------------------------------

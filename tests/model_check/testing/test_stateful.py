@@ -180,7 +180,7 @@ def test_a_correct_protocol_passes_as_a_test_case(tmp_path: Path) -> None:
 
     assert outcome is not None
     assert outcome.wasSuccessful()
-    assert made.plan.stats.runs >= 10
+    assert made.shared.stats.runs >= 10
     assert not list(tmp_path.iterdir())
 
 

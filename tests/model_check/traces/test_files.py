@@ -144,7 +144,7 @@ def test_an_error_shows_what_was_raised_and_in_which_state() -> None:
     assert document["steps"][-1]["after"] is None
     assert "and its handler raises" in text
     assert "Trouble: hello x" in text
-    assert "The state in which it was raised" in text
+    assert "The state in which the handler raised" in text
 
 
 def test_a_violation_in_the_initial_state_has_no_steps() -> None:

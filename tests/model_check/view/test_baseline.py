@@ -132,7 +132,7 @@ def test_another_version_of_paxiom_is_named(counter: Run) -> None:
     assert counter(*CHECK).code == 0
     changed("if count < 3", "if count < 2")
 
-    assert "They were counted by paxiom 9." in counter(*CHECK).err
+    assert "The baseline is from paxiom 9." in counter(*CHECK).err
 
 
 @pytest.mark.parametrize("more", [(), ("--update-baseline",)], ids=["compare", "update"])

@@ -41,7 +41,7 @@ def test_choices_are_all_successors_and_name_the_bound_that_prunes_them() -> Non
     for _ in range(5):
         expected = list(successors(model, state))
         choices = session.choices(path)
-        assert [each["place"] for each in choices] == list(range(len(expected)))
+        assert [each["index"] for each in choices] == list(range(len(expected)))
         assert [each["action"] for each in choices] == [each.outcome.action for each in expected]
         assert [each["pruned_by"] for each in choices] == [each.pruned_by for each in expected]
         place = next(place for place, each in enumerate(expected) if each.target)
@@ -66,7 +66,7 @@ def test_a_path_leads_to_its_trace() -> None:
 
 def test_an_impossible_path_is_rejected_at_its_step() -> None:
     session = Session(small())
-    (cut, *_) = [each["place"] for each in session.choices([0]) if each["pruned_by"]]
+    (cut, *_) = [each["index"] for each in session.choices([0]) if each["pruned_by"]]
 
     for path, step in (([999], 1), ([-1], 1), ([0, cut], 2)):
         with pytest.raises(PathError, match=f"step {step} of this path is not enabled in raft"):
@@ -213,9 +213,9 @@ def test_other_methods_are_rejected(server: Server, method: str) -> None:
 @pytest.mark.parametrize(
     ("content", "reason"),
     [
-        (None, "a request is a JSON object"),
-        ({}, "a path is a list of integers"),
-        ({"path": [True]}, "a path is a list of integers"),
+        (None, "the request body must be a JSON object"),
+        ({}, "the path must be a list of integers"),
+        ({"path": [True]}, "the path must be a list of integers"),
         ({"path": [0, 999]}, "step 2 of this path is not enabled in raft"),
     ],
 )
@@ -256,11 +256,11 @@ def test_a_handler_that_raises_is_shown_and_ends_the_trace() -> None:
 
     assert bang["error"] == "ValueError: <b>bang</b>"
     assert bang["violates"] == [RAISED]
-    assert session.choices([0, bang["place"]]) == []
+    assert session.choices([0, bang["index"]]) == []
     with pytest.raises(PathError, match="step 3"):
-        session.trace([0, bang["place"], 0])
+        session.trace([0, bang["index"], 0])
     for start in ((), (0,)):
-        assert find(session, RAISED, start) == (RAISED, [*start, bang["place"]])
+        assert find(session, RAISED, start) == (RAISED, [*start, bang["index"]])
 
 
 # --- the command ----------------------------------------------------------------------------------

@@ -114,5 +114,5 @@ def test_a_diagram_that_is_still_too_long_is_rejected() -> None:
         "evidence": [],
     }
 
-    with pytest.raises(UserError, match=r"a trace of 2,000 steps is more than mermaid draws"):
+    with pytest.raises(UserError, match=r"a trace of 2,000 steps exceeds Mermaid's size limit"):
         to_mermaid(read(document))

@@ -162,18 +162,23 @@ def test_a_coverage_gap_is_a_warning() -> None:
     assert any("there is no property to check" in message for _, _, message in found)
 
 
-def suite(*, name: str = "s", detail: str = "", place: SourceLocation | None = None) -> Suite:
+def suite(*, name: str = "s", detail: str = "", location: SourceLocation | None = None) -> Suite:
     case = Case(name=name, outcome=CaseOutcome.FAILED, verdict="violated", detail=detail)
     return Suite(
-        name=name, verdict="V", summary=name, cases=(case,), metadata={name: name}, place=place
+        name=name,
+        verdict="V",
+        summary=name,
+        cases=(case,),
+        metadata={name: name},
+        location=location,
     )
 
 
 def test_hostile_names_cannot_end_a_command() -> None:
     hostile = "100%0A,file=x::error title=y::z\r\n\x1b]0;\N{RIGHT-TO-LEFT OVERRIDE}é"
     shown = "100%0A,file=x::error title=y::z\\r\n\\x1b]0;\\u202eé"
-    place = SourceLocation(Path("a,b:c%.py"), 7)
-    (line,) = annotations([suite(name=hostile, detail=hostile, place=place)])
+    location = SourceLocation(Path("a,b:c%.py"), 7)
+    (line,) = annotations([suite(name=hostile, detail=hostile, location=location)])
     kind, pairs, message = understood(line)
 
     assert kind == "error"

@@ -103,7 +103,7 @@ def test_an_unreached_property_is_a_failure() -> None:
     model = replace(paxos(nodes=2), requests=None)
     suite = suite_of("mute", record_of(model, explore(model)))
 
-    assert [case.name for case in suite.having(CaseOutcome.FAILED)] == ["some decision"]
+    assert [case.name for case in suite.with_outcome(CaseOutcome.FAILED)] == ["some decision"]
     assert suite.verdict == "UNREACHED"
 
 

@@ -135,7 +135,9 @@ def test_a_property_never_reached_is_the_verdict() -> None:
     model = paxos()
     output = text_of(model, result_of(model, Verdict.UNREACHED, examples={"some decision": False}))
 
-    assert output.startswith("UNREACHED  paxos: some decision, in no state within these bounds")
+    assert output.startswith(
+        "UNREACHED  paxos: some decision, satisfied by no state within these bounds"
+    )
     assert "HOLDS" not in output
 
 

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { arrowsOf, placesOf, rowsOf } from "./diagram.js";
+import { arrowsOf, rowIndicesOf, rowsOf } from "./diagram.js";
 import { ofBug, traces } from "./fixtures.js";
 
 test("rows show or fold each step once, in order, and the last is shown", () => {
   for (const trace of traces) {
-    for (const onlyMatters of [false, true]) {
-      const rows = rowsOf([trace], onlyMatters);
+    for (const onlyRelevant of [false, true]) {
+      const rows = rowsOf([trace], onlyRelevant);
       assert.equal(rows[0].from, 0);
       assert.deepEqual(rows.at(-1), { from: trace.last, to: trace.last, hidden: false });
       rows.slice(1).forEach(({ from }, at) => assert.equal(from, rows[at].to + 1));
       assert.ok(!rows.some((row, at) => row.hidden && rows[at + 1].hidden), "two folds are one");
-      placesOf(rows).forEach((place, number) =>
+      rowIndicesOf(rows).forEach((place, number) =>
         assert.ok(rows[place].from <= number && number <= rows[place].to),
       );
     }
@@ -24,7 +24,7 @@ test("only relevant steps are shown, on request", () => {
   const shown = rowsOf([trace], true).filter(({ hidden }) => !hidden);
   assert.deepEqual(
     shown.map(({ to }) => to),
-    trace.moments.filter(({ matters }) => matters).map(({ number }) => number),
+    trace.steps.filter(({ relevant }) => relevant).map(({ number }) => number),
   );
   assert.ok(shown.length < trace.last);
 });
@@ -32,7 +32,7 @@ test("only relevant steps are shown, on request", () => {
 test("every end of every message has its arrow, from a send before it", () => {
   for (const trace of traces) {
     const arrows = arrowsOf(trace);
-    const arrived = arrows.filter(({ how }) => how !== "flight");
+    const arrived = arrows.filter(({ outcome }) => outcome !== "flight");
     const ends = trace.messages.flatMap((message) => message.ends.map(({ step }) => step));
     assert.deepEqual(
       arrived.map(({ to }) => to),
@@ -43,17 +43,29 @@ test("every end of every message has its arrow, from a send before it", () => {
 });
 
 test("a message that never arrives is drawn once, and a second arrival is marked", () => {
-  const hows = new Set();
+  const outcomes = new Set();
   for (const trace of traces) {
     for (const message of trace.messages) {
-      const drawn = arrowsOf({ messages: [message] }).map(({ how }) => how);
-      drawn.forEach((how) => hows.add(how));
-      const arrivals = message.ends.filter(({ how }) => how === "delivered").length;
-      assert.equal(drawn.filter((how) => how === "delivered").length, Math.min(arrivals, 1));
-      assert.equal(drawn.filter((how) => how === "duplicated").length, Math.max(arrivals - 1, 0));
-      assert.ok(drawn.filter((how) => how === "flight").length <= 1);
+      const drawn = arrowsOf({ messages: [message] }).map(({ outcome }) => outcome);
+      drawn.forEach((outcome) => outcomes.add(outcome));
+      const arrivals = message.ends.filter(({ outcome }) => outcome === "delivered").length;
+      assert.equal(
+        drawn.filter((outcome) => outcome === "delivered").length,
+        Math.min(arrivals, 1),
+      );
+      assert.equal(
+        drawn.filter((outcome) => outcome === "duplicated").length,
+        Math.max(arrivals - 1, 0),
+      );
+      assert.ok(drawn.filter((outcome) => outcome === "flight").length <= 1);
       if (!message.ends.length) assert.deepEqual(drawn, ["flight"]);
     }
   }
-  assert.deepEqual([...hows].sort(), ["delivered", "discarded", "duplicated", "flight", "lost"]);
+  assert.deepEqual([...outcomes].sort(), [
+    "delivered",
+    "discarded",
+    "duplicated",
+    "flight",
+    "lost",
+  ]);
 });

@@ -10,7 +10,7 @@ const recordOf = (number) => structuredClone(records.find(({ title }) => title =
 test("a node keeps the state that its latest step left", () => {
   for (const trace of traces) {
     const locals = new Map(trace.document.initial.nodes.map((each) => [each.node, each]));
-    for (const { number, node, after } of trace.moments) {
+    for (const { number, node, after } of trace.steps) {
       if (after) locals.set(node, after);
       for (const [name, { status, state, disk }] of trace.at(number).locals) {
         const expected = locals.get(name);
@@ -39,7 +39,7 @@ test("a partial replay keeps the step numbers of the original schedule", () => {
   const record = recordOf("R01");
   record.document.steps = record.document.steps.slice(0, 4);
   record.taken = [1, 2, 5, 6];
-  record.story.messages = [{ sent: [0, 2], ends: [{ step: 3, how: "lost" }] }];
+  record.analysis.messages = [{ sent: [0, 2], ends: [{ step: 3, outcome: "lost" }] }];
   const trace = new Trace(record);
   assert.equal(trace.last, 6);
   assert.deepEqual(
@@ -50,7 +50,7 @@ test("a partial replay keeps the step numbers of the original schedule", () => {
     [0, 3, 4, 5, 9].map((number) => trace.at(number).number),
     [0, 2, 2, 5, 6],
   );
-  assert.deepEqual(trace.messages, [{ sent: [0, 2], ends: [{ step: 5, how: "lost" }] }]);
+  assert.deepEqual(trace.messages, [{ sent: [0, 2], ends: [{ step: 5, outcome: "lost" }] }]);
 });
 
 test("quorums are those found up to a step, each once", () => {

@@ -11,7 +11,7 @@ step is relevant, because omitting one could make the behaviour unfair.
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from paxiom.model_check.traces.causes import causes_of, past
+from paxiom.model_check.traces.causes import causal_past, causes_of
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.messages import Message, messages_of
@@ -20,53 +20,55 @@ from paxiom.model_check.traces.why import why
 
 @dataclass(frozen=True, slots=True)
 class CausalStep:
-    """A step, with the numbers of the steps that caused it and of its messages."""
+    """A step, with its messages and its immediate causes, each identified by number."""
 
     number: int
     node: str
     received: int | None
     sent: tuple[int, ...]
     causes: tuple[int, ...]
-    matters: bool
+    relevant: bool
 
 
 @dataclass(frozen=True, slots=True)
-class Story:
+class CausalAnalysis:
     """The causal analysis of a trace."""
 
     nodes: tuple[str, ...]
     messages: tuple[Message, ...]
-    moments: tuple[CausalStep, ...]
-    why: tuple[str, ...]
+    causal_steps: tuple[CausalStep, ...]
+    why: tuple[str, ...]  # sentences that explain the violation
     ending: str | None  # how the behaviour continues after its last step
 
 
-def story(document: TraceDocument) -> Story:
+def analyse_trace(document: TraceDocument) -> CausalAnalysis:
     """Analyse a trace; raise TraceFileError if it delivers a message that was never sent."""
     try:
-        return _story(document)
+        return _analyse(document)
     except RecursionError:
         raise TraceFileError(
             "the values of this trace are nested too deeply to be compared"
         ) from None
 
 
-def _story(document: TraceDocument) -> Story:
+def _analyse(document: TraceDocument) -> CausalAnalysis:
     messages, step_messages = messages_of(document)
     causes = causes_of(document, messages)
     prop = document.property
-    relevant = past(_seeds(document) if prop and not prop.kind.is_temporal else causes, causes)
-    return Story(
+    relevant = causal_past(
+        _directly_relevant_steps(document) if prop and not prop.kind.is_temporal else causes, causes
+    )
+    return CausalAnalysis(
         nodes=tuple(each.node for each in document.initial.nodes),
         messages=messages,
-        moments=tuple(
+        causal_steps=tuple(
             CausalStep(
                 number=step.number,
                 node=step.node,
                 received=each.received,
                 sent=each.sent,
                 causes=tuple(sorted(causes[step.number])),
-                matters=step.number in relevant,
+                relevant=step.number in relevant,
             )
             for step, each in zip(document.steps, step_messages, strict=True)
         ),
@@ -93,7 +95,7 @@ def ending(document: TraceDocument) -> str | None:
     return f"{subject} forever (lasso){', each time in higher rounds' if cycle.raises else ''}"
 
 
-def _seeds(document: TraceDocument) -> Iterator[int]:
+def _directly_relevant_steps(document: TraceDocument) -> Iterator[int]:
     """Yield the last step, and the steps that changed a value that the property reads."""
     steps = document.steps
     if steps:

@@ -15,10 +15,10 @@ from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.global_state import initial_state
 from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.traces.causal_analysis import CausalAnalysis, analyse_trace
 from paxiom.model_check.traces.files import TraceFileError, dumps, parse
 from paxiom.model_check.traces.format import InFlightRecord, StepRecord, TraceDocument
 from paxiom.model_check.traces.recording import behaviour_document, trace_document
-from paxiom.model_check.traces.story import Story, story
 from support import counting
 from support.causal_cone import replay_causal_cone
 from support.random.protocols import random_models
@@ -27,15 +27,15 @@ from support.traces import as_json, read
 from support.zoo_runs import zoo_run
 
 
-def in_flight(told: Story, model: Model, step: int) -> Counter[str]:
+def in_flight(analysis: CausalAnalysis, model: Model, step: int) -> Counter[str]:
     """Count the messages in flight after a step, according to the analysis."""
     stays = model.network.delivery is Delivery.DUPLICATING
     return Counter(
         written(each.source, each.to, each.body)
-        for each in told.messages
+        for each in analysis.messages
         if each.sent[0] <= step
         and not any(
-            end.step <= step and not (stays and end.how == "delivered") for end in each.ends
+            end.step <= step and not (stays and end.outcome == "delivered") for end in each.ends
         )
     )
 
@@ -50,14 +50,14 @@ def test_the_messages_of_a_story_are_those_in_flight(run: tuple[Model, Trace]) -
     """After every step, on every network; the document takes them from the states."""
     model, trace = run
     document = behaviour_document(model, trace)
-    told = story(document)
+    analysis = analyse_trace(document)
 
     flights = [document.initial.flight, *(step.flight for step in document.steps)]
     for number, copies in enumerate(flights):
         flight = Counter[str]()
         for each in copies:
             flight[written(each.source, each.to, each.message)] += each.copies
-        assert in_flight(told, model, number) == flight
+        assert in_flight(analysis, model, number) == flight
 
 
 @pytest.mark.thorough
@@ -67,19 +67,19 @@ def test_every_step_has_its_messages_and_comes_after_its_causes(
 ) -> None:
     model, trace = run
     document = behaviour_document(model, trace)
-    told = story(document)
+    analysis = analyse_trace(document)
 
-    for moment, step in zip(told.moments, document.steps, strict=True):
-        assert all(1 <= cause < moment.number for cause in moment.causes)
-        assert moment.matters
-        assert {told.messages[number - 1].to for number in moment.sent} == {
+    for causal_step, step in zip(analysis.causal_steps, document.steps, strict=True):
+        assert all(1 <= cause < causal_step.number for cause in causal_step.causes)
+        assert causal_step.relevant
+        assert {analysis.messages[number - 1].to for number in causal_step.sent} == {
             each["to"] for each in step.effects if each["$"] == "Send"
         }
-        if moment.received is not None:
-            message = told.messages[moment.received - 1]
+        if causal_step.received is not None:
+            message = analysis.messages[causal_step.received - 1]
             assert (message.source, message.to) == (step.source, step.node)
             assert message.body == step.message
-            assert moment.number in [end.step for end in message.ends]
+            assert causal_step.number in [end.step for end in message.ends]
 
 
 @pytest.mark.thorough
@@ -129,13 +129,13 @@ def test_a_document_lists_what_is_violated_after_gst() -> None:
 def test_a_document_lists_the_quorums_that_a_step_found(p03: TraceDocument) -> None:
     found = {step.number: step.quorums for step in p03.steps if step.quorums}
 
-    assert [each.field for told in found.values() for each in told] == [
+    assert [each.field for analysis in found.values() for each in analysis] == [
         "phase1",
         "phase1",
         "phase2",
         "phase2",
     ]
-    assert all(len(each.members) == 2 for told in found.values() for each in told)
+    assert all(len(each.members) == 2 for analysis in found.values() for each in analysis)
 
 
 def test_only_the_document_of_a_mutant_names_a_bug(p03: TraceDocument) -> None:
@@ -152,7 +152,7 @@ def test_only_the_document_of_a_mutant_names_a_bug(p03: TraceDocument) -> None:
 
 def test_a_story_explains_which_quorums_decided_and_where_they_meet(p03: TraceDocument) -> None:
     """Two ballots decide two values; the second vote of the node in both is the mutant's."""
-    first, *rest = story(p03).why
+    first, *rest = analyse_trace(p03).why
     decided = [step for step in p03.steps if step.effects[-1:] and "Decide" in str(step)]
     members = [set(step.quorums[-1].members) for step in decided]
 
@@ -163,7 +163,7 @@ def test_a_story_explains_which_quorums_decided_and_where_they_meet(p03: TraceDo
         assert description.endswith(": a quorum (phase2).")
     meeting = rest[len(decided) :]
     assert [each.split(",")[0] for each in meeting] == [
-        f"Both quorums have {node}" for node in sorted(members[0] & members[1])
+        f"Both quorums contain {node}" for node in sorted(members[0] & members[1])
     ]
     for description in meeting:
         for number in map(int, re.findall(r"at step (\d+)", description)):
@@ -182,7 +182,7 @@ def test_quorums_that_do_not_meet_are_named() -> None:
         for each in step.quorums
         if each.field == "phase1"
     }
-    last = story(document).why[-1]
+    last = analyse_trace(document).why[-1]
 
     assert last.startswith("A quorum (phase1) that n")
     assert " shares no node with " in last
@@ -191,7 +191,7 @@ def test_quorums_that_do_not_meet_are_named() -> None:
 
 @pytest.mark.thorough
 def test_a_voter_that_counts_itself_has_sent_nothing() -> None:
-    why = story(document_of(zoo.bug("R07").mutant_model())).why
+    why = analyse_trace(document_of(zoo.bug("R07").mutant_model())).why
 
     assert " both became leader in term 1." in why[0]
     assert all(each.endswith(" and counts itself: a quorum.") for each in why[1:3])
@@ -204,7 +204,7 @@ def test_a_trace_that_violates_nothing_is_a_document_too() -> None:
 
     assert parse("run.json", dumps(document).encode()) == document
     assert (document.verdict, document.property, document.evidence) == ("EXAMPLE", None, [])
-    assert story(document).nodes == ("n1", "n2")
+    assert analyse_trace(document).nodes == ("n1", "n2")
 
 
 @pytest.mark.parametrize(
@@ -219,15 +219,15 @@ def test_a_trace_that_violates_nothing_is_a_document_too() -> None:
     ],
 )
 def test_a_message_has_one_fate(delivery: Delivery, ends: list[tuple[str, int]], fate: str) -> None:
-    (message,) = told(delivery, [("n1", "n2", 1)], ends).messages
+    (message,) = analysis(delivery, [("n1", "n2", 1)], ends).messages
 
     assert (message.fate, message.sent) == (fate, (0,))
     assert [end.step for end in message.ends] == [number for _, number in ends]
 
 
-def told(
+def analysis(
     delivery: Delivery, flight: list[tuple[str, str, int]], events: list[tuple[str, int]]
-) -> Story:
+) -> CausalAnalysis:
     """Analyse a made-up trace in which the message 7 is sent to n2, delivered and lost."""
     names = {"Deliver": "receive", "Discard": "discard", "Lose": "lose"}
     network = Network(delivery=delivery)
@@ -265,16 +265,16 @@ def told(
         for event, number in events
     ]
     initial = msgspec.structs.replace(empty.initial, flight=flying)
-    return story(msgspec.structs.replace(empty, initial=initial, steps=steps))
+    return analyse_trace(msgspec.structs.replace(empty, initial=initial, steps=steps))
 
 
 def test_copies_are_taken_oldest_first_and_a_queue_in_its_order() -> None:
-    once = told(Delivery.ONCE, [("n1", "n2", 2)], [("Lose", 1), ("Deliver", 2)])
-    queue = told(Delivery.FIFO, [("n1", "n2", 2)], [("Lose", 1), ("Deliver", 2)])
+    once = analysis(Delivery.ONCE, [("n1", "n2", 2)], [("Lose", 1), ("Deliver", 2)])
+    queue = analysis(Delivery.FIFO, [("n1", "n2", 2)], [("Lose", 1), ("Deliver", 2)])
 
     assert [each.fate for each in once.messages] == ["lost", "delivered"]
-    assert [sorted(each.causes) for each in once.moments] == [[], []]
-    assert [sorted(each.causes) for each in queue.moments] == [[], [1]]
+    assert [sorted(each.causes) for each in once.causal_steps] == [[], []]
+    assert [sorted(each.causes) for each in queue.causal_steps] == [[], [1]]
 
 
 def test_a_trace_that_delivers_what_was_never_sent_is_rejected(p03: TraceDocument) -> None:
@@ -283,4 +283,4 @@ def test_a_trace_that_delivers_what_was_never_sent_is_rejected(p03: TraceDocumen
     step["source"] = "n9"
 
     with pytest.raises(TraceFileError, match=f"step {step['number']} .* not in flight"):
-        story(read(document))
+        analyse_trace(read(document))
