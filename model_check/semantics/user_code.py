@@ -11,10 +11,10 @@ from functools import cache, lru_cache
 from types import CodeType, FunctionType, ModuleType
 
 Definition = ast.FunctionDef | ast.Lambda
-Path = tuple[str, ...]  # a variable and the attributes taken from it: ("time", "monotonic")
+Path = tuple[str, ...]  # a dotted name, split at the dots: ("time", "monotonic")
 
-NO_ARGUMENTS = "()"  # ends a path that is called without arguments
-ARGUMENTS = "(...)"  # ends a path that is called with arguments
+NO_ARGUMENTS = "()"  # the last element of a Path that denotes a call without arguments
+ARGUMENTS = "(...)"  # the last element of a Path that denotes a call with arguments
 LOGGING = {"print", "pprint", "write", "log", "debug", "info", "warn", "warning", "error"}
 LOGGING |= {"critical", "exception"}
 APPENDING = {"append", "add", "extend", "update"}
@@ -37,7 +37,10 @@ def is_user_defined(value: object) -> bool:
 
 @cache
 def _is_user_package(name: str) -> bool:
-    """An installed package is a library unless it imports from paxiom."""
+    """Whether a top-level package is user code.
+
+    An installed package counts as user code only if it imports from paxiom.
+    """
     if name == "paxiom" or name in sys.builtin_module_names:
         return False
     package = sys.modules.get(name)
@@ -82,7 +85,7 @@ def definition(code: CodeType) -> Definition | None:
 
 
 def always_returns_none(function: object) -> bool:
-    """Whether the source of a function shows that it runs to its end and returns None."""
+    """Whether a function's source shows that it returns no value and does not end in a raise."""
     node = definition(function.__code__) if isinstance(function, FunctionType) else None
     if not isinstance(node, ast.FunctionDef) or isinstance(node.body[-1], ast.Raise):
         return False
@@ -94,9 +97,10 @@ class Reads:
     """What the result of a function may depend on."""
 
     paths: set[Path] = field(default_factory=set)
-    attributes: set[str] = field(default_factory=set)  # attribute names, read on any object
+    attributes: set[str] = field(default_factory=set)  # attribute names read from any object
     prefixes: set[str] = field(default_factory=set)  # prefixes of computed attribute names
-    imports: dict[str, str] = field(default_factory=dict)  # inside the function: alias -> target
+    # The imports inside the function: maps each name that they bind to its full dotted name.
+    imports: dict[str, str] = field(default_factory=dict)
 
 
 @lru_cache(4096)
@@ -119,13 +123,13 @@ def reads_of(code: CodeType) -> Reads:
 
 
 def _statements(function: ast.FunctionDef) -> list[ast.stmt]:
-    """Return the body of a function without its docstring, unless it has nothing else."""
+    """Return the body of a function, omitting its docstring unless that is the whole body."""
     has_more = len(function.body) > 1 and ast.get_docstring(function)
     return function.body[1:] if has_more else function.body
 
 
 def nested_code(code: CodeType) -> Iterator[CodeType]:
-    """Yield a code object and those defined in it, outer ones first."""
+    """Yield a code object and all code objects nested in it, outer ones first."""
     yield code
     for each in code.co_consts:
         if isinstance(each, CodeType):
@@ -149,7 +153,8 @@ class _Reader(ast.NodeVisitor):
         }
         self.loggers = LOGGING | {each.name for each in functions}
         self.loggers -= {each.name for each in functions if not logs[each]}
-        self.assigned: dict[str, list[ast.expr]] = {}  # visited only if the variable is read
+        # The expressions assigned to each local variable; they are visited only if it is read.
+        self.assigned: dict[str, list[ast.expr]] = {}
 
     def visit(self, node: ast.AST) -> None:
         if isinstance(node, ast.stmt):
@@ -186,7 +191,11 @@ class _Reader(ast.NodeVisitor):
                 self.generic_visit(node)
 
     def _visit_logging(self, node: ast.stmt, tests: list[ast.expr]) -> None:
-        """Skip logged values, unless they are written to a local variable that is read."""
+        """Visit a log statement that is guarded by the conditions ``tests``.
+
+        The logged values count as reads only if they are written to a local object, such as a
+        buffer, that the function also reads.
+        """
         match node:
             case ast.If(test, body, otherwise):
                 for each in body + otherwise:
@@ -196,7 +205,8 @@ class _Reader(ast.NodeVisitor):
             ):
                 self.reads.attributes.add(name)
                 self.assigned.setdefault(owner, []).extend([*tests, call])
-            case ast.Expr(ast.Call(function)):  # the logger may be defined in another file
+            case ast.Expr(ast.Call(function)):
+                # Record the callee as read: it may be user code that is defined in another file.
                 self.visit(function)
             case _:
                 pass
@@ -261,7 +271,7 @@ def _updates(target: ast.expr, value: ast.expr) -> bool:
 
 
 def _prefix(name: ast.expr) -> str:
-    """Return the constant beginning of a computed name, such as ``f"on_{kind}"``."""
+    """Return the constant prefix of a computed name, such as ``"on_"`` for ``f"on_{kind}"``."""
     match name:
         case ast.JoinedStr([ast.Constant(str(text)), *_]) | ast.BinOp(
             ast.Constant(str(text)), ast.Add()

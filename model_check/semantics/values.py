@@ -1,4 +1,4 @@
-"""Structural comparison and reconstruction of immutable values, where ``==`` is too coarse."""
+"""Compare immutable values more strictly than ``==`` does, and rebuild them from their fields."""
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
@@ -19,7 +19,7 @@ class HashedOnce:
     __match_args__: tuple[str, ...]
 
     def __hash__(self) -> int:
-        """Hash all fields, and remember the result."""
+        """Hash all fields, and cache the result."""
         try:
             return self._hash
         except AttributeError:
@@ -30,7 +30,7 @@ class HashedOnce:
 
 
 def difference(first: Any, second: Any) -> Pair | None:
-    """Return the first pair of parts that differ in two values that compare equal, or None.
+    """Given two values that compare equal, return the first pair of parts that differ, or None.
 
     Unlike ``==``, this function compares the classes of numbers, strings and named tuples. It also
     compares fields with ``compare=False``.
@@ -47,7 +47,7 @@ def difference(first: Any, second: Any) -> Pair | None:
                 return mismatch
         return None
     if isinstance(first, float):
-        return None if repr(first) == repr(second) else (first, second)  # 0.0 and -0.0
+        return None if repr(first) == repr(second) else (first, second)  # 0.0 == -0.0
     if isinstance(first, (str, int, bytes)):
         return None if first == second else (first, second)
     for part, counterpart in _paired_parts(first, second):
@@ -57,7 +57,7 @@ def difference(first: Any, second: Any) -> Pair | None:
 
 
 def _paired_parts(first: Any, second: Any) -> Iterable[Pair]:
-    """Pair the parts of two collections of one class."""
+    """Pair up the corresponding parts of two values of the same class."""
     if isinstance(first, (tuple, list)):
         return zip_longest(first, second)
     if isinstance(first, (AbstractSet, Mapping)):
@@ -80,7 +80,7 @@ def _constructor(kind: type) -> Callable[..., Any] | None:
 
 
 def rebuilt(kind: type, parts: Mapping[str, Any]) -> Any:
-    """Build a record from its fields."""
+    """Build an instance of the dataclass ``kind`` from the values of its fields."""
     if constructor := _constructor(kind):
         return constructor(**parts)
     record: Any = object.__new__(kind)

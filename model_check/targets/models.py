@@ -1,7 +1,7 @@
 """Find the model named on the command line: a built-in one, or one in the user's file.
 
-Built-in models are functions listed in ``protocols.MODELS``; their parameters are the options of
-the model. A user's model is given as ``path/to/file.py:name``, where ``name`` is a Model or a
+Each built-in model is built by a function listed in ``protocols.MODELS``, whose parameters are the
+model's options. A user's model is given as ``path/to/file.py:name``, where ``name`` is a Model or a
 function that returns a Model.
 """
 
@@ -36,7 +36,7 @@ TARGET = re.compile(r"(?P<path>.+?)(?::(?P<name>[^\W\d]\w*))?", re.DOTALL)
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """A model or a function that builds one; ``path`` is its file, unless it is built in."""
+    """A model or a function that builds one; ``path`` is its file, or None if it is built in."""
 
     name: str
     source: Model | Callable[..., Model]
@@ -100,7 +100,10 @@ def find(target: str) -> Target:
 
 
 def reject_malformed_target(target: str) -> None:
-    """Raise UserError if ``target``, which ``split_target`` could not split, is ``FILE.py:...``."""
+    """Raise UserError if ``target`` has the form ``FILE.py:...`` but no valid name after the colon.
+
+    Call this only for a target in which ``split_target`` found no path.
+    """
     file, colon, name = target.rpartition(":")
     if colon and file.endswith(".py"):
         problem = f"{name!r} is not a Python name" if name else f"{target!r} ends with a colon"
@@ -108,9 +111,10 @@ def reject_malformed_target(target: str) -> None:
 
 
 def recorded_name(target: str) -> str:
-    """Return the name that models built from ``target`` record under ``origin``.
+    """Return the name under which ``target`` is recorded in the ``origin`` of a model.
 
-    The name is portable: a file's path is relative to the current directory.
+    To make the name portable, a file's path is made relative to the current directory. For a file
+    outside that directory, only the file name is kept.
     """
     path, name = split_target(target)
     if path is None:
@@ -157,7 +161,7 @@ def _in_file(path: Path, name: str) -> Target:
 
 
 def describe_value(value: object) -> str:
-    """Describe a value that is not a model."""
+    """Describe a value of an unexpected type, for an error message."""
     if isinstance(value, type):
         return f"the class {value.__name__}"
     if isinstance(value, Protocol):
@@ -166,24 +170,24 @@ def describe_value(value: object) -> str:
 
 
 def import_file(path: Path) -> ModuleType:
-    """Import a file afresh, under a module name that shadows no other module."""
+    """Import a file, bypassing the import cache, under a name that shadows no other module."""
     try:
         source = path.read_bytes()
     except (OSError, ValueError) as error:
         raise UserError(f"cannot read {path}: {getattr(error, 'strerror', error)}") from None
     module = ModuleType(f"paxiom_user_{path.stem}")
     module.__file__ = str(path.resolve())
-    sys.modules[module.__name__] = module  # dataclasses look their module up
+    sys.modules[module.__name__] = module  # @dataclass looks up a class's module here
     directory = str(path.resolve().parent)
     if directory not in sys.path:
         sys.path.append(directory)  # at the end, so that it shadows nothing that paxiom imports
     try:
-        exec(compile(source, module.__file__, "exec"), vars(module))  # noqa: S102 - as an import does
+        exec(compile(source, module.__file__, "exec"), vars(module))  # noqa: S102 - this is an import
     except ModelError as error:
         raise ModelError(f"{path}, line {line_in(error, path)}: {error}") from None
     except KeyboardInterrupt:
         raise
-    except BaseException as error:  # noqa: BLE001 - whatever the file does
+    except BaseException as error:  # noqa: BLE001 - the user's file may raise anything
         raise UserError(f"cannot import {path}: {explain(error, path)}") from None
     return module
 

@@ -1,6 +1,6 @@
 """The search options of the command line, and error messages that locate the user's code.
 
-Each dataclass field becomes a flag, and its docstring the flag's help text.
+Each dataclass field becomes a flag, and the field's docstring becomes the flag's help text.
 """
 
 import re
@@ -44,7 +44,7 @@ def quantity(text: str) -> int:
 
 
 def within(minimum: int, maximum: int) -> Parameter:
-    """Accept integers from ``minimum`` to ``maximum``."""
+    """Return an annotation that restricts an option to the range ``minimum`` to ``maximum``."""
     return Parameter(validator=Number(gte=minimum, lte=maximum))
 
 
@@ -79,7 +79,7 @@ class SearchOptions(Limits):
     max_states: Annotated[Quantity | None, LIMITS] = None
     """Stop after this many states, such as 10M."""
     max_memory: Annotated[Quantity | None, LIMITS] = None
-    """Spill to disk at this much memory, such as 4GB; stop if that is not enough."""
+    """Memory limit, such as 4GB. At the limit, spill to disk; stop if spilling is not enough."""
     symmetry: Annotated[bool, Parameter(negative="--no-symmetry"), REDUCTIONS] = True
     """Use symmetry reduction."""
     reduce: Annotated[
@@ -113,7 +113,7 @@ class CheckOptions(SearchOptions):
     resume: Annotated[ExistingDirectory | None, CHECKPOINTS] = None
     """Resume the search saved in this directory and keep checkpointing there."""
     ray: Annotated[str | None, Parameter(name="--ray"), SEARCH] = None
-    """Distribute the search over the Ray cluster at this address (no address: on this machine)."""
+    """Distribute the search over the Ray cluster at this address, or locally if none is given."""
 
     def __post_init__(self) -> None:
         SearchOptions.__post_init__(self)
@@ -158,7 +158,7 @@ def make(target: load.Target, args: Sequence[str]) -> Model:
 
 @contextmanager
 def load_model(name: str, args: Sequence[str]) -> Iterator[Model]:
-    """Build a model; errors raised inside the block name the line in the user's file."""
+    """Build a model, and add the line in the user's file to any error raised inside the block."""
     with redirect_stdout(sys.stderr):
         target = find(name)
         model = make(target, args)
@@ -168,7 +168,7 @@ def load_model(name: str, args: Sequence[str]) -> Iterator[Model]:
 
 @contextmanager
 def _locating_errors(target: load.Target) -> Iterator[None]:
-    """Prefix errors with the innermost line of the user's file in their traceback."""
+    """Prefix an error with the innermost line in its traceback that is in the user's file."""
     try:
         yield
     except ModelError as error:
@@ -189,7 +189,7 @@ def search(
     on_progress: ProgressCallback = lambda _: None,
     target: load.Target | None = None,
 ) -> Result:
-    """Search ``model``; error messages name the line in ``target``'s file that raised."""
+    """Search ``model``. If code in ``target``'s file raises, add its line number to the error."""
     with redirect_stdout(sys.stderr), _locating_errors(target) if target else nullcontext():
         try:
             return options.explore(model, on_progress)

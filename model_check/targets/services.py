@@ -14,7 +14,7 @@ SERVICES: dict[str, Callable[[], Service]] = {"kv": KeyValueStore, "lock": LockS
 
 
 def find_service(target: str) -> tuple[str, Service]:
-    """Return the service named ``target``, and a title without machine-specific paths."""
+    """Return a title without machine-specific paths, and the service named ``target``."""
     path, name = split_target(target)
     if path is None:
         if target not in SERVICES:
@@ -41,7 +41,7 @@ def find_service(target: str) -> tuple[str, Service]:
     if isinstance(instance, type):
         try:
             instance = instance()
-        except Exception as error:  # noqa: BLE001 - whatever the user's class does
+        except Exception as error:  # noqa: BLE001 - the user's class may raise anything
             raise UserError(f"cannot instantiate {path}:{name}: {explain(error, path)}") from None
     if not (hasattr(instance, "initial") and callable(getattr(instance, "apply", None))):
         raise UserError(

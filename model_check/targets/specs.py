@@ -11,7 +11,7 @@ from paxiom.model_check.targets import models as load
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.system import Spec, System
 
-PREFIX = "spec:"  # marks a spec where a model is expected: paxiom check spec:paxos
+PREFIX = "spec:"  # marks a spec given in place of a model, as in `paxiom check spec:paxos`
 
 
 def find(target: str, other_names: tuple[str, ...] = ()) -> System:

@@ -3,9 +3,10 @@
 A trace document records what each step did. From that, this module derives where each message was
 sent, whether it arrived, and which steps caused which.
 
-The relevant steps are the last step, the steps that changed a value the violated property reads,
-and their causal past. These steps alone still violate the property. For a temporal property every
-step is relevant, because omitting one could make the behaviour unfair.
+The relevant steps are the last step, the steps that produced the values read by the violated
+property, and the causal past of all these steps. The relevant steps alone still violate the
+property. For a temporal property, every step is relevant, because omitting one could make the
+behaviour unfair.
 """
 
 from collections.abc import Iterator
@@ -96,7 +97,7 @@ def ending(document: TraceDocument) -> str | None:
 
 
 def _directly_relevant_steps(document: TraceDocument) -> Iterator[int]:
-    """Yield the last step, and the steps that changed a value that the property reads."""
+    """Yield the last step, and the steps that produced the values read by the property."""
     steps = document.steps
     if steps:
         yield steps[-1].number

@@ -17,7 +17,8 @@ from paxiom.model_check.traces.messages import Message, TransitEnd
 def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[int, set[int]]:
     """Return the immediate predecessors of each step.
 
-    The loss of a message is not ordered with the steps of its receiver.
+    The loss of a message does not count as a step of its receiver, so it is not ordered after the
+    receiver's earlier steps.
     """
     message_at = {end.step: message for message in messages for end in message.ends}
     is_fifo = document.model.network.delivery is Delivery.FIFO

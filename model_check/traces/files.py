@@ -54,7 +54,7 @@ def load(path: Path | None, stdin: BinaryIO) -> TraceDocument:
 
 
 def parse(name: str, content: bytes) -> TraceDocument:
-    """Read a trace, or the trace in the result of a check."""
+    """Parse a trace file, or extract the trace from the saved result of a check."""
     try:
         document = read_json(content)
     except ValueError as error:
@@ -70,7 +70,8 @@ def parse(name: str, content: bytes) -> TraceDocument:
         )
     try:
         return msgspec.convert(trace, TraceDocument)
-    except (msgspec.ValidationError, UnicodeEncodeError) as error:  # a lone surrogate
+    except (msgspec.ValidationError, UnicodeEncodeError) as error:
+        # A UnicodeEncodeError means that a string contains a lone surrogate.
         raise TraceFileError(f"{name} is not a valid trace: {error}") from None
 
 

@@ -1,8 +1,8 @@
-"""The trace format, one record for each object of a trace file.
+"""The trace format: one record class for each kind of JSON object in a trace file.
 
 docs/reference/trace-format.md explains the fields. Files are validated against these records, and
-``msgspec.json.schema(TraceDocument)`` returns the JSON Schema. A ``Json`` field is a value of the
-protocol in the JSON form of :mod:`paxiom.model_check.model.json_values`.
+``msgspec.json.schema(TraceDocument)`` returns the JSON Schema. A ``Json`` field holds a value from
+the protocol, encoded as described in :mod:`paxiom.model_check.model.json_values`.
 """
 
 from importlib.metadata import PackageNotFoundError, version
@@ -47,7 +47,7 @@ class NetworkSummary(Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class RequestsSummary(Struct, frozen=True, kw_only=True):
-    """The nodes that receive client requests, the commands, and the limit per node."""
+    """The nodes that receive client requests, their commands, and the request limit per node."""
 
     nodes: list[str]
     commands: list[Json]
@@ -68,7 +68,7 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
     bounds: list[str]
     symmetry: list[list[Json]]
     empty_at_gst: bool = False
-    assumptions: dict[str, str] = {}  # by topic: fairness, GST ...
+    assumptions: dict[str, str] = {}  # keyed by topic, such as fairness or GST
 
 
 class BugSummary(Struct, frozen=True, kw_only=True):
@@ -121,7 +121,7 @@ class LocalRecord(Struct, frozen=True, kw_only=True):
 
 
 class NodeRecord(LocalRecord, frozen=True, kw_only=True):
-    """A node in the initial state; ``shows`` is its observation: what properties see of it."""
+    """A node in the initial state; ``shows`` is its observation, the part that properties read."""
 
     node: str
     shows: Json
@@ -137,7 +137,7 @@ class InFlightRecord(Struct, frozen=True, kw_only=True):
 
 
 class FoundQuorumRecord(Struct, frozen=True, kw_only=True):
-    """A quorum that a handler found; ``field`` is the protocol's field with the quorum system."""
+    """A quorum that a handler found; ``field`` names the protocol's quorum-system field."""
 
     field: str
     members: list[str]
@@ -187,8 +187,9 @@ class StepRecord(EventRecord, frozen=True, kw_only=True):
 class FairnessRecord(EventRecord, frozen=True, kw_only=True):
     """A fairness constraint on the cycle of a lasso.
 
-    The cycle takes the action at step ``taken``, or the action is disabled after step ``disabled``.
-    If ``fairness`` is null, the action need never be taken.
+    The cycle satisfies the constraint either because it takes the action at step ``taken``, or
+    because the action is disabled after step ``disabled``. If ``fairness`` is null, the action need
+    never be taken.
     """
 
     fairness: Fairness | None
@@ -197,10 +198,10 @@ class FairnessRecord(EventRecord, frozen=True, kw_only=True):
 
 
 class CycleRecord(Struct, frozen=True, kw_only=True):
-    """The cycle of a lasso: the steps from number ``first`` on repeat forever.
+    """The cycle of a lasso: step ``first`` and all later steps repeat forever.
 
     If there are no such steps, the behaviour stutters in its last state. ``raises`` is true if
-    rounds increase with each repetition.
+    the round numbers increase with each repetition.
     """
 
     first: Annotated[int, Meta(ge=1)]

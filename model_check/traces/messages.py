@@ -15,7 +15,7 @@ Route = tuple[str | None, str, str]  # source, receiver, message as text
 
 @dataclass(frozen=True, slots=True)
 class TransitEnd:
-    """A step that ends a message's transit; ``outcome`` is "delivered", "discarded" or "lost"."""
+    """A step at which a message is "delivered", "discarded" or "lost", as ``outcome`` records."""
 
     step: int
     outcome: str
@@ -92,7 +92,7 @@ def _fate(ends: tuple[TransitEnd, ...]) -> str:
 
 
 class _Network:
-    """The network during a trace; the ``partitioned`` links drop messages until GST."""
+    """Tracks the messages in flight along a trace; ``partitioned`` links drop them until GST."""
 
     def __init__(self, delivery: Delivery, partitioned: list[list[str]], gst: int | None) -> None:
         self.delivery, self.partitioned, self.gst = delivery, partitioned, gst
@@ -135,9 +135,8 @@ def _apply_step(network: _Network, step: StepRecord) -> StepMessages:
         number = network.end(step.number, outcome, step.source, step.node, step.message)
         received = number if kind == "Deliver" else None
         route = _route(step.source, step.node, step.message)
-        if (
-            outcome == "lost" and not network.in_flight[route]
-        ):  # a duplicate may outlive the original
+        # After a loss, a duplicate may still be in flight. If so, keep tracking the message.
+        if outcome == "lost" and not network.in_flight[route]:
             remaining = (_route(each.source, each.to, each.message) for each in step.flight)
             if route in remaining:
                 network.in_flight[route].append(network.messages[number - 1])

@@ -75,7 +75,7 @@ def trace_document(model: Model, violation: Violation, *, shortest: bool = True)
 
 
 def inconclusive_document(model: Model, pending: Violation) -> TraceDocument:
-    """Return the document of a trace that leaves the bounds with a temporal property pending."""
+    """Return the document of a trace that exceeds a bound while a temporal property is pending."""
     return _document(model, pending.trace, "INCONCLUSIVE", pending, shortest=False)
 
 
@@ -255,9 +255,9 @@ def _without_undelivered(trace: Trace) -> Trace:
 def _routes(model: Model, trace: Trace) -> Iterator[tuple[NodeId | None, Flight]]:
     """Yield (sender, messages in flight) for the initial state and then for each step.
 
-    If the network does not track senders, they are reconstructed for display. Among equal messages,
-    the one from the first node is delivered first. The senders of initial messages are known only
-    if the trace starts in the model's initial state.
+    If the network does not track senders, they are reconstructed for display. If several nodes have
+    sent equal messages, the one from the first of those nodes is taken to arrive first. The senders
+    of initial messages are known only if the trace starts in the model's initial state.
     """
     flight, is_anonymous = trace.initial.flight, not model.network.senders
     if is_anonymous and trace.initial == initial_state(model):
@@ -333,7 +333,7 @@ def _flight(model: Model, flight: Flight) -> list[InFlightRecord]:
 
 
 def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
-    """Record the cycle of a lasso; ``offset`` steps precede ``trace``."""
+    """Record the cycle of a lasso; ``trace`` is the suffix after its first ``offset`` steps."""
     assert trace.cycle_start is not None
     before = trace.steps[trace.cycle_start - 1].target if trace.cycle_start else trace.initial
     return CycleRecord(
@@ -352,7 +352,7 @@ def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
 
 
 def _event(step: Transition) -> dict[str, Any]:
-    """Return the fields of an EventRecord."""
+    """Return the fields of the EventRecord for ``step``."""
     event = step.event
     envelope = event.envelope if isinstance(event, Deliver | Lose) else None
     return {
@@ -388,7 +388,7 @@ def _quorums(model: Model, local: LocalState, step: Transition) -> list[FoundQuo
     found: dict[tuple[str, frozenset[NodeId]], None] = {}
     protocol = copy.copy(model.protocol)
     for name, system in _quorum_systems(model):
-        # Not dataclasses.replace: that would run __post_init__ and its validation again.
+        # Avoid dataclasses.replace, which would run __post_init__ and its validation again.
         object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
     instrumented = replace(model, protocol=protocol)
     for _ in outcomes(instrumented, step.node, local, step.event):
@@ -412,7 +412,10 @@ def _quorum_systems(model: Model) -> Iterator[tuple[str, QuorumSystem]]:
 
 
 def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[EvidenceRecord]:
-    """Return the values that violate ``prop``; for an exception, the state of the failing node."""
+    """Return the values that violate ``prop``.
+
+    If ``prop`` is None, a handler raised an exception; return the state of that handler's node.
+    """
     before, after = _last_two_states(trace)
     if prop is None:
         node = trace.steps[-1].node

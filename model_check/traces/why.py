@@ -1,8 +1,8 @@
-"""Explain a violation by the conflicting events and the quorums behind them.
+"""Explain a violation in terms of the conflicting events and the quorums that led to them.
 
-A property names the entries of the history variable that contradict each other. Each entry was
-recorded by some step. If that step's handler found a quorum, the explanation lists the members and
-the message from each, and shows whether and where two such quorums intersect.
+A violated property identifies the entries of the history variable that contradict each other. Each
+entry was recorded by some step. If that step's handler found a quorum, the explanation lists its
+members and the message from each of them. It also shows which members two such quorums share.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -59,7 +59,7 @@ def why(
     messages: tuple[Message, ...],
     causes: Mapping[int, set[int]],
 ) -> Iterator[str]:
-    """Explain the violation: the property's own explanation, then the quorums behind it."""
+    """Yield the property's own explanation of the violation, then describe the quorums involved."""
     prop = document.property
     if prop is None:
         return
@@ -124,7 +124,7 @@ def _contains(value: Json, part: Json) -> bool:
 def _found_quorum(
     document: TraceDocument, messages: tuple[Message, ...], step: StepRecord
 ) -> _FoundQuorum:
-    """Find the message that the node counted from each member of the quorum of ``step``.
+    """Return the quorum found in ``step``, with the message that was counted from each member.
 
     Only messages of the same class as the one received in ``step`` are considered.
     """

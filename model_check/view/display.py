@@ -1,6 +1,7 @@
 """``paxiom.check`` and ``paxiom.simulate``: explorers whose results can be printed.
 
-The explorers must not import the renderers, so a result gets its :class:`ResultDisplay` here.
+The explorers must not import the renderers, so this module wraps them and attaches a
+:class:`ResultDisplay` to each result.
 """
 
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Search from a given state for the nearest violation, or example of a reachability property."""
+"""Search from a given state for the nearest violation, or witness of a reachability property."""
 
 from paxiom.model_check.analyses.nearest import nearest
 from paxiom.model_check.explore.result import RAISED, Verdict
@@ -7,7 +7,7 @@ from paxiom.model_check.view.explorer.session import Path, Session
 
 
 class GoalError(UserError):
-    """There is no such property."""
+    """The goal of a search is not a property of the model."""
 
 
 def goals(model: Model) -> list[str]:

@@ -54,16 +54,16 @@ class Server(ThreadingHTTPServer):
 
     @property
     def address(self) -> str:
-        """The address of the page."""
+        """The URL of the page, including the secret token."""
         return f"http://{HOST}:{self.server_port}/{self.token}/"
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """Ignore a browser that has closed its connection."""
+        """Report an error, unless it is only a closed or timed-out connection."""
         if not isinstance(sys.exception(), ConnectionError | TimeoutError):
             super().handle_error(request, client_address)  # type: ignore[arg-type]
 
     def index(self) -> str:
-        """Return the page, at the initial state."""
+        """Return the HTML page, which starts at the initial state."""
         data = self.session.trace_data(()) | {"goals": goals(self.session.model)}
         return page(data, start="explore.js", connects=True)
 
@@ -136,7 +136,8 @@ class Handler(BaseHTTPRequestHandler):
     def _request(self) -> dict[str, Json]:
         """Read the request body, a JSON object."""
         length = self.headers.get("Content-Length", "")
-        should_close, self.close_connection = self.close_connection, True  # until the body is read
+        # If the request is rejected before its body is read, the connection cannot be reused.
+        should_close, self.close_connection = self.close_connection, True
         if self.headers.get("Content-Type") != "application/json" or not length.isdecimal():
             raise RequestError("a request needs the type application/json and a Content-Length")
         if int(length) > REQUEST_MAX:
@@ -157,7 +158,7 @@ class Handler(BaseHTTPRequestHandler):
         self._send(status, json.dumps(body).encode(), "application/json")
 
     def _reject(self, status: HTTPStatus) -> None:
-        self.close_connection = True  # the body is not read
+        self.close_connection = True  # the unread body would be parsed as the next request
         self._send(status, status.phrase.encode(), "text/plain")
 
     def _send(self, status: HTTPStatus, content: bytes, kind: str) -> None:

@@ -1,7 +1,7 @@
 """Stepping through a model: the state that a path leads to, and the steps enabled there.
 
-A path is a sequence of indices, one per step, into the successors of the current state. The order
-of successors is deterministic, so a path can be saved and shared.
+A path is a sequence of indices, one per step. Each index selects a successor of the state reached
+so far. The order of successors is deterministic, so a path can be saved and shared.
 """
 
 from collections.abc import Sequence
@@ -23,7 +23,7 @@ from paxiom.model_check.view.page.page import TitledTrace, page_data, spans_of
 from paxiom.model_check.view.text.trace import headline
 
 Path = Sequence[int]
-CACHE_SIZE = 2_000  # states whose successors are kept
+CACHE_SIZE = 2_000  # the number of states whose successors are cached
 PATH_MAX = 5_000  # steps
 
 
@@ -40,7 +40,7 @@ class Session:
         self._successors = lru_cache(CACHE_SIZE)(lambda state: tuple(successors(model, state)))
 
     def trace(self, path: Path) -> Trace:
-        """Take the steps of a path."""
+        """Return the trace that follows ``path`` from the initial state."""
         state, steps = self.initial, list[Transition]()
         if len(path) > PATH_MAX:
             raise PathError(f"a path may have at most {PATH_MAX:,} steps, not {len(path):,}")
@@ -54,7 +54,7 @@ class Session:
         return Trace(self.initial, tuple(steps))
 
     def end(self, path: Path) -> GlobalState | None:
-        """Return the state at the end of a path; None after a handler has raised."""
+        """Return the state at the end of a path, or None if its last handler raised."""
         steps = self.trace(path).steps
         return steps[-1].target if steps else self.initial
 

@@ -1,8 +1,9 @@
 """Traces in the Informal Trace Format, which Apalache, Quint and their viewers read.
 
-Follows ADR-015 of Apalache (docs/src/adr/015adr-trace.md in its repository). The variables of a
-state are ``action`` (what led to it), ``nodes``, ``flight`` and ``history``. The JSON values of
-:mod:`paxiom.model_check.model.json_values` become ITF expressions:
+The format is defined in Apalache's ADR-015 (docs/src/adr/015adr-trace.md in its repository). The
+variables of a state are ``action`` (the step that led to the state), ``nodes``, ``flight`` (the
+in-flight messages) and ``history``. The JSON values of :mod:`paxiom.model_check.model.json_values`
+become ITF expressions:
 
 - tuples, sets and maps become their ITF counterparts, and integers become bigints;
 - a dataclass becomes a variant ``{"tag": its name, "value": {its fields}}``, as in Quint;
@@ -97,7 +98,7 @@ def expression(value: Json) -> Json:
 
 
 def _record(value: Mapping[Any, Json]) -> dict[str, Json]:
-    """Return a record; ITF reserves field names that begin with #."""
+    """Return an ITF record. A leading # is stripped from field names, because ITF reserves it."""
     return {
         plain(field).lstrip("#"): expression(each)
         for field, each in value.items()

@@ -18,7 +18,7 @@ def test_{name}() -> None:
 
 
 def to_pytest(trace: TraceDocument) -> bytes:
-    """Return a test that replays ``trace``; a model in a user's file is named in the test."""
+    """Return a test that replays ``trace``; the test names the trace's target, if it has one."""
     if trace.property is None:
         raise UserError("this trace violates nothing, so there is nothing to test for")
     if trace.property.kind.is_temporal and trace.cycle is None:
