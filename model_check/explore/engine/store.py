@@ -1,7 +1,8 @@
-"""The visited set: per shard, packed states in order of discovery and an exact hash table.
+"""The visited set, divided into shards that each hold packed states and an exact hash table.
 
-States are read sequentially, and traces are reconstructed without parent pointers. Therefore only
-the hash tables need to be in memory, and large shards keep their states in files.
+A shard stores its states in order of discovery. They are read sequentially, and traces are
+reconstructed without parent pointers. Therefore only the hash tables need to be in memory, and
+large shards keep their states in files.
 """
 
 from bisect import bisect_right
@@ -25,18 +26,19 @@ from paxiom.model_check.explore.engine.memory import (
     zeros,
 )
 
-INITIAL_STATES = 1 << 10  # a shard's initial capacity
+INITIAL_STATES = 1 << 10  # the number of states that a new shard can hold
 LINE, MIN_PER_BUCKET = 64, 4  # bytes in a cache line; minimum number of entries per bucket
-FIRST_WORD_BITS, FURTHER_WORD_BITS = 63, visited.MAX_FIELD_BITS  # available for slots
-ALL_SPARE_BITS = 1 << 10  # more than any layout has
+# The number of bits that slots can use in the first word of a state, and in each later word.
+FIRST_WORD_BITS, FURTHER_WORD_BITS = 63, visited.MAX_FIELD_BITS
+ALL_SPARE_BITS = 1 << 10  # more spare bits than any layout has, so all of them are used
 SPILL_THRESHOLD = 1 << 15  # a shard with more words than this keeps its states in a file
-REPACK_THRESHOLD = 2  # repack if a bucket would then hold this many more states
+REPACK_THRESHOLD = 2  # repack if a new layout fits at least this many more states in a bucket
 # Maps n to the (growth factor, maximum load factor) of hash tables with more than n states.
 GROWTH = {1 << 20: (1.1, 0.93), 1 << 15: (1.3, 0.9), 0: (2.0, 0.9)}
 
 
 def bits_for(counts: list[int]) -> list[int]:
-    """Return the number of bits that the indices of each slot's components need."""
+    """Return the width in bits of each slot's index, given each slot's number of components."""
     return [(count - 1).bit_length() for count in counts]
 
 
@@ -105,16 +107,17 @@ class Shard:
     words: NDArray[np.uint64]
     table: NDArray[np.uint8]
     geometry: NDArray[np.uint64]
-    max_states: int  # the table's capacity
+    max_states: int  # the number of states that the hash table can hold
     phase: float  # in [0, 1); staggers the sizes at which the shards' tables grow
     count: int = 0
-    ends: list[int] = field(default_factory=list)  # the end of each completed level
-    cursor: int = 0  # next state to expand
-    stop: int = 0  # first state not to expand yet
-    file: IO[bytes] | None = None  # backs ``words``, if they have spilled
+    # For each completed level of the breadth-first search, the index just past its last state.
+    ends: list[int] = field(default_factory=list)
+    cursor: int = 0  # the index of the next state to expand
+    stop: int = 0  # the index just past the last state of the level being expanded
+    file: IO[bytes] | None = None  # the file that backs ``words``, if they have spilled to disk
 
     def level(self, depth: int) -> range:
-        """Return the states at ``depth``."""
+        """Return the indices of the states at ``depth``."""
         ends = [0, *self.ends, self.count]
         return range(ends[depth], ends[depth + 1])
 
@@ -149,7 +152,7 @@ class Store:
 
     def __init__(self, slots: int, shard_numbers: range = range(packed.SHARDS)) -> None:
         self.slots = slots
-        self.packing = [1] * slots, ALL_SPARE_BITS  # bits per slot, and spare bits
+        self.packing = [1] * slots, ALL_SPARE_BITS  # (bits of each slot, number of spare bits)
         self.width, self.layout = layout_for(*self.packing)
         self.on_disk = False  # whether the hash tables are in files too
         self.shards = [
@@ -160,7 +163,7 @@ class Store:
             )
             for phase in np.arange(packed.SHARDS) / packed.SHARDS
         ]
-        # The shards of this partition. For all other shards, only the counts are kept.
+        # The shards that this process owns. For the other shards, it keeps only the state counts.
         self.local_shards = [self.shards[each] for each in shard_numbers]
 
     @property
@@ -170,7 +173,11 @@ class Store:
 
     @property
     def memory(self) -> int:
-        """The bytes of memory in use; capacity beyond the last state has not been touched yet."""
+        """The memory in use, in bytes.
+
+        The unused capacity after a shard's last state is not counted, because its pages have never
+        been touched.
+        """
         tables = 0 if self.on_disk else sum(shard.table.nbytes for shard in self.local_shards)
         return tables + sum(
             8 * self.width * shard.count for shard in self.local_shards if shard.file is None
@@ -178,7 +185,7 @@ class Store:
 
     @property
     def disk(self) -> int:
-        """The bytes in files."""
+        """The disk space in use, in bytes."""
         words = sum(8 * self.width * shard.count for shard in self.local_shards if shard.file)
         return words + self.on_disk * sum(shard.table.nbytes for shard in self.local_shards)
 
@@ -201,14 +208,15 @@ class Store:
         return int(geometry_for(layout, width, self.count // packed.SHARDS)[visited.PER_BUCKET])
 
     def _packing_for(self, counts: list[int]) -> tuple[list[int], int]:
-        """Choose the bits per slot and the spare bits.
+        """Choose the number of bits for each slot, and the number of spare bits to distribute.
 
         A large store gets only as many spare bits as fit into a bucket at no extra cost.
         """
         if not self.is_large:
             # Any slot may still change, so each gets at least one bit.
             return bits_for([max(count, 2) for count in counts]), ALL_SPARE_BITS
-        bits = bits_for([count + count // 16 for count in counts])  # headroom against repacking
+        # Leave room for more components, so that the states need not be repacked again soon.
+        bits = bits_for([count + count // 16 for count in counts])
         width, layout = layout_for(bits, 0)
         geometry = geometry_for(layout, width, self.count // packed.SHARDS)
         entry = 8 * visited.HALF + int(geometry[visited.TAIL])
@@ -240,7 +248,7 @@ class Store:
         visible: NDArray[np.int64],
         visible_count: int = 0,
     ) -> int:
-        """Insert all successors for shard ``number``; return the new ``visible_count``.
+        """Insert the successors that belong to shard ``number``; return the new ``visible_count``.
 
         New states whose observations may have changed are appended to ``visible[:visible_count]``.
         """
@@ -299,7 +307,8 @@ class Store:
         steps = ceil(log(states / threshold, growth) - phase)
         capacity = ceil(threshold * growth ** (steps + phase))
         geometry = geometry_for(self.layout, self.width, ceil(capacity / load_factor))
-        size = int(geometry[visited.BUCKETS] * geometry[visited.STRIDE]) + LINE  # loads may overrun
+        # Add a cache line of padding, because the kernel may read past the end of the last bucket.
+        size = int(geometry[visited.BUCKETS] * geometry[visited.STRIDE]) + LINE
         return self._allocate_bytes(size), geometry, capacity
 
     def _allocate_bytes(self, size: int) -> NDArray[np.uint8]:
@@ -348,7 +357,7 @@ class Store:
             release(shard.table)
 
     def levels(self) -> Iterator[list[range]]:
-        """Yield each level in order of depth, as a range of states per shard."""
+        """Yield the levels in order of depth; a level is one range of state indices per shard."""
         for depth in range(len(self.shards[0].ends) + 1):
             yield [shard.level(depth) for shard in self.shards]
 
@@ -357,7 +366,7 @@ class Store:
         return bisect_right(self.shards[state % packed.SHARDS].ends, state // packed.SHARDS)
 
     def pack(self, ids: NDArray[np.uint32]) -> tuple[int, NDArray[np.uint64]]:
-        """Return the shard and the packed words of a state given by component indices."""
+        """Return the shard and the packed words of the state with component indices ``ids``."""
         words = np.zeros(self.width, np.uint64)
         for slot, index in enumerate(ids):
             words[self.layout.word[slot]] |= np.uint64(index) << self.layout.shift[slot]
@@ -366,12 +375,12 @@ class Store:
         return int(packed.shard_of(np.uint64(total), words[0], self.layout.weight[0])), words
 
     def components(self, words: NDArray[np.uint64], slots: Sequence[int]) -> NDArray[np.int64]:
-        """Return the component indices in some slots of packed states, one row per state."""
+        """Unpack the component indices of ``slots`` from packed states, one row per state."""
         fields = words.reshape(-1, self.width)[:, self.layout.word[slots]]
         return (fields >> self.layout.shift[slots] & self.layout.mask[slots]).astype(np.int64)
 
     def ids(self, state: int) -> NDArray[np.uint32]:
-        """Return the component indices of a state, by global number."""
+        """Return the component indices of the state with this global number."""
         shard = self.shards[state % packed.SHARDS]
         ids = np.empty(self.slots, np.uint32)
         at = state // packed.SHARDS

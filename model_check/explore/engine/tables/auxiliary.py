@@ -39,7 +39,7 @@ class AuxiliarySlots:
         self._native, self._objects = native, objects
         self._evaluations, self._log = evaluations, log
         self._records: dict[tuple[int, int], int] = {}  # (history, operation) -> next history
-        self._checked = 0  # local states examined by check_idle_steps
+        self._checked = 0  # the number of slot values that check_idle_steps has examined
 
     def apply(self, key: int) -> None:
         """Compute and store the result for a (component, operation) key."""
@@ -54,7 +54,11 @@ class AuxiliarySlots:
             native.grow(full)
 
     def result(self, before: int, operation: int) -> int:
-        """Return the key (flags, next history or budgets); NONE if the budgets are exhausted."""
+        """Apply an operation to the history or to the budgets.
+
+        Returns the flags and the number of the new value, packed into a key. Returns NONE if the
+        operation would exceed a budget.
+        """
         objects = self._objects
         slot, value = objects.locals[before]
         if slot == objects.budget_slot:
@@ -72,7 +76,7 @@ class AuxiliarySlots:
         return result
 
     def record(self, history: int, operation: int) -> int:
-        """Return the number of the history after the monitor events of an operation."""
+        """Extend a history with an operation's monitor events; return the new history's number."""
         objects = self._objects
         slot, records, monitor = objects.history_slot, self._records, objects.model.monitor
         if (history, operation) in records:

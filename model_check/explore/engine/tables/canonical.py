@@ -30,7 +30,7 @@ class Canonicalizer:
         return best
 
     def index_components(self) -> None:
-        """Compute the images (small group) or profiles (large group) of new components."""
+        """Compute the images of new components, or their profiles if the group is large."""
         native, objects = self._native, self._objects
         if not objects.symmetry:
             return
@@ -61,7 +61,10 @@ class Canonicalizer:
             )
 
     def make_missing_images(self, states: NDArray[np.uint32]) -> NDArray[np.uint32]:
-        """Compute the images needed to find the representatives; return the last representative."""
+        """Compute the images needed to canonicalize ``states``.
+
+        Returns the representative of the last state.
+        """
         native, objects = self._native, self._objects
         at, best = 0, np.zeros(native.slots, np.uint32)
         while at < len(states):

@@ -1,11 +1,11 @@
-"""Dead-message elimination: which messages can still affect a node.
+"""Dead-message elimination: an analysis of which messages can still affect a node.
 
 A message is *dead* in a local state if it has no effect there or in any later state. Examples are a
 late vote and a request from an old ballot. The kernel drops dead messages from inboxes.
 
 The analysis is speculative, because it knows only the local states found so far. If the search
 later finds a state that an eliminated message would have affected (a *misspeculation*), the search
-restarts and keeps what the analysis has learned. A search that ends without misspeculation has
+restarts, but keeps what the analysis has learned. A search that ends without misspeculation has
 dropped only dead messages.
 """
 
@@ -21,21 +21,22 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
     successors,
 )
 
-NONE = int(maps.NONE)  # in place of a message: the node's local events
+NONE = int(maps.NONE)  # used in place of a message number to denote the node's local events
 SPECULATIVE = int(encoding.SPECULATIVE)
 
 
 class DeadMessages:
-    """Computes the live messages of each local state, by backward propagation over its steps."""
+    """Computes the live messages of each local state, by propagating them backwards along steps."""
 
     def __init__(self, outcomes: OutcomeTable, *, consuming: bool) -> None:
-        """Start empty. On a ``consuming`` network, receiving a message removes it."""
+        """Create an empty analysis. On a ``consuming`` network, receiving a message removes it."""
         self.outcomes, self.consuming = outcomes, consuming
         self.misspeculated = False  # whether an eliminated message turned out to be live
-        self.pending: list[int] = []  # keys of (local, message) to evaluate speculatively
+        self.pending: list[int] = []  # (local state, message) keys to evaluate speculatively
         self._live = defaultdict[int, set[int]](set)  # local state -> live messages
         self._dead = defaultdict[int, set[int]](set)  # local state -> messages presumed dead
-        self._successors = defaultdict[int, set[tuple[int, int]]](set)  # {(successor, consumed)}
+        # Maps a local state to its steps, as pairs (next local state, message consumed).
+        self._successors = defaultdict[int, set[tuple[int, int]]](set)
         self._predecessors = defaultdict[int, set[int]](set)
 
     def restart(self) -> None:
@@ -51,7 +52,7 @@ class DeadMessages:
         return sorted(key for key, start in starts if words[start] & mask == mask)
 
     def classify(self, results: Mapping[int, list[int]]) -> None:
-        """Classify messages as live or dead from their outcomes or speculative entries."""
+        """Classify messages as live or dead, given their outcomes or speculative entries."""
         for key, words in results.items():
             local, message = key_high(key), key_low(key)
             if message == NONE or message in self._live[local]:

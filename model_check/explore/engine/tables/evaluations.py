@@ -1,4 +1,4 @@
-"""Results of properties, memoized by their arguments."""
+"""Memoized evaluation of properties."""
 
 from typing import Any
 
@@ -13,9 +13,9 @@ from paxiom.spec.property import Kind, Subject
 class Evaluations:
     """Caches the results of properties.
 
-    A property is identified by its *rank*, its position in the model's properties. Each argument
-    is the number of an observation, None for a node that is down, or a tuple with one such value
-    per node.
+    A property is identified by its *rank*, which is its index in the model's list of properties.
+    Each argument of a property is the number of an observation, None for a node that is down, or a
+    tuple with one such value per node.
     """
 
     def __init__(self, objects: Interner, reduction: Reduction) -> None:
@@ -32,7 +32,7 @@ class Evaluations:
         self._cache: list[dict[tuple[Any, ...], bool]] = [{} for _ in self._properties]
 
     def evaluate(self, rank: int, arguments: tuple[Any, ...]) -> bool:
-        """Evaluate a property. Under symmetry, also evaluate all renamings of the arguments."""
+        """Evaluate a property; under symmetry, do so for the whole orbit of its arguments."""
         cache = self._cache[rank]
         if arguments in cache:
             return cache[arguments]
@@ -79,7 +79,7 @@ class Evaluations:
         try:
             ranks = self.violated_by_step(subject, before, after)
             violated_name = repr(self._properties[ranks[0]].name) if ranks else ""
-        except UserCodeError:  # raised again if the step is ever taken
+        except UserCodeError:  # the error is raised again if the search ever takes this step
             violated_name = "an action property that raises"
         if violated_name and before == after and self._reduction.enabled:
             self._reduction.unreduced_reason = f"an invisible step can violate {violated_name}"

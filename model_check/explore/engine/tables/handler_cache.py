@@ -1,9 +1,9 @@
 """The handler cache: each handler runs once per distinct (local state, event).
 
-Under symmetry a cache miss evaluates the call's entire orbit, and checks that the results are
-images of each other. The fast path applies when a handler returns exactly the renamed step for the
-renamed call: the step's record is then derived by table lookups. Any other result is encoded from
-scratch and compared.
+Under symmetry, a cache miss causes every call in its orbit to be evaluated, and the results are
+checked to be images of each other. Usually the handler's result for a renamed call is exactly the
+renamed result of the original call. Its record is then derived by table lookups; this is the *fast
+path*. Any other result is encoded from scratch and compared with the image of the original record.
 """
 
 from collections.abc import Iterable
@@ -45,7 +45,7 @@ from paxiom.model_check.semantics.environment import (
 )
 from paxiom.model_check.semantics.purity import intern, logging_to
 
-HANDLER = 1 << 63  # marks a handler call in the log
+HANDLER = 1 << 63  # in the log, takes the place of the result to mark a handler call
 
 
 class HandlerResult(NamedTuple):
@@ -71,11 +71,12 @@ class HandlerCache:
         self._encoder, self._outcomes, self._reduction = encoder, outcomes, reduction
         self.dead_messages: DeadMessages | None = None  # None unless elimination is enabled
         self.count = 0  # the number of handler calls
-        # The calls to replay when resuming a checkpoint. An entry is either a (local, event) key
-        # with HANDLER, or a (local, operation) key with its result. Unlike component numbers, these
-        # keys stay valid when the search restarts.
+        # The calls to replay when resuming from a checkpoint. Each entry pairs either a (local
+        # state, event) key with HANDLER, or a (slot value, operation) key with its result. Unlike
+        # component numbers, these keys stay valid when the search restarts.
         self.log: list[tuple[int, int]] = []
-        self._speculative_model = replace(self.model)  # a copy has separate caches
+        # Speculative calls use a copy of the model, so that they do not fill the original's caches.
+        self._speculative_model = replace(self.model)
         self._group_order = objects.symmetry.order if objects.symmetry else 1
         self._equivalent: list[dict[int, bool]] = [{} for _ in objects.generators]
         self._effect_images = [
@@ -86,7 +87,7 @@ class HandlerCache:
         """Call the handlers for these (local state, event) keys, and store their outcomes."""
         results = dict[int, list[int]]()
         for key in keys:
-            if key not in results:  # else an earlier key's orbit included it
+            if key not in results:  # skip keys that were in the orbit of an earlier key
                 results |= self.evaluate_orbit(key)
         self._outcomes.store(results)
         if self.dead_messages:
@@ -109,7 +110,8 @@ class HandlerCache:
         """Return the encoded outcomes of every key in the orbit of ``key``."""
         self.log.append((key, HANDLER))
         results = {key: self._evaluate(key)}
-        pairs = list[tuple[int, int, int]]()  # to compare: (generator, key, its image)
+        # The results to compare, as triples (generator, key, image of the key).
+        pairs = list[tuple[int, int, int]]()
         all_fast_path = True
         for preimage in (queue := [key]):
             for generator in range(len(self._objects.generators)):
@@ -130,12 +132,15 @@ class HandlerCache:
                     self._reject_asymmetry(generator, preimage)
         return {each: result.words for each, result in results.items()}
 
-    # Images of a call.
+    # The images of a call under symmetry.
 
     def _image(
         self, generator: int, result: HandlerResult, preimage: int, image_key: int
     ) -> HandlerResult | None:
-        """Return the renamed result if the handler returns it for the renamed call, else None."""
+        """Try the fast path: rename ``result``, and check it against the renamed call.
+
+        Returns the renamed result, or None if the fast path does not apply.
+        """
         if result.effects is None:
             return None
         model, (slot, local) = self.model, self._objects.locals[key_high(image_key)]
@@ -164,7 +169,7 @@ class HandlerCache:
         return HandlerResult(words, after=after, effects=effects)
 
     def _is_equivalent(self, generator: int, message: int, image: int) -> bool:
-        """Whether the monitor treats a message and its image alike, and their actions match."""
+        """Whether a message and its image have the same kind, and the monitor treats them alike."""
         cache = self._equivalent[generator]
         if message not in cache:
             original, renamed = self._objects.envelopes[message], self._objects.envelopes[image]
@@ -178,9 +183,9 @@ class HandlerCache:
     def _renamed_effects(
         self, generator: int, source_node: NodeId, node: NodeId, effects: tuple[Effect, ...]
     ) -> tuple[Effect, ...] | None:
-        """Return the renamed effects, or None if the monitor treats them differently."""
+        """Return the renamed effects, or None if the monitor treats them unlike the originals."""
         images, key = self._effect_images[generator], (source_node, *map(id, effects))
-        if key not in images:  # effects are kept alive, so their ids are never reused
+        if key not in images:  # ids are safe as keys, because the effects are never freed
             interned = self.model._cache["effect"]
             renamed = [
                 intern(interned, lambda: "a renamed effect", each)
@@ -195,7 +200,7 @@ class HandlerCache:
         return images[key]
 
     def _reject_asymmetry(self, generator: int, key: int) -> NoReturn:
-        """Repeat a call and its image, to raise an error that shows how they differ."""
+        """Repeat a call and its image, and raise an error that shows how their results differ."""
         assert self._objects.symmetry
         slot, local = self._objects.locals[key_high(key)]
         assert isinstance(local, LocalState)
@@ -211,7 +216,7 @@ class HandlerCache:
             f"{local}; make them deterministic"
         )
 
-    # Calls.
+    # Handler calls.
 
     def _evaluate(self, key: int, *, once: bool = False) -> HandlerResult:
         """Call the handlers for one key, and encode their outcomes."""
@@ -255,9 +260,10 @@ class HandlerCache:
     # Speculation.
 
     def _speculate(self, keys: Iterable[int]) -> None:
-        """Store whether messages would have an effect in states where they may never arrive.
+        """For each key, store whether the message would have an effect in the local state.
 
-        These calls are isolated: an exception is not a violation, and coverage is not recorded.
+        The message may never arrive in that state, so these handler calls are isolated from the
+        search: an exception is not a violation, and coverage is not recorded.
         """
         entries = dict[int, list[int]]()
         for key in keys:
@@ -269,7 +275,10 @@ class HandlerCache:
         self.dead_messages.classify(entries)
 
     def confirm_speculation(self) -> bool:
-        """Resolve speculatively eliminated messages; return whether the search must restart."""
+        """Compute the real outcomes of messages that were eliminated speculatively.
+
+        Returns whether the search must restart.
+        """
         if self.dead_messages:
             c = self._native.c
             expanded = set(c.local[c.transition_at != maps.NONE].tolist())

@@ -1,6 +1,6 @@
-"""Interning: numbers for local states, messages, observations, actions and operations.
+"""Interning: assigning numbers to local states, messages, observations, actions and operations.
 
-Under symmetry an object is interned together with its orbit, so every image has a number too.
+Under symmetry, an object is interned together with its orbit, so every image has a number too.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -44,8 +44,9 @@ _DELIVERY = {
 class Observation(Enum):
     """The placeholder observation of a local state for which ``observe`` or a bound raises.
 
-    The tables also contain steps that a budget or a full inbox disables in every reachable state,
-    so the exception is deferred: steps to such a state are flagged VIOLATION, and raise if taken.
+    Such a local state may be unreachable, because the tables also contain steps that are always
+    disabled by a budget or a full inbox. The exception is therefore deferred: a step to that state
+    is flagged VIOLATION, and raises the exception only if the search takes it.
     """
 
     UNDEFINED = "undefined"
@@ -73,7 +74,7 @@ class Interner:
             {None: None}
             for _ in self.generators  # None stands for a node that is down
         ]
-        self.observation_of = np.zeros(256, np.uint32)  # local -> its observation
+        self.observation_of = np.zeros(256, np.uint32)  # slot value -> its observation
         self._local_ids: dict[tuple[int, Hashable], int] = {}
         self._envelope_ids: dict[Envelope, int] = {}
         self._action_ids: dict[tuple[str, Hashable], int] = {}
@@ -137,7 +138,10 @@ class Interner:
             return Observation.UNDEFINED
 
     def exceeded_bound(self, local: LocalState) -> str | None:
-        """Return the exceeded bound's name; None if no bound is exceeded or if a bound raises."""
+        """Return the name of a bound that ``local`` exceeds, or None.
+
+        None is also returned if evaluating a bound raises an exception.
+        """
         try:
             return violated_bound(self.model, local)
         except UserCodeError:
@@ -163,7 +167,7 @@ class Interner:
             )
 
     def envelope(self, value: Envelope) -> int:
-        """Return the number of a message with its sender and receiver."""
+        """Return the number of an envelope, which is a message with its sender and receiver."""
         known = self._envelope_ids.get(value)
         if known is not None:
             return known
@@ -185,7 +189,7 @@ class Interner:
         return number
 
     def action(self, name: str, kind: Hashable = None) -> int:
-        """Return the number of an action; ``kind`` splits it by fairness class."""
+        """Return the number of an action; each fairness class ``kind`` gets a separate number."""
         known = self._action_ids.get((name, kind))
         if known is None:
             known = self._action_ids[name, kind] = len(self.actions)
@@ -228,7 +232,8 @@ class Interner:
         for envelope in sent:
             inboxes.setdefault(envelope.to, []).append(envelope)
         for node, added in inboxes.items():
-            if len(added) > 1 and self.delivery != maps.FIFO:  # they may be in arbitrary set order
+            # The handler may have iterated over a set, so sort to get reproducible numbers.
+            if len(added) > 1 and self.delivery != maps.FIFO:
                 added = in_order(self.model, added)  # noqa: PLW2901
             yield self._addition(map(self.envelope, added), self.slot_of[node])
 
@@ -238,7 +243,7 @@ class Interner:
         return self.operation("add", tuple(content), slot)
 
     def renamed_operation(self, generator: int, word: int) -> int:
-        """Return the image of an operation."""
+        """Return the image of an operation word under a generator."""
         images = self._operation_images[generator]
         if word in images:
             return images[word]

@@ -1,4 +1,4 @@
-"""The native tables: their allocation and growth."""
+"""Allocation and growth of the native tables, the arrays that the kernel reads."""
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -13,11 +13,12 @@ from paxiom.model_check.explore.engine.kernel.images import copy_images
 from paxiom.model_check.explore.engine.memory import grown, zeros
 
 INITIAL_SIZE = 1 << 10
-MAX_WORDS = 1 << 32  # per array: offsets into it have 32 bits
+MAX_WORDS = 1 << 32  # the maximum length of an array, since offsets have 32 bits
 # These arrays do not refer to components, so they remain valid when the search restarts.
 _RETAINED = ("outcome_map", "outcomes", "operation_at", "operation_pool", "source", "idle_flags")
 
-MemoryLimit = Callable[[int], str | None]  # bytes to allocate -> the reason to stop, or None
+# Given a number of bytes to allocate, returns the reason to stop the search, or None to allow it.
+MemoryLimit = Callable[[int], str | None]
 
 
 class TablesFullError(Exception):
@@ -30,7 +31,10 @@ def larger(array: NDArray[Any], size: int) -> NDArray[Any]:
 
 
 class NativeTables:
-    """The arrays that the kernel reads. Growth replaces ``c``, so do not keep a reference to it."""
+    """The arrays that the kernel reads.
+
+    ``c`` is replaced whenever an array grows, so do not keep a reference to it.
+    """
 
     def __init__(self, slots: int, labels: int, elements: int) -> None:
         self.slots, self.labels, self.elements = slots, labels, elements
@@ -126,7 +130,7 @@ class NativeTables:
             raise TablesFullError(
                 f"reached {largest:,} components in one slot, the limit of the encoding"
             )
-        if full:  # the old and the new copy of a table coexist
+        if full:  # the doubled table is allocated while the old one is still in memory
             self.require_memory(2 * max(array.nbytes for array in c))
         match full:
             case maps.FULL_COMPONENTS:
@@ -173,7 +177,10 @@ class NativeTables:
         return max(int(self.c.sizes[maps.SIZE_LONGEST]), 1)
 
     def max_multiplicity(self, delivery: int) -> int:
-        """Return the highest multiplicity of a message in an inbox; if FIFO, the longest queue."""
+        """Return the largest number of copies of one message in any inbox.
+
+        With FIFO delivery, return the length of the longest queue instead.
+        """
         starts = self.c.inbox_at[: self.c.sizes[maps.SIZE_INBOXES]]
         words = self.c.pool[: self.c.sizes[maps.SIZE_POOL]]
         if delivery == maps.FIFO:

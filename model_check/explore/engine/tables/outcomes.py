@@ -53,9 +53,10 @@ class OutcomeEncoder:
         self.model, self._objects, self._evaluations = objects.model, objects, evaluations
         self.is_temporal = bool(self.model.temporal_properties)
         # Only the liveness check needs the next three attributes.
-        self.fairness: dict[int, Fairness] = {}  # by action
+        self.fairness: dict[int, Fairness] = {}  # action -> its fairness
         self.progress = set[int]()  # actions that rule out a deadlock
-        self.targets: dict[int, int] = {}  # (local state, action) -> successor, even if pruned
+        # Maps a (local state, action) key to the next local state, even if the step is pruned.
+        self.targets: dict[int, int] = {}
 
     def encode(self, before: int, event: Event, outcome: Outcome) -> list[int]:
         """Return the record of an outcome at the local state ``before``."""
@@ -77,7 +78,7 @@ class OutcomeEncoder:
             )
         if not flags & NO_STATE:
             operations += objects.additions(sent)
-        operations.sort(reverse=True)  # budgets, which may disable the step, come first
+        operations.sort(reverse=True)  # the budgets come first, since they may disable the step
         action, after = self._action(slot, event, outcome), outcome.local
         if self.is_temporal and not flags & encoding.RAISED:
             self.targets[make_key(before, action)] = objects.local(slot, after)
@@ -85,7 +86,9 @@ class OutcomeEncoder:
             target = 0
         elif flags & encoding.PRUNED:
             names = [bound.name for bound in self.model.bounds]
-            if self.is_temporal:  # temporal properties also look one step beyond the bounds
+            # Temporal properties observe pruned successors too, so raise any error in ``observe``
+            # now.
+            if self.is_temporal:
                 observation(self.model, after)
             target = names.index(objects.exceeded_bound(after) or "")
         else:
@@ -145,13 +148,13 @@ class OutcomeEncoder:
 
 
 class OutcomeTable:
-    """The stored outcomes, by (local state, event) key."""
+    """The stored outcomes, indexed by (local state, event) key."""
 
     def __init__(self, native: NativeTables) -> None:
         self._native = native
         self.starts: dict[int, int] = {}  # key -> the position of its header in ``words``
-        self._unpublished: list[int] = []  # interleaved: key + 1, start
-        self._size = 0  # words in use
+        self._unpublished: list[int] = []  # a flat list of pairs (key + 1, position of the header)
+        self._size = 0  # the number of words in use
 
     @property
     def words(self) -> NDArray[np.uint32]:
@@ -167,14 +170,14 @@ class OutcomeTable:
         self.words[at:end] = words
         stored = self.words.data  # a memoryview is faster for single words
         for key, each in results.items():
-            if key in self.starts:  # replaces a speculative entry
+            if key in self.starts:  # a speculative entry is being replaced; keep its status bits
                 stored[at] |= stored[self.starts[key]] & (LIVE | ELIMINATED)
             self.starts[key] = at
             self._unpublished += (key + 1, at)
             at += len(each)
 
     def publish(self) -> None:
-        """Add the keys stored since the last call to the kernel's hash table."""
+        """Update the kernel's hash table with the keys that were stored since the last update."""
         native = self._native
         while 4 * len(self.starts) > native.c.outcome_map.shape[0]:
             native.c = native.c._replace(outcome_map=native.doubled_map(native.c.outcome_map))
@@ -226,11 +229,12 @@ class OutcomeTable:
         at = np.array([*self.starts.values()], np.int64)
         remaining = outcome_count(words[at])
         at += 1
-        while len(at := at[remaining > 0]):  # the next outcome of each event
+        while len(at := at[remaining > 0]):  # each iteration handles one outcome of each event
             remaining = remaining[remaining > 0] - np.uint32(1)
             after, info = words[at], words[at + 1]
             flags, count = flags_of(info), operation_count(info)
-            first, last = words[at + 2 * (count > 0)], words[at + 1 + count]  # operation words
+            # The first and the last operation word of each record.
+            first, last = words[at + 2 * (count > 0)], words[at + 1 + count]
             is_budgeted = (count > 0) & (operation_slot(first) == objects.budget_slot)
             is_budgeted[is_budgeted] = may_disable[operation_number(first[is_budgeted])]
             sends = (count > 0) & (operation_slot(last) < objects.history_slot)
@@ -250,7 +254,8 @@ class OutcomeTable:
 def _may_exceed_budget(operation: Iterable[Hashable]) -> bool:
     """Whether a budget may disable a step with these costs.
 
-    Message loss is excluded: losing a message is equivalent to never delivering it.
+    The budget for message loss is ignored, because losing a message is equivalent to never
+    delivering it.
     """
     return any(not isinstance(cost, FirstStep | Loss) for cost in operation)
 

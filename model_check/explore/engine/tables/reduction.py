@@ -12,11 +12,11 @@ class Reduction:
     network: Network
     enabled: bool
     unreduced_reason: str = ""  # why the reduction is unsound for this model, if it is
-    misspeculated: bool = False  # the search must restart
+    misspeculated: bool = False  # whether an assumption has failed, so the search must restart
 
     @property
     def overwrites(self) -> bool:
-        """Whether message loss is modelled only as a new message overwriting a full inbox."""
+        """Whether a message is lost only when a new message overwrites it in a full inbox."""
         return self.enabled and self.network.overwrites
 
     @property

@@ -45,12 +45,12 @@ from paxiom.spec.property import Subject
 
 _NONE = int(maps.NONE)
 MAX_NODES = 14  # a slot has four bits in an operation word, and two slots are auxiliary
-INITIAL_LIST_SIZE = 1 << 10  # macro-steps of one component
-CALL_BATCH = 512  # handler calls between two checks of the memory limit
+INITIAL_LIST_SIZE = 1 << 10  # the initial size of the lists used to build macro-steps
+CALL_BATCH = 512  # the number of handler calls between two checks of the memory limit
 
 
 class Tables:
-    """Fills the kernel's tables on demand. The package docstring lists the members' roles."""
+    """Fills the kernel's tables on demand. The package docstring describes each member."""
 
     def __init__(self, model: Model, symmetry: Symmetry | None, *, reduced: bool = False) -> None:
         nodes = model.nodes
@@ -87,7 +87,8 @@ class Tables:
     def restore(self, c: maps.Components, calls: list[tuple[int, int]], initial: list[int]) -> None:
         """Load native tables from a checkpoint, and replay the calls that built them.
 
-        Raises ModelError if a result differs: the model has changed since the checkpoint.
+        Raises ModelError if a call returns a different result, which means that the model has
+        changed since the checkpoint was written.
         """
         self.native.c, idle_flags = c, c.idle_flags.copy()
         self.outcomes.restore()
@@ -127,7 +128,7 @@ class Tables:
                 self.c.transition_at[distinct] = self.c.step_at[distinct]
             self._apply(np.unique(operations))
             self.canonicalizer.index_components()
-        finally:  # the tables may be checkpointed even after TablesFullError
+        finally:  # keep the tables consistent: they may be checkpointed after a TablesFullError
             self.auxiliary.check_idle_steps()
 
     def _build_steps(self, components: NDArray[np.uint32]) -> None:
@@ -220,11 +221,12 @@ class Tables:
 
     def initial(self) -> NDArray[np.uint32]:
         """Return the component indices of the initial state."""
-        initial_state(self.model)  # raises if it exceeds a bound
+        initial_state(self.model)  # raises if the initial state exceeds a bound
         history = initial_history(self.model)
         boots = [boot_node(self.model, node) for node in self.model.nodes]
         for boot in boots:
-            observation(self.model, boot.local)  # raise now: the initial state is reachable
+            # The initial state is always reached, so do not defer an error in ``observe``.
+            observation(self.model, boot.local)
             history = extend_history(self.model, history, boot.monitor_events)
         sent = [envelope for boot in boots for envelope in boot.sent]
         budgets = initial_budgets(self.model)
@@ -250,8 +252,8 @@ class Tables:
     def violated_by_transition(self, ids: NDArray[np.uint32], slot: int, offset: int) -> list[int]:
         """Return the ranks of the action properties that the transition at ``offset`` violates.
 
-        Returns [-1] if its handler raises. Raises UserCodeError if a bound, an observation or a
-        property raises in the successor state.
+        Returns [-1] if the transition's handler raises. Raises UserCodeError if a bound, an
+        observation or a property raises in the successor state.
         """
         c = self.c
         info = int(c.transitions[offset + 1])
