@@ -7,7 +7,8 @@ from paxiom.impl.quorum import QuorumPair, QuorumSystem, Threshold, majorities, 
 from paxiom.model_check.model.model import ModelError, require_counts
 from paxiom.spec.logic.structure import Rows
 
-MAX_NODES = 12  # 4,096 subsets; quorums are compared pairwise
+# Twelve nodes already have 4,096 subsets, and every pair of quorums is checked for intersection.
+MAX_NODES = 12
 
 Quorums = tuple[frozenset[NodeId], ...]
 
@@ -17,8 +18,8 @@ def phases(
 ) -> QuorumPair:
     """Return the quorums of both phases: majorities, or the rows and columns of a grid.
 
-    If given, ``phase1`` and ``phase2`` set the quorum size of their phase instead, even if the
-    quorums then do not intersect.
+    If ``phase1`` or ``phase2`` is given, the quorums of that phase are instead the sets of at least
+    that many nodes. This function does not check that the quorums intersect.
     """
     default = majorities(names)
     if grid_rows is not None:

@@ -1,4 +1,4 @@
-"""Mutants of witnesses in Multi-Paxos. None has a published report."""
+"""Mutants of witnesses in Multi-Paxos. None of these bugs has a published report."""
 
 from collections.abc import Hashable
 
@@ -17,7 +17,8 @@ bugs = Bugs(multi_paxos_witness)
 class CountsWitnessAsDataNode(WitnessedMultiPaxos):
     """A leader proceeds without learning the command of a vote that only witnesses reported.
 
-    This is safe if any two quorums share a data node, as with three data nodes and one witness.
+    This is safe if every two quorums have a data node in common, as they do in a cluster of three
+    data nodes and one witness.
     """
 
     def knows_commands(self, candidate: Candidate) -> bool:

@@ -1,8 +1,9 @@
 """Mutants of Paxos.
 
-The notes derive the counterexample lengths by hand. With three acceptors, a ballot that decides
-takes nine steps: a request and the delivery of two prepares, two promises, two accepts and two
-votes. A ballot that gets only one vote takes six steps: it stops after its first accept.
+The ``note`` of a mutant derives the length of its counterexample by hand. With three acceptors, it
+takes nine steps to decide a value in one ballot: one client request, and then eight deliveries (two
+prepares, two promises, two accepts and two votes). A ballot that gets only one vote takes six
+steps, because it stops after the delivery of its first accept.
 """
 
 from paxiom.impl.ballots import Ballot
@@ -20,10 +21,10 @@ bugs = Bugs(
     paxos,
     violates="agreement",
     omitted={
-        "P10": "If an acceptor keeps one ballot for both promise and vote, reported votes cannot "
-        "be ordered. The choice then depends on set iteration order, so the handler is not "
-        "deterministic.",
-        "P18": "Needs EPaxos, with dependencies between commands.",
+        "P10": "If an acceptor stores a single ballot for both its promise and its vote, the "
+        "reported votes cannot be ordered. The value to propose then depends on the iteration "
+        "order of a set, so the handler is not deterministic.",
+        "P18": "The bug needs EPaxos, which tracks dependencies between commands.",
     },
 )
 
@@ -49,7 +50,7 @@ class IgnoresReportedVotes(Paxos):
     found_at={"ballots": 3},
     missed_at={"ballots": 2},
     source="a classic error",
-    note="Two ballots decide, and a lower ballot gets one vote (9 + 9 + 6).",
+    note="Two ballots decide, and a lower ballot gets one vote (9 + 9 + 6 steps).",
 )
 class AdoptsLowestVote(Paxos):
     """A proposer adopts the value of the lowest vote reported, not of the highest."""
@@ -148,8 +149,8 @@ class RejoinsEmpty(Paxos):
 class ReusesBallots(Paxos):
     """A proposer forgets its ballots in a crash, and reuses one.
 
-    Two proposers with the same ballot would be safe here: an acceptor promises a ballot once,
-    to one of them, so at most one gets a majority of promises.
+    It would be safe here for two different proposers to use the same ballot. An acceptor promises
+    each ballot only once, so at most one of them would get promises from a majority.
     """
 
     def stable(self, server: Server) -> Stable:
@@ -162,8 +163,8 @@ class ReusesBallots(Paxos):
     found_at={"ballots": 3, "proposers": 2},
     missed_at={"ballots": 2},
     source="luohaha/MyPaxos#18",
-    note="Two ballots decide. One of them is a retry, whose proposer counts a promise for its "
-    "first attempt.",
+    note="Two ballots decide. One of them is a retry, in which the proposer counts a promise that "
+    "was made for its first attempt.",
 )
 class CountsOldPromises(Paxos):
     """A proposer counts promises for an earlier ballot."""
@@ -178,8 +179,8 @@ class CountsOldPromises(Paxos):
     found_at={"ballots": 4, "proposers": 2},
     missed_at={"ballots": 3},
     source="booth#47",
-    note="Two proposers run two ballots each, and each adds up the votes from its two ballots (22 "
-    "+ 6).",
+    note="Two proposers run two ballots each. Each proposer then counts the votes from both of its "
+    "ballots towards one quorum.",
 )
 class CountsVotesAcrossBallots(Paxos):
     """A learner adds up votes for a value from different ballots."""
@@ -194,7 +195,8 @@ class CountsVotesAcrossBallots(Paxos):
     found_at={"nodes": 2, "acceptors": 1},
     missed_at={"acceptors": 2},
     source="n2paxos, found by Specula (specula-org/specula-case-studies)",
-    note="Two ballots decide with one promise and one vote each; one vote is from a non-acceptor.",
+    note="Two ballots decide, each with one promise and one vote. One of the two votes comes from "
+    "a node that is not an acceptor.",
 )
 class CountsNonAcceptors(Paxos):
     """A learner counts votes of nodes that are not acceptors."""

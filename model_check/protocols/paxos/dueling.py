@@ -10,14 +10,14 @@ from paxiom.spec.property import Subject, leads_to
 
 @dataclass(frozen=True, slots=True)
 class DuelProgress:
-    """The part of a node that the liveness property observes."""
+    """The part of a node's state that the liveness property observes."""
 
     has_proposed: bool
     has_voted: bool
 
 
 def duel_progress(server: Server) -> DuelProgress:
-    """Observe a node."""
+    """Return whether a node has proposed and whether it has voted."""
     return DuelProgress(server.proposer is not None, has_voted(server))
 
 
@@ -42,8 +42,8 @@ def paxos_dueling(*, protocol: type[Paxos] = Paxos, nodes: int = 2, max_gap: int
     """Dueling proposers in Paxos: a livelock.
 
     Two proposers can preempt each other forever, each preparing a higher ballot before the other's
-    proposal is accepted. The expected result is a lasso. Electing a leader prevents it (Lamport,
-    Paxos Made Simple, section 2.4).
+    proposal is accepted. The expected result is a lasso-shaped counterexample. Electing a leader
+    prevents this livelock (Lamport, Paxos Made Simple, section 2.4).
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.

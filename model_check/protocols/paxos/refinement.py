@@ -2,12 +2,15 @@
 
 - ``prepared``, ``promised``, ``left``: see :mod:`~paxiom.model_check.protocols.rounds`.
 - ``proposal``: a phase 2a message was sent.
-- ``vote``: a vote was sent, or was persisted (a later promise may then report it).
-- ``decision``: a learner decided a value. Its round is the lowest ballot in which a quorum voted
-  for the value or, failing that, the highest ballot in which any acceptor voted for it.
+- ``vote``: a vote was sent or persisted. A persisted vote counts even if it was never sent, because
+  a later promise may report it.
+- ``decision``: a learner decided a value. The round of the decision is the lowest ballot in which a
+  quorum voted for the value. If there is no such ballot, it is the highest ballot in which any
+  acceptor voted for the value.
 
-A promise reports only the last vote, whereas the spec reads all votes of the quorum. The guards of
-``propose`` make the two equivalent.
+A promise reports only the acceptor's last vote, whereas the spec's ``propose`` action reads all
+votes of the quorum. That makes no difference, because the guards of ``propose`` depend only on the
+highest vote below the proposer's round.
 """
 
 from collections.abc import Hashable

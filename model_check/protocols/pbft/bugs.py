@@ -1,4 +1,7 @@
-"""Mutants of PBFT, one for each safety rule, each checked with the fewest views that expose it."""
+"""Mutants of PBFT, one for each safety rule.
+
+Each mutant is checked with the smallest number of views that exposes its bug.
+"""
 
 from typing import Any
 
@@ -26,7 +29,7 @@ SAFETY = "state machine safety"
 ONE_VIEW: dict[str, Any] = {"found_at": {"views": 1}, "missed_at": {"requests": 1}}
 TWO_VIEWS: dict[str, Any] = {"found_at": {"views": 2}, "missed_at": {"views": 1}}
 TWO_SLOTS: dict[str, Any] = {"found_at": {"views": 1, "slots": 2}, "missed_at": {"slots": 1}}
-# The mutants that need three views need no Byzantine replica.
+# The bugs that need three views occur even without a Byzantine replica.
 THREE_VIEWS: dict[str, Any] = {
     "found_at": {"views": 3, "faults": Faults()},
     "missed_at": {"views": 2},

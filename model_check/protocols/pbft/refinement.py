@@ -1,9 +1,10 @@
-"""The refinement mapping from PBFT to its spec, over the effects of honest replicas.
+"""The refinement mapping from PBFT to its spec. It records only the effects of honest replicas.
 
 - ``left``: a VIEW-CHANGE is sent.
-- ``prepare``: a PREPARE is sent. The primary votes by PRE-PREPARE and NEW-VIEW instead.
+- ``prepare``: a PREPARE is sent. The primary sends no PREPARE, so its PRE-PREPARE and NEW-VIEW
+  messages count instead.
 - ``commit``: a COMMIT is sent.
-- ``decision``: a request is executed. Only executed requests may get a reply.
+- ``decision``: a request is executed. A replica may reply only to a request that has been executed.
 
 The spec fixes the set of honest replicas, so only one designated replica may be Byzantine. That
 replica's effects are never recorded, even in behaviours in which it follows the protocol.
@@ -36,7 +37,7 @@ class PbftMapping(Monitor):
         self.honest = honest
 
     def initial(self) -> Facts:
-        """Return the initial facts: there are none."""
+        """Return the empty set: no fact holds initially."""
         return frozenset()
 
     def watches(self, event: MonitorEvent) -> bool:
@@ -104,5 +105,6 @@ def refinement(
             "member": members(nodes, all_quorums),
         },
         functions={},
-        steps=1 + 3 * slots,  # leave a view, then prepare, commit and decide in every slot
+        # One action leaves a view, and each slot needs three more: prepare, commit and decide.
+        steps=1 + 3 * slots,
     )

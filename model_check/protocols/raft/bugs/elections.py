@@ -1,8 +1,9 @@
 """Mutants of Raft that affect elections and the persistence of votes.
 
-The notes derive the counterexample lengths by hand, listing separately the messages that must be
-lost to stay within the network's capacity. With three nodes, an election takes three steps: the
-candidate times out, one server votes, and the candidate counts that vote.
+The ``note`` of a mutant derives the length of its counterexample by hand. Steps that only lose a
+message, so that the network stays within its capacity, are counted separately. With three nodes, an
+election takes three steps: the candidate times out, one server votes, and the candidate counts that
+vote.
 """
 
 from dataclasses import replace
@@ -25,9 +26,9 @@ from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.model import raft
 
 CRASH, NO_FAULT = Faults(crashes=1), Faults()
-# At most one message in flight to each node, so that three terms can be explored exhaustively.
+# At most one message is in flight to each node, so that three terms can be explored exhaustively.
 ONE_AT_A_TIME = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
-# Only elections: no entry is ever created.
+# These bounds allow only elections: no log entry is ever created.
 ONE_TERM = {"nodes": 3, "terms": 1, "max_log": 0, "noop": False}
 LIVENESS = {"nodes": 3, "terms": 1, "max_log": 1, "liveness": True}
 TWO_TERMS = {**ONE_TERM, "terms": 2}
@@ -46,9 +47,10 @@ bugs = Bugs(
     violates="election safety",
     examples=350,
     omitted={
-        "R06": "Orders logs by leader ID before the index. Here a term has one leader, so the ID "
-        "adds nothing. In openraft a term may have several, but its maintainers replied that the "
-        "bug cannot occur there either (databendlabs/openraft#1722).",
+        "R06": "A voter compares logs by leader ID before it compares them by index. Here a term "
+        "has only one leader, so the ID makes no difference. In openraft a term may have several "
+        "leaders, but the maintainers replied that the bug cannot occur there either "
+        "(databendlabs/openraft#1722).",
     },
 )
 
@@ -132,8 +134,8 @@ class ForgetsVote(Raft):
     found_at={**ONE_TERM, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source=f"sofastack/sofa-jraft: a lost term file is read as term 0 ({SPECULA})",
-    note=f"{TWO_LEADERS_NOTE} The lost term is not itself a violation, because terms are "
-    "compared only between states in which the node is running.",
+    note=f"{TWO_LEADERS_NOTE} Losing the term is not itself a violation, because a node's term is "
+    "compared only across steps in which the node keeps running.",
     random_miss=TWO_ELECTIONS,
 )
 class ForgetsTerm(Raft):
@@ -158,7 +160,8 @@ class ForgetsTerm(Raft):
 class WritesVoteThenTerm(Raft):
     """A server persists its vote, then its term, in two writes.
 
-    After a crash between the writes, the old term is stored with the new term's vote, or no vote.
+    After a crash between the writes, the old term is stored together with the vote of the new term,
+    which may be empty.
     """
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
@@ -172,7 +175,7 @@ class WritesVoteThenTerm(Raft):
 @bugs.survivor(
     "R09b",
     found_at={**TWO_TERMS, "faults": CRASH, "network": ONE_AT_A_TIME},
-    source="willemt/raft#47 forbids it",
+    source="willemt/raft#47 forbids this order of writes",
 )
 class WritesTermThenVote(Raft):
     """A server persists its term, then its vote, in two writes.
@@ -231,8 +234,8 @@ class FormerCandidateVotes(Raft):
 class CountsOldVotes(Raft):
     """A candidate counts votes from earlier terms.
 
-    The same happens in a server that requests votes sequentially and becomes leader without
-    rechecking its term.
+    The same bug occurs if a server requests votes one after another, and then becomes leader
+    without checking that its term is unchanged.
     """
 
     def is_current_vote(self, server: Server, vote: RequestVoteResponse) -> bool:
@@ -245,15 +248,16 @@ class CountsOldVotes(Raft):
     found_at={**ONE_TERM, "nodes": 4},
     missed_at={"nodes": 3},
     source="microsoft/coyote-samples#8",
-    note="Two candidates each win by counting one vote twice (4 + 4 steps). With three nodes, one "
-    "vote from another server already wins, so a duplicate never matters.",
-    random_miss="as R07; not found in 307 examples, but after 170 within the bounds (bounded=True)",
+    note="Two candidates each win by counting one vote twice (4 + 4 steps). With three nodes, a "
+    "single vote from another server is enough to win, so a duplicate never matters.",
+    random_miss="for the same reason as R07; not found in 307 examples, but found after 170 if the "
+    "examples stay within the bounds (bounded=True)",
 )
 class CountsVotesTwice(Raft):
     """A candidate counts a duplicated vote twice, as an integer counter would.
 
-    Votes are a set here, so the mutant credits the duplicate to another node if that wins the
-    election.
+    Here a candidate keeps a set of voters, not a counter. The mutant therefore credits the
+    duplicate to another node, if one more vote is enough to win the election.
     """
 
     def on_vote(
@@ -273,7 +277,8 @@ class CountsVotesTwice(Raft):
     found_at={**ONE_TERM, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source=f"sofastack/sofa-jraft ({SPECULA})",
-    note="As R07, but the voter crashes. With log entries, durability would be violated first.",
+    note="The trace is like that of R07, but the voter crashes. If there were log entries, "
+    "durability would be violated first.",
     random_miss=TWO_ELECTIONS,
 )
 class RespondsBeforePersisting(Raft):
@@ -365,8 +370,9 @@ class RejoinsEmpty(Raft):
     found_at={**ONE_TERM, "nodes": 2},
     missed_at={"nodes": 1},
     source="a classic error with an even number of nodes",
-    note="With two nodes, each elects itself; with four, it takes two elections (6 steps). With "
-    "three, half of the votes, rounded up, is still a majority.",
+    note="With two nodes, each node elects itself. With four nodes, the violation takes two "
+    "elections (6 steps). With three nodes there is no violation, because at least half of the "
+    "votes is already a majority.",
     examples=1500,
 )
 class WinsWithHalfTheVotes(Raft):

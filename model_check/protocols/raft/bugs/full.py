@@ -1,4 +1,4 @@
-"""Mutants that need several extensions of Raft together."""
+"""Mutants whose bugs arise only if several extensions of Raft are combined."""
 
 from paxiom.impl.raft import Server
 from paxiom.impl.raft.full import FullRaft
@@ -34,7 +34,8 @@ class SnapshotWithoutMembers(FullRaft):
     found_at={"nodes": 2, "terms": 1, "max_log": 2},
     missed_at={"max_log": 1},
     source="canonical/raft#250; ClickHouse/ClickHouse#105784",
-    note="If the configuration entry is overwritten later, the snapshot still contains it.",
+    note="If the configuration entry is later overwritten in the log, the snapshot still contains "
+    "that configuration.",
 )
 class SnapshotWithLatestMembers(FullRaft):
     """A snapshot contains a configuration that is not yet committed."""

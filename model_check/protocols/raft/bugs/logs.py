@@ -1,8 +1,8 @@
 """Mutants of Raft that affect replication, commitment and the persistence of logs.
 
-The notes derive the counterexample lengths by hand. An election takes three steps: the candidate
-times out, one server votes, and the candidate counts that vote. A follower stores an entry in one
-step, and the leader commits it in another, when the response arrives.
+The ``note`` of a mutant derives the length of its counterexample by hand. An election takes three
+steps: the candidate times out, one server votes, and the candidate counts that vote. A follower
+stores an entry in one step, and the leader commits it in another, when the response arrives.
 """
 
 from collections.abc import Hashable
@@ -43,7 +43,7 @@ SHORT_MESSAGES = {"nodes": 3, "terms": 1, "max_log": 2, "requests": 1, "batch": 
 THREE_TERMS = {"nodes": 2, "terms": 3, "max_log": 2}
 FAR_BEHIND = {**THREE_TERMS, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
 BETWEEN_EFFECTS = (
-    "a node must crash between two effects of a certain step; not found in 103 examples"
+    "a node must crash between two effects of one particular step; not found in 103 examples"
 )
 ONLY_VIOLATION = "No other property is violated within these bounds."
 
@@ -52,15 +52,17 @@ bugs = Bugs(
     examples=350,
     omitted={
         "R28": "A leader fails to step down. Without leases, that affects only liveness.",
-        "R30": "Combines two bugs. One is R29; the other needs reads and a persisted commit index.",
+        "R30": "The report combines two bugs. One is R29; the other needs reads and a persisted "
+        "commit index.",
     },
 )
 
 
 def resumed(protocol: Raft, node: NodeId, stable: Stable, log: Log) -> Server:
-    """Resume as leader with ``log``, if ``node`` was the leader of a two-node cluster.
+    """Return a restarted server, which resumes leading with ``log`` if it was the leader.
 
-    With two nodes, a node was elected if it voted for itself and has an entry of its current term.
+    The cluster must have two nodes. A node that has voted for itself and has an entry of its
+    current term must then have been the leader of that term.
     """
     if stable.vote != node or term_at(stable.log, len(stable.log)) != stable.term:
         return Server(node, stable)
@@ -80,10 +82,11 @@ def is_response(effect: Effect) -> bool:
     found_at={**FIGURE_8, "terms": 4},
     missed_at={"terms": 3},
     source="logcabin#44; PySyncObj#169; async-raft#108; canonical/raft#220; nats-server#7955",
-    note="The trace has 18 steps, plus 8 that only keep the network within its capacity. With "
-    "larger batches, the new leader's no-op is sent together with the old entry, and "
-    "committing both is then correct.",
-    random_miss="it takes 26 steps over four terms in a certain order; not found in 316 examples",
+    note="The trace has 18 steps, plus 8 more whose only purpose is to keep the network within its "
+    "capacity. With larger batches, the new leader's no-op is sent together with the old entry, "
+    "and committing both is then correct.",
+    random_miss="it takes 26 steps over four terms in one particular order; not found in 316 "
+    "examples",
 )
 class CommitsOldTerms(Raft):
     """A leader commits entries of earlier terms by counting replicas (RAFT Figure 8)."""
@@ -216,9 +219,10 @@ class EmptyHeartbeats(Raft):
     found_at=STALE_TAIL,
     missed_at={"terms": 1},
     source="copycat#265; scylladb#9965; rabbitmq/ra#508; etcd#1203",
-    note="Needs empty heartbeats. If they carry the entries that a peer is missing, stale entries "
-    "are deleted before anything after them is committed.",
-    random_miss="a heartbeat must reach a stale log first; not found in 103 examples",
+    note="The bug needs empty heartbeats. If a heartbeat carries the entries that a follower is "
+    "missing, the follower deletes its stale entries before it advances its commit index.",
+    random_miss="a heartbeat must be the first message to reach a follower with a stale log; not "
+    "found in 103 examples",
 )
 class CommitsToEndOfLog(EmptyHeartbeats):
     """A follower commits up to the end of its log, not up to the last new entry."""
@@ -316,7 +320,8 @@ class AcknowledgesFullLog(Raft):
     found_at=THREE_TERMS,
     missed_at={"terms": 2},
     source="microsoft/CCF#5927, #5991",
-    note=f"{ONLY_VIOLATION} Combined with R18, the resent entries cause data loss.",
+    note=f"{ONLY_VIOLATION} If this bug is combined with R18, resending the entries causes data "
+    "loss.",
 )
 class RejectionRewinds(Raft):
     """A late rejection decreases a peer's next index to its match index."""

@@ -21,10 +21,10 @@ bugs = Bugs(
         "effect only when it is applied. Mutant J06 has the same defect.",
         "J10": "etcd-io/raft, commit bd3c759: a leader repeatedly proposes to leave joint "
         "consensus. Here the leader uses the latest configuration in its log, so its first "
-        "proposal takes effect at once.",
-        "J11": "etcd-io/etcd#10563: the leader of two servers removes itself, and the other never "
-        "learns that it is the only voter. Here a configuration takes effect once it is in the "
-        "log.",
+        "proposal to leave takes effect at once.",
+        "J11": "etcd-io/etcd#10563: in a cluster of two servers, the leader removes itself, and "
+        "the other server never learns that it is the only voter. Here a configuration takes "
+        "effect once it is in the log.",
         "J13": "camunda/camunda#63163: a server restarts with a stale configuration, stored "
         "separately from the log. Here the configuration is in the log.",
         "J15": "Jepsen's tests of RethinkDB: a partitioned server is reconfigured outside the "
@@ -40,7 +40,8 @@ bugs = Bugs(
     found_at={**REMOVALS, "nodes": 4, "terms": 2, "max_log": 2, "network": ONE_AT_A_TIME},
     missed_at={"nodes": 3},
     source="Ongaro, raft-dev mailing list, 2015: the published algorithm",
-    note="Two leaders each remove the other, and neither majority knows of both changes.",
+    note="Two leaders each remove the other from the configuration. Neither leader's majority "
+    "knows of both changes.",
     slow=True,
 )
 class ReconfiguresBeforeFirstCommit(Membership):
@@ -56,7 +57,7 @@ class ReconfiguresBeforeFirstCommit(Membership):
     length=7,
     found_at={**REMOVALS, "terms": 1, "max_log": 3, "requests": 2},
     missed_at={"requests": 1},
-    source="Ongaro's thesis, section 4.1, has the rule",
+    source="Ongaro's thesis, section 4.1, states the rule",
 )
 class OverlapsChanges(Membership):
     """A leader begins a configuration change before the previous change is committed."""

@@ -1,4 +1,4 @@
-"""Mutants of Raft that cause split brain in a partition: they skip the quorum or term check."""
+"""Mutants of Raft that cause split brain in a partition by skipping the quorum or term check."""
 
 from paxiom.impl.raft import AppendEntries, Peer, Server
 from paxiom.model_check.protocols.bug import Bugs

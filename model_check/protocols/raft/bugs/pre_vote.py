@@ -1,4 +1,4 @@
-"""Mutants of PreVote and CheckQuorum in Raft: no leader is elected, or none is stable."""
+"""Mutants of PreVote and CheckQuorum in Raft: no leader is elected, or no leader lasts."""
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
@@ -8,7 +8,7 @@ from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
 
 HOWARD = "Howard and Abraham, Raft does not Guarantee Liveness in the face of Network Faults (2020)"
-# Only elections: no entry is ever created.
+# These bounds allow only elections: no log entry is ever created.
 ELECTIONS = {"terms": 1, "max_log": 0, "noop": False}
 LIVENESS = {**ELECTIONS, "liveness": True}
 TWO_NODES = {**LIVENESS, "nodes": 2}
@@ -16,8 +16,8 @@ TWO_NODES = {**LIVENESS, "nodes": 2}
 bugs = Bugs(
     raft_pre_vote,
     omitted={
-        "V02": "etcd-io/etcd#8501: only some servers use PreVote. The deadlock is that of V03; "
-        "here all servers run the same protocol.",
+        "V02": "etcd-io/etcd#8501: only some servers use PreVote. Here all servers run the same "
+        "protocol. V03 shows the same deadlock.",
         "V05": "hashicorp/raft#609: a pre-vote resets the voter's election timeout. Here timeouts "
         "are not part of the protocol, and the driver resets them only on a message from the "
         "leader.",
@@ -63,8 +63,9 @@ class IgnoresTermOfPreVote(PreVoteRaft):
 class IgnoresFormerLeader(PreVoteRaft):
     """A server ignores vote requests even from its former leader, which has stepped down.
 
-    In the report, the former leader was blocked for as long as the other server sent it heartbeats.
-    Here followers send no heartbeats, and an election timeout ends the blockage.
+    In the bug report, the former leader could not be elected for as long as the other server sent
+    it heartbeats. Here followers send no heartbeats, and the server stops ignoring vote requests
+    after an election timeout.
     """
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
@@ -107,7 +108,7 @@ class SkipsPreVote(PreVoteRaft):
 class IgnoresLogOfPreCandidate(PreVoteRaft):
     """A server grants a pre-vote to a candidate whose log is not up-to-date.
 
-    That candidate loses the election, but another can still win.
+    That candidate loses the election, but another candidate can still win.
     """
 
     def may_grant_pre_vote(self, server: Server, request: RequestPreVote) -> bool:
@@ -118,8 +119,8 @@ class IgnoresLogOfPreCandidate(PreVoteRaft):
 class LeaderGrantsPreVote(PreVoteRaft):
     """A leader grants pre-votes.
 
-    In the report, the leader then fails an assertion. Here it is merely deposed by a server that
-    received a heartbeat too late, which can also happen without the bug.
+    In the bug report, the leader then fails an assertion. Here the leader is merely deposed by a
+    server that received a heartbeat too late. That can also happen without the bug.
     """
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
@@ -139,7 +140,8 @@ class LeaderGrantsPreVote(PreVoteRaft):
 class NoLeaderStickiness(PreVoteRaft):
     """A server grants votes although it has a live leader (no leader stickiness).
 
-    One broken link is then enough: the servers at its two ends depose each other forever.
+    One broken link is then enough to cause a livelock: the servers at its two ends depose each
+    other forever.
     """
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:

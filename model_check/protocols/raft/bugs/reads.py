@@ -1,4 +1,4 @@
-"""Mutants of ReadIndex in Raft. Most return a stale value."""
+"""Mutants of ReadIndex in Raft. Most of them serve a stale read."""
 
 from paxiom.impl.raft import Server
 from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft, ReadServer
@@ -13,8 +13,8 @@ bugs = Bugs(
     found_at=SMALL,
     missed_at={"terms": 1},
     omitted={
-        "V15": "tikv/tikv#9239: a leader keeps two commit indexes, checks one and responds with "
-        "the other. With the single commit index here, the bug would be V12.",
+        "V15": "tikv/tikv#9239: a leader has two commit indexes; it checks one, but responds with "
+        "the other. Here a leader has only one commit index, so the bug would be the same as V12.",
     },
 )
 
@@ -40,7 +40,7 @@ class SkipsLeadershipCheck(ReadIndexRaft):
     length=20,
     found_at={**SMALL, "requests": 2},
     missed_at={"requests": 1},
-    source="as etcd-io/etcd#20418, stale reads after a pause",
+    source="similar to etcd-io/etcd#20418: stale reads after a pause",
 )
 class CountsOldConfirmations(ReadIndexRaft):
     """A leader counts confirmations from rounds that began before the read."""
