@@ -15,7 +15,8 @@ class ByzantineProtocol(Protocol[State, Message]):
 
     Attributes:
         broadcast_types: Message types that correct nodes always send to all other nodes. A
-            Byzantine node replays these only to their signer, which reduces the state space.
+            Byzantine node replays these only to their signer, since every other node has already
+            been sent them. This reduces the state space.
 
     Example:
         >>> from dataclasses import dataclass
@@ -52,7 +53,7 @@ class ByzantineProtocol(Protocol[State, Message]):
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
-        """Return what a Byzantine ``node`` can also send once it has ``message`` from ``source``.
+        """Return the further messages that a Byzantine ``node`` can send once it has ``message``.
 
         Override this if the protocol has certificates, which are built from the signatures of
         other nodes. ``collected`` is the state returned by the previous call, initially None.

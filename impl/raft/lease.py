@@ -4,13 +4,14 @@ Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Sta
 6.4.1 (cited as OD); leases for Multi-Paxos are in :mod:`paxiom.impl.multi_paxos.lease`.
 
 A server that confirms a ReadIndex round (:mod:`paxiom.impl.raft.reads`) also *grants* a lease: for
-``lease_ticks`` ticks of its own clock it grants no vote. Once a quorum has confirmed, the leader
+``lease_ticks`` ticks of its own clock it refuses to vote. Once a quorum has confirmed, the leader
 *holds* the lease. It measures the lease from the start of the round, on its own clock, and ends the
 lease ``margin`` ticks early.
 
 Why it is safe: a later leader needs votes from a quorum, which intersects the quorum that granted
 the lease. Clocks that are at most ``skew`` ticks apart can gain ``2 * skew`` ticks on each other,
-so the margin must be at least that.
+so the margin must be at least that. (The thesis assumes a bound on clock drift instead of clock
+skew.)
 
 With leadership transfer, the transferee is elected despite the grants, so the leader stops using
 its lease when a transfer starts.
@@ -32,8 +33,8 @@ from paxiom.impl.raft.transfer import PermittedRequestVote, TransferRaft, Transf
 class LeaseServer(ReadServer):
     """One server; ``grant`` and ``lease`` are the remaining ticks of its grant and its lease.
 
-    ``requested`` holds, for each pending ReadIndex round, the ticks for which the leader would hold
-    the lease if a quorum confirmed that round now.
+    ``requested`` maps each pending ReadIndex round to the lease time that would remain if a quorum
+    confirmed that round now.
     """
 
     grant: int = 0
@@ -43,7 +44,7 @@ class LeaseServer(ReadServer):
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class LeaseRaft(ReadIndexRaft):
-    """Raft with leases of ``lease_ticks`` ticks, which leaders hold for ``margin`` ticks less.
+    """Raft with leases of ``lease_ticks`` ticks, which the leader gives up ``margin`` ticks early.
 
     The margin must be at least twice the ``skew`` of the clocks.
     """
@@ -55,7 +56,7 @@ class LeaseRaft(ReadIndexRaft):
     # Rules.
 
     def may_grant_vote(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        """Grant no vote while a lease grant is in force (OD §6.4.1)."""
+        """Grant no vote while a lease grant is in force (OD §4.2.3, §6.4.1)."""
         return not leased(server).grant and super().may_grant_vote(server, candidate, request)
 
     def may_time_out(self, server: LeaseServer) -> bool:
@@ -67,7 +68,7 @@ class LeaseRaft(ReadIndexRaft):
         return self.lease_ticks
 
     def lease_duration(self) -> int:
-        """Hold a lease for less time than it was granted, because clocks drift (OD §6.4.1)."""
+        """Hold a lease for less time than was granted, to allow for clock skew (OD §6.4.1)."""
         return self.lease_ticks - self.margin
 
     def holds_lease(self, server: LeaseServer) -> bool:
@@ -169,7 +170,8 @@ class LeaseTransferRaft(LeaseRaft, TransferRaft):
         self, state: Server, source: NodeId, message: reads.Message | transfer.Message
     ) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""
-        return super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
+        # The base method reads only the term; ``dispatch`` handles the additional message types.
+        return super().receive(state, source, message)  # type: ignore[arg-type]
 
 
 def leased(server: Server) -> LeaseServer:

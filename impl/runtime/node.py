@@ -32,7 +32,7 @@ log = logging.getLogger("paxiom")
 
 POLL_INTERVAL = 0.05  # seconds
 REPLACE_HINT = (
-    "It may have been restored from an old copy. Replace the node with paxiom cluster member"
+    "It may have been restored from an old copy. To replace the node, run `paxiom cluster member`"
 )
 
 
@@ -50,11 +50,14 @@ class LoopClock:
         self.is_closed = False
 
     def now(self) -> float:
-        """Return the seconds since the machine booted, including time spent suspended."""
+        """Return the seconds since the machine booted.
+
+        Where CLOCK_BOOTTIME exists, this includes time spent suspended, which matters for leases.
+        """
         return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 
     def date(self) -> float:
-        """Return the seconds since 1970."""
+        """Return the wall-clock time, as Unix time."""
         return time.time()
 
     def call_at(self, when: float, action: Callable[[], object]) -> None:
@@ -110,7 +113,9 @@ class NodeConfig:
 
 
 class Node:
-    """A node of ``cluster``, with its ``config``. ``upgrade`` allows changed service code.
+    """A node of ``cluster``, with its ``config``.
+
+    With ``upgrade``, the service's code may have changed since the last run.
 
     Raises:
         RefusedError: The data directory cannot be used.
@@ -122,7 +127,7 @@ class Node:
         self.clock, random = LoopClock(self.loop, self.fail), Random()  # noqa: S311 - for timeouts
         self.failure: Exception | None = None
         self.is_listening, self.has_ended = asyncio.Event(), asyncio.Event()
-        code = cluster.code  # an invalid service leaves no directory behind
+        code = cluster.code  # may raise, so evaluate it before creating the data directory
         with ExitStack() as resources:
             self.directory = DataDirectory(config.data, str(cluster), self.name, cluster.log.nodes)
             resources.callback(self.directory.close)
@@ -187,7 +192,8 @@ class Node:
             network=self.links[group],
             journal=journal,
             random=random,
-            respond=lambda *args: self.handlers[group].respond(*args),  # noqa: PLW0108 - made below
+            # The handler does not exist yet, so look it up on each call.
+            respond=lambda *args: self.handlers[group].respond(*args),  # noqa: PLW0108 - see above
             on_members=self.on_members,
             on_peer_members=self.on_peer_members,
         )
@@ -270,7 +276,10 @@ class Node:
         self.stop()
 
     def leave(self) -> None:
-        """Stop the node; if it leads, first try to transfer leadership for one election timeout."""
+        """Stop the node. If it is the leader, first try to transfer leadership.
+
+        The node waits at most one election timeout for the transfer.
+        """
         leading = [server for server in self.servers if server.leader == self.name]
         if (
             not leading
@@ -314,7 +323,7 @@ class Node:
     # Monitoring.
 
     def metrics(self) -> str:
-        """Return the node's metrics in Prometheus's format."""
+        """Return the node's metrics in the Prometheus exposition format."""
         return exposition([handler.status() for handler in self.handlers], self.disk.syncs)
 
     def status(self, group: int = 0) -> Status:
@@ -343,7 +352,7 @@ class Node:
 def new_event_loop() -> asyncio.AbstractEventLoop:
     """Return a new event loop, using the faster uvloop if it is installed."""
     try:
-        import uvloop  # noqa: PLC0415 - the extra "fast"
+        import uvloop  # noqa: PLC0415 - an optional dependency
     except ImportError:
         return asyncio.new_event_loop()
     loop: asyncio.AbstractEventLoop = uvloop.new_event_loop()

@@ -1,8 +1,8 @@
-"""Opening a journal, and upgrading the code of a service.
+"""Opening a journal (a node's write-ahead log), and upgrading the code of a service.
 
 A log entry must only ever be applied by the code under which it was proposed. Three rules ensure
 this: a node that stops cleanly replaces its log by a snapshot; new code is accepted only if the
-journal has no operations outside its snapshot; and nodes with different fingerprints do not
+journal has no operations outside its snapshot; and nodes with different code fingerprints do not
 connect. After an upgrade, a lagging replica catches up from a snapshot, because no upgraded node
 has the old entries.
 """
@@ -24,8 +24,8 @@ from paxiom.impl.runtime.ports import Disk, Random
 from paxiom.impl.service import CLOCK, Close, Open, Table, operations_in
 
 STOP_CLEANLY = (
-    "Run the old code, stop the clients, wait until paxiom cluster status shows that no node lags, "
-    "and stop the nodes with SIGINT or SIGTERM"
+    "Run the old code, stop the clients, wait until `paxiom cluster status` shows that no node "
+    "lags, and stop the nodes with SIGINT or SIGTERM"
 )
 
 
@@ -51,7 +51,7 @@ def open_journal(
     except DamagedJournalError as error:
         raise RefusedError(
             f"{path / 'journal'} is damaged: {error}. Do not repair it: {identity.node} may have "
-            "acknowledged the lost records. Replace the node with paxiom cluster member"
+            "acknowledged the lost records. To replace the node, run `paxiom cluster member`"
         ) from None
     except MalformedError as error:
         raise RefusedError(
@@ -62,7 +62,7 @@ def open_journal(
     if is_changed and has_operations(journal.record):
         raise RefusedError(
             f"{path} has operations that are not in its snapshot, which the new code could apply "
-            f"differently. {STOP_CLEANLY}; or replace this node with paxiom cluster member"
+            f"differently. {STOP_CLEANLY}; or run `paxiom cluster member` to replace this node"
         )
     return journal
 
@@ -73,7 +73,7 @@ def has_snapshots(cluster: Cluster) -> bool:
 
 
 def has_operations(record: Any) -> bool:
-    """Return whether a record has an operation of the service outside its snapshot."""
+    """Return whether the persisted state has an operation of the service outside its snapshot."""
     match record:
         case Table():
             return False
@@ -88,7 +88,7 @@ def has_operations(record: Any) -> bool:
 
 
 def final_record(drivers: Sequence[Driver[Any]]) -> Hashable:
-    """Return the record of a stopping node, with every applied entry replaced by a snapshot."""
+    """Return the state to persist on exit, with all applied entries compacted into a snapshot."""
     records = []
     for driver in drivers:
         protocol: Any = driver.protocol

@@ -141,7 +141,7 @@ class BugSearch:
 
     @cached_property
     def point_of_no_return(self) -> PointOfNoReturn | None:
-        """The step after which the violation is unavoidable; None for a temporal property."""
+        """The step after which a violation always stays reachable; None for a temporal property."""
         assert self.result.violation is not None
         if self.result.liveness:
             return None

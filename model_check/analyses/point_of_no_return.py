@@ -1,8 +1,9 @@
-"""The point of no return: the step of a counterexample after which the violation is unavoidable.
+"""The point of no return: the step of a counterexample after which a violation stays reachable.
 
 A state is *doomed* if a violation remains reachable whatever steps follow (in CTL, ``AG EF
-violation``). Every successor of a doomed state is doomed; the point of no return is the first
-doomed state of the trace.
+violation``). Every successor of a doomed state is doomed; the point of no return is the step into
+the first doomed state of the trace. Its analogue for liveness is the *critical transition* of
+MaceMC (Killian, Anderson, Jhala and Vahdat, NSDI 2007).
 
 The analysis stays within the model's bounds: a pruned step does not count as a way to avoid the
 violation. Violating states are treated as terminal.
@@ -26,8 +27,8 @@ class PointOfNoReturn:
     """The result of :func:`find_point_of_no_return`.
 
     Attributes:
-        step: The first step after which the violation is unavoidable (0 for the initial state), or
-            None if the state limit was reached first.
+        step: The step into the first doomed state (0 if the initial state is doomed), or None if
+            the state limit was reached first.
         doomed: The earliest step known to lead to a doomed state; it equals ``step`` unless
             ``step`` is None.
         states: The number of states visited.

@@ -1,15 +1,16 @@
 """Symmetry reduction: checking that interchangeable labels really are interchangeable.
 
-A model may declare sets of interchangeable labels. Its *group* consists of all permutations of the
-labels within each set. A renaming applies one permutation to states, disks, messages, histories and
-budgets, and permutes the nodes accordingly. States that are renamings of each other form an
-*orbit*, and the engine visits one state per orbit.
+A model may declare *symmetry sets*: sets of interchangeable labels. Its *group* consists of all
+permutations of the labels within each set. A *renaming* applies one such permutation to states,
+disks, messages, histories and budgets, and permutes the nodes accordingly. States that are
+renamings of each other form an *orbit*, and the engine visits one state per orbit.
 
-This is sound only if handlers, monitor, bounds and properties are equivariant: renaming the
-arguments of a call must rename its result. The engine therefore evaluates all renamings of each
-call, traversing the call's orbit with two *generators* per set. If every generator maps the result
-of each call in the orbit to the result of the renamed call, then so does every permutation. A
-search without symmetry would make the same calls.
+This is sound only if handlers, monitor, bounds (state constraints) and properties are equivariant:
+renaming the arguments of a call must rename its result. The engine therefore evaluates all
+renamings of each call, traversing the call's orbit with two *generators* per set. If every
+generator maps the result of each call in the orbit to the result of the renamed call, then so does
+every permutation. This check costs no extra calls: a search without symmetry reduction would make
+them all too.
 """
 
 from collections import Counter
@@ -92,7 +93,7 @@ class Symmetry:
 
     @property
     def order(self) -> int:
-        """The number of renamings in the group."""
+        """The order of the group: its number of permutations."""
         return prod(factorial(len(labels)) for labels in self.sets)
 
     @property
@@ -125,11 +126,16 @@ class Symmetry:
         commands = model.requests.commands if model.requests else ()
         for rename in self.generators:
             renamed = rename_state(model, rename, state)
-            for part in ("locals", "flight", "history", "budgets"):
+            for part, name in (
+                ("locals", "local states"),
+                ("flight", "in-flight messages"),
+                ("history", "history"),
+                ("budgets", "budgets"),
+            ):
                 expected, got = getattr(state, part), getattr(renamed, part)
                 if expected != got:
                     self.reject(
-                        f"the {part} of the initial state", rename, expected=expected, got=got
+                        f"the {name} of the initial state", rename, expected=expected, got=got
                     )
             self.require("the clients' commands", rename, commands, map(rename, commands))
 
@@ -156,7 +162,7 @@ class Symmetry:
                 violated_bound(model, rename(outcome.local)),
             )
             if expected != got:
-                what = f"the bound on {outcome.local.state!r}"
+                what = f"which bound is exceeded by {outcome.local.state!r}"
                 self.reject(what, rename, expected=expected, got=got)
         self.require(
             f"{_describe_handler(model, event)} at {node} in {local!r}",
@@ -188,7 +194,10 @@ def rename_state(model: Model, rename: Renaming, state: GlobalState) -> GlobalSt
 
 
 def _generators(sets: Iterable[tuple[Label, ...]]) -> Iterator[dict[tuple[type, str], Label]]:
-    """Yield two generators per set: the swap of its first two labels, and the full cycle."""
+    """Yield generators of each set's permutations.
+
+    They are the transposition of its first two labels and, if it has more, the full cycle.
+    """
     for labels in sets:
         first, second, *more = labels
         yield {key(first): second, key(second): first}
@@ -232,10 +241,10 @@ def _problems(model: Model) -> Iterable[str]:
         if not isinstance(labels, tuple) or not all(isinstance(each, Label) for each in labels):
             yield f"symmetry= must be a tuple of tuples of labels, such as (nodes,); not {labels!r}"
         if len({type(label) for label in labels}) > 1:
-            yield f"the labels of one interchangeable set must be of one class: {labels}"
+            yield f"the labels of a symmetry set must be of one class: {labels}"
         keys = {key(label) for label in labels}
         if len(keys) < len(labels) or keys & seen_labels:
-            yield f"a label may be in one interchangeable set only, and only once: {labels}"
+            yield f"a label may be in only one symmetry set, and only once: {labels}"
         seen_labels |= keys
         if unknown := [text for kind, text in keys - nodes if issubclass(kind, NodeId)]:
             yield f"symmetry= names unknown nodes: {', '.join(sorted(unknown))}"
@@ -249,7 +258,7 @@ def _problems(model: Model) -> Iterable[str]:
 
 
 def _declared_orders(model: Model) -> Iterable[str]:
-    """Report ordered state and message classes that declare a field of type NodeId.
+    """Report state and message classes that define an ordering and have a field of type NodeId.
 
     This applies only if all nodes are interchangeable. Otherwise the type does not determine which
     nodes a field can hold, and the check is left to the search.

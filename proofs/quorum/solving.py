@@ -1,4 +1,4 @@
-"""Prove statements for every number of nodes in linear arithmetic, or find a counterexample.
+"""Prove statements for any number of nodes by reduction to linear integer arithmetic.
 
 The named sets partition the nodes into Venn regions. The size of any set is a sum of region sizes,
 so a statement about all finite sets reduces to a statement about natural numbers.
@@ -64,14 +64,14 @@ class Regions:
         return [each for each in self.all if each in regions]
 
     def measure(self, atom: Atom) -> Any:
-        """Return a number, a size or a weight as a term."""
+        """Return the Z3 term for an integer parameter, or for the size or weight of a set."""
         if isinstance(atom, str):
             return self.numbers[atom]
         kind = self.sizes if atom.kind == "size" else self.weights
         return total(kind[each] for each in self.within(atom))
 
     def domain_constraints(self) -> list[Any]:
-        """Constrain all variables to be non-negative, n ≥ 1, and empty regions to weigh 0."""
+        """Return the constraints that no variable is negative, n ≥ 1, and empty regions weigh 0."""
         numbers = [*self.sizes.values(), *self.weights.values(), *self.numbers.values()]
         weightless = [
             z3.Implies(self.sizes[each] == 0, weight == 0) for each, weight in self.weights.items()
@@ -111,9 +111,9 @@ class Regions:
         return Instance(n, frozen, numbers, weights)
 
 
-def total(numbers: Iterable[Any]) -> Any:
-    """Add numbers; the z3.Sum of a single number is not valid SMT-LIB."""
-    return reduce(add, numbers)
+def total(terms: Iterable[Any]) -> Any:
+    """Add terms without z3.Sum, which produces invalid SMT-LIB for a single term."""
+    return reduce(add, terms)
 
 
 def _value(model: Any, number: Any) -> int:
@@ -176,7 +176,7 @@ def _solver(formulas: Sequence[Any], context: z3.Context) -> Any:
 
 
 def smallest(regions: Regions) -> Instance | None:
-    """Find a counterexample with the fewest nodes, then with small numbers, weights and sets."""
+    """Find a counterexample with the fewest nodes, then with small parameters, weights and sets."""
     optimize = z3.Optimize(ctx=regions.context)
     optimize.set("rlimit", LIMITS.resources)
     optimize.add(*regions.counterexample(), *map(regions.holds, regions.statement.nontrivial))

@@ -60,9 +60,10 @@ class Quorum(Sort):
 class Pbft(Spec):
     """Practical Byzantine fault tolerance."""
 
-    # Guards that no proof of agreement needs. Most restrict an action to honest nodes, but a faulty
-    # node that follows the protocol does no harm. A prepare sent in a view that the sender has
-    # left is harmless too: only nodes that have not left the view can commit because of it.
+    # The indices of the guards that no proof of agreement needs. Most only restrict an action to
+    # honest nodes, which is unnecessary because a faulty node that follows the protocol does no
+    # harm. A prepare sent in a view that the sender has left is harmless too: only nodes that have
+    # not left the view can commit because of it.
     unneeded: ClassVar = {
         "change_view": (0,),
         "send_prepare": (0, 1),
@@ -80,7 +81,7 @@ class Pbft(Spec):
 
     @axiom(because="⌈(n+f+1)/2⌉ share an honest node")
     def quorums_share_an_honest_node(self, p: Quorum, q: Quorum) -> Formula:
-        """Of 3f+1 nodes, any two sets of 2f+1 share f+1, of which at most f are Byzantine."""
+        """Two quorums of 2f+1 out of 3f+1 nodes share f+1 nodes, so at least one honest node."""
         return exists(Node, lambda n: self.honest(n) & self.member(n, p) & self.member(n, q))
 
     def is_prepared(self, q: Quorum, w: View, s: Slot, v: Value) -> Formula:
@@ -130,7 +131,7 @@ class Pbft(Spec):
         )
 
     def reports(self, n: Node, q: Quorum, u: View, w: View, s: Slot, x: Value) -> Formula:
-        """``n`` is an honest node of ``q`` and has prepared ``x`` in a view below ``w``."""
+        """``n`` is an honest node of ``q`` and has prepared ``x`` in view ``u``, below ``w``."""
         return self.member(n, q) & self.honest(n) & (u < w) & self.commit(n, u, s, x)
 
     def is_free(self, q: Quorum, w: View, s: Slot) -> Formula:
@@ -176,7 +177,7 @@ class Pbft(Spec):
     def one_commit_per_view(
         self, n: Node, m: Node, w: View, s: Slot, v: Value, x: Value
     ) -> Formula:
-        """No two honest nodes commit different values in a view."""
+        """No two honest nodes send COMMIT for different values in the same view and slot."""
         return implies(self.commit(n, w, s, v) & self.commit(m, w, s, x), v == x)
 
     @invariant
@@ -195,7 +196,7 @@ class Pbft(Spec):
 
     @invariant
     def prepare_is_safe(self, u: View, w: View, s: Slot, v: Value, x: Value) -> Formula:
-        """If a value is prepared, no other value can still be decided in a lower view."""
+        """Once an honest node sends PREPARE for a value, no lower view can decide another value."""
         blocked = forall(
             Quorum,
             lambda q: exists(
@@ -214,7 +215,7 @@ class Pbft(Spec):
         *("send_prepare", "send_prepare", "send_commit", "send_commit", "decide"),
     )
     def decides_in_two_views(self, u: View, w: View, s: Slot, v: Value) -> Formula:
-        """A value is decided in two views; every quorum has at least two honest nodes."""
+        """In an instance with at least two honest nodes per quorum, two views decide one value."""
         nontrivial_quorums = forall(
             Quorum,
             Node,

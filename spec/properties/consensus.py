@@ -3,6 +3,9 @@
 After Cachin, Guerraoui and Rodrigues, "Introduction to Reliable and Secure Distributed Programming"
 (2011), chapter 5: uniform consensus, so decisions of nodes that later crash count too. The
 properties read a history variable that accumulates proposals and decisions.
+
+Two properties are weaker than in the book. Termination requires only that some node decides, rather
+than every correct node, and integrity allows a node to decide the same value again.
 """
 
 from collections import Counter
@@ -86,6 +89,7 @@ def _revoked(before: ConsensusHistory, after: ConsensusHistory) -> Explanation:
 @step(Subject.HISTORY, explain=_revoked)
 def irrevocability(before: ConsensusHistory, after: ConsensusHistory) -> bool:
     """A decision is never revoked."""
+    # ``ConsensusHistory.decide`` only adds decisions, so this checks the monitor, not the protocol.
     return before.decisions <= after.decisions
 
 
@@ -97,7 +101,7 @@ def some_decision(history: ConsensusHistory) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class ProposalStatus:
-    """Whether a node has proposed and whether it has decided."""
+    """Whether a node is proposing a value, and whether it has decided."""
 
     proposes: bool
     decides: bool
@@ -109,5 +113,5 @@ def _proposed(nodes: tuple[ProposalStatus | None, ...]) -> bool:
 
 @leads_to(Subject.NODES, after=_proposed)
 def termination(nodes: tuple[ProposalStatus | None, ...]) -> bool:
-    """Once a node has proposed a value, some node decides."""
+    """If a node is proposing a value, some node eventually decides."""
     return any(node and node.decides for node in nodes)

@@ -67,7 +67,7 @@ def check_linearizability(
     """Check a history for linearizability, key by key.
 
     Returns the offending calls, or the keys still undecided after about ``max_configurations``
-    each.
+    configurations per key.
     """
     by_key = defaultdict[Hashable, list[Recorded]](list)
     for call in calls:
@@ -102,12 +102,12 @@ def overlap(calls: Iterable[Recorded]) -> bool:
 class _Return(NamedTuple):
     """A return event. ``pending`` is sorted by return time, so its first call is the one returning.
 
-    Each call is paired with a bit, so sets of calls are bit masks. ``lost`` is the mask of the
-    calls that never return.
+    Each call is paired with a bit, so sets of calls are bit masks. ``indeterminate`` is the mask of
+    the calls that never return.
     """
 
     pending: tuple[tuple[int, Recorded], ...]
-    lost: int
+    indeterminate: int
 
 
 def _returns(calls: Sequence[Recorded]) -> Iterator[_Return]:
@@ -167,7 +167,7 @@ class _KeySearch:
         Every (operation, result) pair is presumed read-only until it changes a state, which
         restarts the search. Of two identical calls, the first to return is linearized first.
         """
-        pending, lost = self.returns[return_index]
+        pending, indeterminate = self.returns[return_index]
         options: list[tuple[int, Hashable]] = []
         tried = set[Hashable]()
         for bit, call in pending:
@@ -187,7 +187,9 @@ class _KeySearch:
             elif call.returned < inf:
                 linearized |= bit
                 self.reads.add(kind)
-        if self.is_new(return_index, linearized & ~lost, linearized & lost, state):
+        if self.is_new(
+            return_index, linearized & ~indeterminate, linearized & indeterminate, state
+        ):
             returning_bit = pending[0][0]
             if linearized & returning_bit:
                 self.stack.append((return_index + 1, linearized ^ returning_bit, state))
@@ -208,17 +210,17 @@ class _KeySearch:
         return not self.reads.isdisjoint(self.writes)
 
     def is_new(
-        self, return_index: int, linearized: int, linearized_lost: int, state: Hashable
+        self, return_index: int, linearized: int, linearized_indeterminate: int, state: Hashable
     ) -> bool:
         """Record a configuration and return True, unless a visited configuration subsumes it.
 
-        A configuration subsumes another if they are equal except that it has linearized only a
-        subset of the other's ``lost`` calls (``linearized_lost``).
+        Configuration A subsumes B if they differ only in the indeterminate calls that they have
+        linearized, and A's are a subset of B's.
         """
         tried = self.visited[return_index, linearized, state]
-        if any(each & linearized_lost == each for each in tried):
+        if any(each & linearized_indeterminate == each for each in tried):
             return False
-        tried.append(linearized_lost)
+        tried.append(linearized_indeterminate)
         return True
 
     def explain(self) -> NonLinearizable:
@@ -229,7 +231,7 @@ class _KeySearch:
         for first in range(last, 0, -1):
             masks = [linearized for linearized, _ in configurations[first]]
             in_all, in_any = reduce(and_, masks), reduce(or_, masks)
-            if (in_all ^ in_any) & ~self.returns[first].lost:
+            if (in_all ^ in_any) & ~self.returns[first].indeterminate:
                 continue  # the orders disagree on which pending calls are linearized
             states = tuple({state for _, state in configurations[first]})
             calls = self.between(first, last, exclude=in_all)
@@ -246,13 +248,16 @@ class _KeySearch:
             returning_bit = self.returns[return_index].pending[0][0]
             if linearized & returning_bit:
                 by_return[return_index + 1] |= {
-                    ((linearized | linearized_lost) ^ returning_bit, state)
-                    for linearized_lost in tried
+                    ((linearized | linearized_indeterminate) ^ returning_bit, state)
+                    for linearized_indeterminate in tried
                 }
         return by_return
 
     def between(self, first: int, last: int, exclude: int = 0) -> tuple[Recorded, ...]:
-        """Return the calls pending from return ``first`` to ``last``, without ``exclude``."""
+        """Return the calls that are pending at any of the return events ``first`` to ``last``.
+
+        The calls in the mask ``exclude`` are omitted.
+        """
         excluded = {call for bit, call in self.returns[first].pending if exclude & bit}
         calls = {call for each in self.returns[first : last + 1] for _, call in each.pending}
         return tuple(sorted(calls - excluded, key=lambda call: call.called))

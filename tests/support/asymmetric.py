@@ -177,11 +177,11 @@ ASYMMETRIC_MODELS: list[tuple[Callable[[int], Model], str]] = [
     ),
     (partial(gossip, protocol=AlwaysAdoptsA), "AlwaysAdoptsA.request of ClientRequest(command="),
     (partial(gossip, protocol=FirstNodeRaises), "FirstNodeRaises.fire of Fire(timer=SendTo(peer=n"),
-    (partial(gossip, protocol=FirstNodeHasValue), "the locals of the initial state"),
+    (partial(gossip, protocol=FirstNodeHasValue), "the local states of the initial state"),
     (lambda nodes: replace(gossip(nodes), observe=only_first), "observe(GossipState(id=n"),
     (
         lambda nodes: replace(gossip(nodes), bounds=(Bound("no b", lambda s: s.value != B),)),
-        "the bound on GossipState(id=n",
+        "which bound is exceeded by GossipState(id=n",
     ),
     (
         lambda nodes: replace(gossip(nodes), monitor=FirstNodeMonitor()),

@@ -1,4 +1,4 @@
-"""Framing on a TCP connection: each frame consists of a length, a checksum and the content."""
+"""Framing on a TCP connection: each frame consists of a length, a checksum and a payload."""
 
 import asyncio
 import logging
@@ -15,10 +15,10 @@ from paxiom.impl.runtime.network.addresses import Certificates
 log = logging.getLogger("paxiom")
 
 HEADER = struct.Struct("<II")
-MAX_HANDSHAKE_FRAME = 1 << 12  # bytes in the largest frame before the handshake
+MAX_HANDSHAKE_FRAME = 1 << 12  # maximum frame size in bytes, until the handshake completes
 USER_TIMEOUT = 5_000  # milliseconds without a TCP acknowledgement before a connection is closed
 MAX_UNSENT = 1 << 24  # bytes that may wait for a slow receiver
-LARGE_BUFFER = 1 << 16  # bytes: the growth of a buffer is reported above this size
+LARGE_BUFFER = 1 << 16  # report buffers that grow beyond this many bytes
 
 
 def ignore(*_: object) -> None:
@@ -26,7 +26,7 @@ def ignore(*_: object) -> None:
 
 
 class Connection(asyncio.Protocol):
-    """Passes each frame's content to ``receive``, and the reason for disconnecting to ``closed``.
+    """Passes each frame's payload to ``receive``, and the reason for disconnecting to ``closed``.
 
     A frame of more than ``max_frame`` bytes closes the connection, as does an exception in
     ``receive``. ``on_buffer_growth`` is called when the buffers are large, and ``on_flush`` after
@@ -87,9 +87,9 @@ class Connection(asyncio.Protocol):
             if len(self.inbox) > MAX_HANDSHAKE_FRAME:
                 self.on_large_input()
             while not (self.is_paused or self.is_closed):
-                if (content := self.next_frame()) is None:
+                if (payload := self.next_frame()) is None:
                     break
-                self.receive(content)
+                self.receive(payload)
         except MalformedError as error:
             self.close(f"malformed message: {error}")
         except Exception as error:  # no input may crash the node
@@ -97,7 +97,7 @@ class Connection(asyncio.Protocol):
             self.close(f"{type(error).__name__} while handling a message")
 
     def next_frame(self) -> bytes | None:
-        """Return the content of the next frame, or None if it is not complete."""
+        """Return the payload of the next frame, or None if it is not complete."""
         if len(self.inbox) < HEADER.size:
             return None
         length, checksum = HEADER.unpack_from(self.inbox)
@@ -108,32 +108,32 @@ class Connection(asyncio.Protocol):
         end = HEADER.size + length
         if len(self.inbox) < end:
             return None
-        content = bytes(self.inbox[HEADER.size : end])
+        payload = bytes(self.inbox[HEADER.size : end])
         del self.inbox[:end]
-        if zlib.crc32(content) != checksum:
+        if zlib.crc32(payload) != checksum:
             raise MalformedError("its checksum is wrong")
-        return content
+        return payload
 
-    def send(self, content: bytes | Callable[[], bytes]) -> None:
-        """Queue a frame. If ``content`` is a function, it is called just before the write."""
+    def send(self, payload: bytes | Callable[[], bytes]) -> None:
+        """Queue a frame. If ``payload`` is a function, it is called just before the write."""
         if self.is_closed:
             return
         if not self.outbox:
             asyncio.get_running_loop().call_soon(self.flush)
-        self.outbox.append(content)
-        self.unsent += len(content) if isinstance(content, bytes) else 0
+        self.outbox.append(payload)
+        self.unsent += len(payload) if isinstance(payload, bytes) else 0
 
     def flush(self) -> None:
-        """Write the queued frames, small ones together, as long as the receiver keeps up."""
+        """Write the queued frames, coalescing small ones, as long as the receiver keeps up."""
         while self.outbox and not (self.is_congested or self.transport.is_closing()):
             frames = bytearray()
             while self.outbox and len(frames) < LARGE_BUFFER:
-                content = self.outbox.popleft()
-                if isinstance(content, bytes):
-                    self.unsent -= len(content)
+                payload = self.outbox.popleft()
+                if isinstance(payload, bytes):
+                    self.unsent -= len(payload)
                 else:
-                    content = content()
-                frames += HEADER.pack(len(content), zlib.crc32(content)) + content
+                    payload = payload()
+                frames += HEADER.pack(len(payload), zlib.crc32(payload)) + payload
             self.transport.write(frames)
         if self.is_congested:
             self.on_buffer_growth()
@@ -146,7 +146,7 @@ class Connection(asyncio.Protocol):
         return len(self.inbox) + self.unsent + waiting
 
     def pause(self) -> None:
-        """Stop reading, so that TCP makes the sender wait."""
+        """Stop reading, to apply backpressure to the sender."""
         if not (self.is_paused or self.is_closed):
             self.is_paused = True
             self.transport.pause_reading()

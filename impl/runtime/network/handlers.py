@@ -87,9 +87,9 @@ class Gateway:
         for each in (*self.peers.values(), *self.clients):
             each.close()
 
-    def greet(self, connection: Connection, admit: Admit, content: bytes) -> None:
+    def greet(self, connection: Connection, admit: Admit, payload: bytes) -> None:
         """Handle the Hello."""
-        hello, common_name = self.decode_hello(content), certified_name(connection.transport)
+        hello, common_name = self.decode_hello(payload), certified_name(connection.transport)
         if reason := self.rejection(hello, common_name):
             connection.send(self.cluster.codec.encode(Refusal(reason)))
             connection.close(reason)
@@ -187,36 +187,36 @@ class GroupHandler:
         self.paused.pop(connection, None)
         self.server.disconnect(connection)
 
-    def from_node(self, node: NodeId, content: bytes) -> None:
+    def from_node(self, node: NodeId, payload: bytes) -> None:
         """Handle a message of a peer."""
-        self.server.receive(node, self.decode(content))
+        self.server.receive(node, self.decode(payload))
 
-    def from_client(self, connection: Connection, content: bytes) -> None:
+    def from_client(self, connection: Connection, payload: bytes) -> None:
         """Handle a message of a client."""
         try:
-            _, name, number, operation = decode_request(content)
+            _, name, number, operation = decode_request(payload)
         except MsgspecError:
-            self.respond(connection, self.handle_query(connection, content))
+            self.respond(connection, self.handle_query(connection, payload))
         else:
             self.request(connection, Client(name), number, operation)
         self.throttle(connection)
 
-    def request(self, connection: Connection, client: Client, number: int, content: Raw) -> None:
+    def request(self, connection: Connection, client: Client, number: int, payload: Raw) -> None:
         """Pass a request to the server, if it is valid."""
         if client == CLOCK or len(client) > MAX_NAME:
             raise MalformedError("invalid session name")
-        operation, problem = self.validate_operation(content)
+        operation, problem = self.validate_operation(payload)
         if problem:
             self.respond(connection, Response(client, number, problem))
         else:
             self.clients[connection].unanswered.add((client, number))
-            size = len(content) + len(client)
+            size = len(payload) + len(client)
             self.server.request(Request(client, number, operation), connection, size)
 
-    def validate_operation(self, content: Raw) -> tuple[Any, OtherGroup | Failure | None]:
+    def validate_operation(self, payload: Raw) -> tuple[Any, OtherGroup | Failure | None]:
         """Decode an operation; return it with the error or redirect to respond with, if any."""
         try:
-            operation = self.decode_operation(content)
+            operation = self.decode_operation(payload)
             self.strict_codec.check(operation)
         except MalformedError as error:
             return None, Failure.of(TypeError(f"the service has no such operation ({error})"))
@@ -230,12 +230,12 @@ class GroupHandler:
             return None, group
         return operation, None if group == self.group else OtherGroup(group)
 
-    def handle_query(self, connection: Connection, content: bytes) -> ToClient:
+    def handle_query(self, connection: Connection, payload: bytes) -> ToClient:
         """Return the response to a message that does not go through the log."""
         try:
-            _, number, operation = decode_stale_read(content)
+            _, number, operation = decode_stale_read(payload)
         except MsgspecError:
-            query = self.decode_query(content)
+            query = self.decode_query(payload)
         else:
             return StaleReadResponse(number, self.read_stale(operation))
         if isinstance(query, StatusRequest):
@@ -251,11 +251,11 @@ class GroupHandler:
             return ConfChangeResponse(None, Rejection(str(error)))
         return self.server.change(query)
 
-    def read_stale(self, content: Raw) -> Any:
+    def read_stale(self, payload: Raw) -> Any:
         """Return the result of a stale read."""
         if (node := self.server.node) in self.cluster.witnesses:
             return Failure("LookupError", f"{node} is a witness, without data: ask another node")
-        operation, problem = self.validate_operation(content)
+        operation, problem = self.validate_operation(payload)
         return problem or self.server.read_stale(operation)
 
     def respond(self, connection: Connection | None, response: ToClient) -> None:

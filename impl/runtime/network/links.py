@@ -86,10 +86,10 @@ class Link:
         self.peer_connected = asyncio.Event()  # set when the peer connects; ends the backoff
         self.lost = 0  # the number of dropped messages
 
-    def send(self, content: bytes) -> None:
+    def send(self, payload: bytes) -> None:
         """Send a message, or drop it: the protocol tolerates that."""
         if self.connection and self.connection.buffered <= MAX_UNSENT:
-            self.connection.send(content)
+            self.connection.send(payload)
         else:
             self.lost += 1
 
@@ -124,7 +124,7 @@ class Link:
             return f"the certificate at that address is for {name}"
         closed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         connection.closed = lambda reason: None if closed.done() else closed.set_result(reason)
-        connection.receive = lambda content: connection.close(decode_refusal(content).reason)
+        connection.receive = lambda payload: connection.close(decode_refusal(payload).reason)
         connection.send(self.hello)
         self.connection = connection
         try:

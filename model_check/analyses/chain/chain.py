@@ -1,4 +1,4 @@
-"""The chain of arguments, in five links, that shows an implementation to be safe.
+"""The safety argument for an implementation, as a chain of five links.
 
 1. The code refines a spec: by model checking, within bounds.
 2. The spec is safe: by SMT solvers, for any number of nodes.
@@ -44,7 +44,7 @@ from paxiom.spec.logic.text import system_lines, text, update_line
 BOUNDS: Final = "the bounds hide no violation"
 ATOMIC: Final = "handlers are atomic, except for faults between two effects"
 INDUCTION: Final = "induction over steps, which is done outside the solver"
-SOLVERS: Final = "the solvers and our translation to them"
+SOLVERS: Final = "the solvers and our SMT encoding are sound"
 FROM_SEARCH: Final = {
     SearchVerdict.HOLDS: ChainVerdict.HOLDS,
     SearchVerdict.VIOLATED: ChainVerdict.FAILED,
@@ -84,9 +84,8 @@ def refinement_link(model: Model, result: Result) -> ChainLink:
     unreached = [each for each in system.relations if not result.examples.get(non_empty_name(each))]
     if result.verdict is SearchVerdict.UNREACHED and unreached:
         failure = (
-            f"No {' and no '.join(unreached)} was ever seen: these bounds are too small, or "
-            f"{protocol} establishes these facts without the monitor recording them "
-            f"({OUTPUT_HINT})."
+            f"These relations are empty in every state: {', '.join(unreached)}. Either the bounds "
+            f"are too small, or the monitor does not record them for {protocol} ({OUTPUT_HINT})."
         )
     return _refinement(protocol, system, link.scope, link.verdict, failure, link.search)
 
@@ -173,7 +172,7 @@ def proved_links(scope: Scope, options: Options, progress: CounterFactory) -> It
 
 
 def _unbounded_scope(system: System) -> str:
-    return f"any size of the sorts {', '.join(sort.__name__ for sort in system.sorts)}"
+    return f"domains of any size for the sorts {', '.join(sort.__name__ for sort in system.sorts)}"
 
 
 def _axioms_link(scope: Scope, progress: CounterFactory, *, cross_check: bool) -> ChainLink:
@@ -210,7 +209,9 @@ def _axiom(scope: Scope, name: str, *, cross_check: bool) -> Axiom:
         unproved = quorum_mismatch(formula, THEOREMS[reason], scope)
     else:
         problem = f"no theorem is called {reason!r}" if reason else "it names no theorem"
-        unproved = f"{problem}; paxiom prove quorum --show lists the names for @axiom(because=...)"
+        unproved = (
+            f"{problem}; `paxiom prove quorum --show` lists the names for @axiom(because=...)"
+        )
     theorem, verdict = None, ChainVerdict.ASSUMED if unproved else ChainVerdict.HOLDS
     if reason in THEOREMS and not unproved:
         theorem = prove_one(THEOREMS[reason], cross_check=cross_check)

@@ -249,7 +249,7 @@ def _result(
     if site and watchdog.on_progress:
         watchdog.on_progress(watchdog.progress("tracing"))
     if site:
-        prop = model.properties[site.rank] if site.rank >= 0 else None
+        prop = model.properties[site.property_index] if site.property_index >= 0 else None
         violation = Violation.of(prop, trace_of(search, site))
     partitions = search.communicator.all_gather(_PartitionStats.of(search))
     actions = np.sum([each.actions for each in partitions], axis=0)
@@ -324,7 +324,7 @@ class _PartitionStats:
 
 def _order(search: Search, site: ViolationSite) -> tuple[int, int]:
     """Order violations by property, then prefer early components, which tend to be simpler."""
-    return site.rank, int(search.ids(site.state).sum())
+    return site.property_index, int(search.ids(site.state).sum())
 
 
 def _by_name(names: list[str], counts: NDArray[np.int64]) -> dict[str, int]:

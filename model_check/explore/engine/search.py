@@ -4,7 +4,18 @@ In each superstep, all shards expand states in parallel, and then, also in paral
 inserts the successors that belong to it. A single thread then computes the table entries that were
 missing. A level ends when nothing is left to expand. The shards and the superstep boundaries
 are deterministic, so the result depends neither on the number of workers nor on the number of
-partitions (:mod:`.communicator`).
+partitions.
+
+A *shard* is a part of the state space, selected by a hash of the state. A *partition* is a process
+of a distributed search, which owns a range of shards (:mod:`.communicator`).
+
+A state is a vector of *slots*, each of which holds the index of one component, such as a node, the
+history or the budgets. The *tables* cache the transitions of each component as *records*, and their
+effects on other slots (:mod:`.kernel.encoding`). A step that needs a missing table entry becomes a
+*deferred item*, and is retried in a later superstep.
+
+The partial-order reduction merges invisible steps into *macro-steps* (:mod:`.kernel.macro_steps`).
+If one of its assumptions turns out to be false, the search *restarts* from the initial state.
 """
 
 import os
@@ -33,9 +44,9 @@ from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model, ModelError
 
-INITIAL_CAPACITY = 64  # successors from one shard to another in a superstep
+INITIAL_CAPACITY = 64  # successors that one shard can send to another in a superstep
 PARALLEL_THRESHOLD = 2_000  # states per superstep; for fewer, threads cost more than they save
-RESTART_THRESHOLD = 2_000  # states to visit before a restart, so that restarts are rare
+RESTART_THRESHOLD = 2_000  # minimum number of states to visit before a restart, to keep them rare
 
 Item = TypeVar("Item")  # a shard, or its number
 
@@ -44,12 +55,13 @@ NO_INDICES, NO_OPERATIONS = np.zeros(0, np.uint32), np.zeros(0, np.uint64)
 
 @dataclass(frozen=True, slots=True)
 class ViolationSite:
-    """Where a property is violated. ``rank`` is the property's index, or -1 if a handler raised.
+    """Where a property is violated.
 
+    ``property_index`` is the position of the property in the model, or -1 if a handler raised.
     ``state`` is the violating state or, if ``item`` is given, the source of the violating step.
     """
 
-    rank: int
+    property_index: int
     state: int
     item: tuple[int, int] | None = None  # the step's slot and record
 
@@ -95,7 +107,8 @@ class Search:
         self._visible_counts = [0] * packed.SHARDS  # per shard: states to check
         self.restart_threshold = RESTART_THRESHOLD  # states before the next restart
         self._digest, self._digested_words = 0, 0
-        # Skip type dispatch in this hot call; other entry points check the same tables' types.
+        # Bypass Numba's type dispatch in this hot call. That is safe: other entry points receive
+        # the same tables and check their types.
         self._expand_natively = direct(
             kernel.expand_by_colours if self.tables.native.labels else kernel.expand
         )
@@ -110,7 +123,8 @@ class Search:
         capacity, width = self._capacity, self.store.width
         shards, slots = packed.SHARDS, self.store.slots
         stride = capacity * width + 8  # not a power of two, to avoid cache conflicts
-        # Buffers exceed the quota only to fit all successors of one state, so most stay unused.
+        # The capacity exceeds the quota only if one state has that many successors. Most of the
+        # space is then unused, so allocate it sparsely.
         oversized = capacity > kernel.SUPERSTEP_QUOTA
         empty: Callable[..., NDArray[Any]] = sparse if oversized else np.empty
         out = (sparse if oversized else zeros)(shards * shards * stride, np.uint64)
@@ -204,7 +218,7 @@ class Search:
         return True
 
     def _select_length(self, length: int) -> None:
-        """Select the level whose macro-steps of ``length`` steps lead to the next level."""
+        """Select level ``depth + 1 - length``, whose macro-steps of that length reach depth + 1."""
         self.length = length
         for shard in self.store.shards:
             level = shard.level(self.depth + 1 - length)
@@ -270,7 +284,8 @@ class Search:
         work, tables = self.work[shard], self.tables
         work.io[kernel.IO_CURSOR] = begin
         length, losses = (1, self.length - 1) if tables.reduction.overwrites else (self.length, 0)
-        # Clocks share the budgets' slot, and a tick can enable other clocks' ticks.
+        # With clock skew, keep steps that change only the budget slot: it also holds the clocks,
+        # and one clock's tick can enable another's.
         skip_budget_only = int(tables.reduction.enabled and not self.model.skew)
         selection = kernel.Selection(length, losses, skip_budget_only)
         store, group = self.store, tables.canonicalizer.group
@@ -354,7 +369,7 @@ class Search:
             self.grow_buffers()
 
     def _report(self, busy_shards: list[int]) -> SuperstepReport:
-        """Collect the misses and violations of ``busy_shards``, and requeue deferred items."""
+        """Collect the missing table entries and the violations, and requeue deferred items."""
         components, operations, states = [NO_INDICES], [NO_OPERATIONS], [NO_INDICES]
         buffers_full, transitions = False, 0
         for shard in busy_shards:
@@ -442,8 +457,8 @@ class Search:
         self._requeue(deferred)
 
     def _step_violations(self, state: int, slot: int, record: int) -> list[ViolationSite]:
-        ranks = self.tables.violated_by_transition(self.store.ids(state), slot, record)
-        return [ViolationSite(rank, state, (slot, record)) for rank in ranks]
+        indices = self.tables.violated_by_transition(self.store.ids(state), slot, record)
+        return [ViolationSite(index, state, (slot, record)) for index in indices]
 
     def deadlocks(self) -> tuple[int, int | None]:
         """Return the number of deadlocks and the shallowest one, after a full, unreduced search."""

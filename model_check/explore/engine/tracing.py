@@ -36,7 +36,7 @@ def trace_of(search: Search, site: ViolationSite) -> Trace:
     goals = [_reaches(search, state) for state in path[1:]]
     depths = [search.store.depth_of(state) for state in path]
     if site.item:
-        goals.append(_violates(search, site.rank))
+        goals.append(_violates(search, site.property_index))
         depths.append(search.depth + 1)
     return replay(search.model, goals, [after - before for before, after in pairwise(depths)])
 

@@ -139,9 +139,10 @@ def paxos(
         return model
     assert isinstance(model.protocol, Paxos)
 
-    # A step that exceeds the bound is not pruned if the node fails during it, so each fault can
-    # add one ballot, at most one round higher. One extra fault is counted, because the engine
-    # checks a step that exceeds the fault budget before pruning it.
+    # The spec needs more ballots than the bound allows. If a node fails during a step, the step is
+    # not pruned even if it exceeds the ballot bound, so each fault can raise the highest round by
+    # one. One extra fault is counted, because the engine checks a step that exceeds the fault
+    # budget before pruning it.
     fault_count = sum(faults.limits.values())
     rounds = ballots + (len(ranked) * (fault_count + 1) if fault_count else 0)
     return refined(

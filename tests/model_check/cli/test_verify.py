@@ -103,7 +103,7 @@ def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
     ):
         assert title in out
     assert "every reachable state within these bounds protocol Paxos on n1 and n2" in out
-    assert "any size of the sorts Node, Phase1, Phase2, Round, Value" in out
+    assert "domains of any size for the sorts Node, Phase1, Phase2, Round, Value" in out
     assert "42 of 42 obligations by Z3; cvc5 was not used" in out
     assert "axiom quorums intersect:" in out
     assert "because flexible quorums intersect:" in out
