@@ -1,4 +1,4 @@
-"""Heuristic warnings that the state space of an incomplete search is infinite."""
+"""Heuristics that warn, after an incomplete search, that the state space may be infinite."""
 
 from collections.abc import Hashable, Iterable, Iterator
 
@@ -41,7 +41,10 @@ def growth_warnings(
 
 
 def _max_sizes(states: Iterable[Hashable]) -> dict[str, int]:
-    """Return the maximum of each integer field and each collection's length over ``states``."""
+    """Return the largest size of each field in ``states``.
+
+    The size of an integer is its value, and the size of a collection is its length.
+    """
     sizes = [size for state in states for size in _sizes(to_json(state), "state")]
     return dict(sorted(sizes))
 

@@ -1,4 +1,4 @@
-"""The search after GST: a second search that starts from every state of the first."""
+"""The search after GST: a second search that starts from every state that the first one reached."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
@@ -27,7 +27,7 @@ def search_after_gst(
     max_seconds: float | None,
     max_memory: int | None = None,
 ) -> Result:
-    """Search after GST from ``gst_states``, which the first search reached; merge the results.
+    """Run the search after GST from ``gst_states``, and merge the results of the two searches.
 
     ``before`` is the result of the first search, and ``trace_to`` returns a trace to a state of
     that search. ``max_states`` applies to each search separately; the other limits apply to both

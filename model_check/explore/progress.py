@@ -11,11 +11,13 @@ class SearchProgress:
     phase: str  # starting, reference, compiling, exploring, liveness, walking or tracing
     states: int = 0
     depth: int = 0
-    frontier: int = 0  # states on the level being explored
+    frontier: int = 0  # the number of states on the level being explored
     walks: int = 0
     steps: int = 0
-    memory: int = 0  # bytes resident
+    memory: int = 0  # resident memory, in bytes
 
 
 ProgressCallback = Callable[[SearchProgress], None]
-CounterFactory = Callable[[str, str], Callable[[int], None]]  # (spec, what is counted) -> counter
+# Given the name of a spec and a description of what is counted, returns a function to which the
+# count is reported.
+CounterFactory = Callable[[str, str], Callable[[int], None]]

@@ -14,7 +14,7 @@ from paxiom.model_check.semantics.values import rebuilt
 
 REMEDY = "Remove symmetry= from the model or run with --no-symmetry."
 
-MAX_CACHED = 1 << 14  # renamed values cached per class
+MAX_CACHED = 1 << 14  # the maximum number of renamed values to cache for each class
 
 Value = TypeVar("Value")
 Key = tuple[type, str]  # labels of different classes are distinct even if their text is equal
@@ -43,8 +43,9 @@ class Renaming:
     """A permutation of labels; calling it renames the labels inside a value.
 
     An unchanged value is returned as the same object. Results are cached by identity, not equality,
-    because a node and a value with the same text compare equal. Records are rebuilt through their
-    constructors, so any normalization of their fields still applies.
+    because labels of different classes, such as a node and a value, compare equal if their text is
+    the same. Dataclasses are rebuilt through their constructors, so any normalization of their
+    fields still applies.
     """
 
     def __init__(self, model_name: str, images: Mapping[Key, Label]) -> None:
@@ -54,11 +55,11 @@ class Renaming:
         self._texts = {text for _, text in self._moved}
 
     def __call__(self, value: Value) -> Value:
-        """Rename inside ``value``."""
+        """Return ``value`` with its labels renamed."""
         return self._renamed(value) if self._moved else value
 
     def __str__(self) -> str:
-        """Describe the permutation: "renaming n1 to n2 and n2 to n1"."""
+        """Describe the permutation, as in "renaming n1 to n2 and n2 to n1"."""
         moves = [f"{old} to {new}" for (_, old), new in self._moved.items()]
         *rest, last = moves or ["nothing"]
         return f"renaming {', '.join(rest)} and {last}" if rest else f"renaming {last}"
@@ -75,7 +76,7 @@ class Renaming:
         return rename(value)
 
     def _for_class(self, kind: type) -> Callable[[Any], Any]:
-        """Return the function that renames inside values of class ``kind``."""
+        """Return the function that renames the labels in values of class ``kind``."""
         match shape(kind):
             case Shape.LABEL:
                 images = {text: new for (old, text), new in self._moved.items() if old is kind}
@@ -149,7 +150,7 @@ class Renaming:
 
 
 class Shape(Enum):
-    """How to look inside a value."""
+    """The structure of a value, which determines how to find the labels in it."""
 
     LABEL = auto()
     TEXT = auto()
@@ -162,7 +163,7 @@ class Shape(Enum):
 
 
 def shape(kind: type) -> Shape:
-    """Return how to look inside values of class ``kind``."""
+    """Return the shape of the values of class ``kind``."""
     if issubclass(kind, Label):
         return Shape.LABEL
     if issubclass(kind, Enum):
@@ -212,5 +213,5 @@ def declared_types(annotations: Iterable[Any]) -> list[Any]:
 def _field_types(kind: Any) -> tuple[Any, ...]:
     try:
         return tuple(get_type_hints(kind).values())
-    except Exception:  # noqa: BLE001 - unresolved name: the search checks the values instead
+    except Exception:  # noqa: BLE001 - a hint cannot be resolved; the search checks the values
         return ()

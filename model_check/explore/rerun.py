@@ -35,7 +35,7 @@ class TraceMismatchError(UserError):
 
 
 class ScheduledStep(NamedTuple):
-    """The identity of a step. Event and effects are in JSON form, as in a trace file."""
+    """The identity of a step. The event and the effects are in JSON form, as in a trace file."""
 
     node: str
     event: Json
@@ -53,7 +53,7 @@ class Rerun:
         violation: The violation that ended the replay, if any.
         first_skipped: The number of the first step that was not enabled.
         mismatch: The number of the step at which an exact replay had to stop.
-        changed: Why the trace is no longer a fair lasso.
+        changed: If the trace was a fair lasso but no longer is, the reason.
         is_pending: Whether the trace ended before a temporal property was satisfied.
     """
 
@@ -89,10 +89,10 @@ def rerun(
 ) -> Rerun:
     """Replay ``schedule`` until the property ``name`` is violated or a handler raises.
 
-    Disabled steps are skipped. Skipping a step can change the contents of later messages, so any
-    message with the same kind, sender and receiver matches. With ``exactly``, the replay stops at
-    the first disabled step instead, unless that step delivers a message that the node now ignores.
-    GST occurs after step number ``gst`` of the schedule.
+    Disabled steps are skipped. Skipping a step can change the contents of later messages, so a
+    scheduled delivery matches any message with the same kind, sender and receiver. With
+    ``exactly``, the replay stops at the first disabled step instead, unless that step delivers a
+    message that the node now ignores. GST occurs after step number ``gst`` of the schedule.
     """
     state: GlobalState | None
     state = initial = initial_state(model)
@@ -143,10 +143,10 @@ def rerun(
 def violation_at_end(
     model: Model, before: GlobalState, trace: Trace, name: str | None
 ) -> Violation | None:
-    """Return the violation of ``name`` by the last step of ``trace``, taken from ``before``.
+    """Return the violation, if any, of the property ``name`` by the last step of ``trace``.
 
-    An exception in a handler is always a violation. For an empty trace, the initial state is
-    checked.
+    ``before`` is the state before that step. An exception in a handler is always a violation. For
+    an empty trace, the initial state is checked.
     """
     if not trace.steps:
         violated = violated_by_state(model, before)
@@ -162,8 +162,8 @@ def shrink_violation(model: Model, violation: Violation) -> Violation:
     """Shrink a counterexample until no single step can be removed.
 
     This is delta debugging (Zeller and Hildebrandt, IEEE TSE 28(2), 2002): remove chunks of
-    decreasing size while the rest still violates the same property. The result is a local minimum;
-    a shorter counterexample may exist.
+    decreasing size as long as the remaining steps still violate the same property. The result is a
+    local minimum; a shorter counterexample may exist.
     """
     best, chunk = violation, max(1, len(violation.trace) // 2)
     while True:
@@ -183,7 +183,7 @@ def shrink_violation(model: Model, violation: Violation) -> Violation:
 # --- matching steps ----------------------------------------------------------------------------
 
 
-_json = lru_cache(2**16)(to_json)  # the same events are compared at every step
+_json = lru_cache(2**16)(to_json)  # cached, because the same events are compared at every step
 
 
 def _same_step(
@@ -191,7 +191,8 @@ def _same_step(
 ) -> Transition | None:
     """Return the enabled step that best matches ``scheduled``: by event first, then by effects.
 
-    With ``exactly``, the event must be equal, and a fault must occur after the same effects.
+    With ``exactly``, the event must equal the scheduled one, and a fault that interrupts the step
+    must occur after the same effects.
     """
     if scheduled.node not in model.nodes:
         return None
@@ -215,7 +216,7 @@ def _same_step(
 
 
 def _match_key(event: Json) -> object:
-    """Return the key by which events match; for messages, their kind, sender and receiver."""
+    """Return the key by which events are matched; a message's contents are not part of it."""
     if "envelope" not in event:
         return event
     envelope = event["envelope"]

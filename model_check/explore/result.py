@@ -9,8 +9,8 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property
 
 RAISED = "no handler raises"  # the implicit property of every model
-MANIFEST = "manifest.json"  # the file of a checkpoint that is written last
-INTERRUPTED = "interrupted"  # why a search stopped: Ctrl-C
+MANIFEST = "manifest.json"  # when a checkpoint is saved, this file is written last
+INTERRUPTED = "interrupted"  # the value of ``Result.stopped`` after Ctrl-C
 
 
 class Verdict(Enum):
@@ -21,7 +21,7 @@ class Verdict(Enum):
             search returns this.
         PASSED: Random walks found no violation. This proves nothing.
         INCONCLUSIVE: A behaviour leaves the bounds while a temporal property is pending.
-        UNREACHED: No property is violated, but no state satisfies some ``@reachable`` property.
+        UNREACHED: No property is violated, but some ``@reachable`` property holds in no state.
         VIOLATED: A property is violated, or a handler raised an exception.
         INCOMPLETE: The search reached a limit or was interrupted.
 
@@ -134,7 +134,8 @@ class Result:
         pruned: The number of steps that each bound pruned.
         deadlocks: The number of states without a successor, if all states were visited.
         deadlock: A shortest trace to a state without a successor, if requested.
-        max_multiplicity: The most copies of one message in flight; for FIFO, the longest queue.
+        max_multiplicity: The largest number of copies of one message in flight. On a FIFO
+            network, the length of the longest queue.
         warnings: Coverage warnings, and signs of an infinite state space.
         states_after_gst: The number of states visited by the search after GST.
         reduced: Whether state-space reduction was used; see docs/explanation/reduction.md.

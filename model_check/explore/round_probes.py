@@ -1,12 +1,13 @@
-"""Test that a model depends only on the order of rounds, as renumbering requires.
+"""Test that a model depends only on the order of rounds, so that rounds can be renumbered.
 
 The search visits only low rounds, so it would never reach a branch such as ``term >= 100``. Each
 distinct call of the model's code is therefore repeated with much higher rounds and wider gaps, and
-must return the corresponding result. These rounds are instances of an ``int`` subclass that rejects
-most arithmetic, and most comparisons with constants.
+must return the original result with its rounds shifted in the same way. The shifted rounds are
+instances of an ``int`` subclass that rejects most arithmetic, and most comparisons with constants.
 
 A lookup such as ``term in {7, 9}`` calls no operator of the round. To detect such lookups, the
-first few calls of each kind are also repeated with the rounds shifted by 1 to ``NEARBY`` periods.
+first few calls of each kind are also repeated with the rounds shifted by 1 to ``NEARBY`` periods. A
+*period* is the number of rounds after which the leaders repeat.
 """
 
 import math
@@ -29,7 +30,7 @@ from paxiom.model_check.semantics.purity import describe_error
 from paxiom.model_check.semantics.rounds import with_rounds
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 
-FAR = 1_009  # the large shift, in periods, by which each gap grows
+FAR = 1_009  # the large shift: the number of periods by which each gap between rounds grows
 NEARBY = 64  # the largest of the small shifts, in periods
 NEARBY_CALLS = 4  # how many calls of each kind are repeated with the small shifts
 ARITHMETIC = {
@@ -51,7 +52,10 @@ SENTINELS = (-math.inf, -1, 0, 1, math.inf)
 
 
 class _RoundMisused(BaseException):
-    """Not an Exception, so that a handler does not swallow it."""
+    """A round was used in a forbidden operation.
+
+    This is not a subclass of Exception, so that a handler does not catch it by accident.
+    """
 
 
 def _rejected(symbol: str) -> Callable[..., NoReturn]:
@@ -63,7 +67,7 @@ def _rejected(symbol: str) -> Callable[..., NoReturn]:
 
 @cache
 def _opaque_type(period: int, max_increment: int) -> type[int]:
-    """Return a type of rounds that can be ordered, incremented and divided by ``period``."""
+    """Return a round type that supports comparison, small offsets and division by ``period``."""
 
     def comparison(name: str) -> Callable[[int, Any], Any]:
         def compare(self: int, other: Any) -> Any:
@@ -136,7 +140,7 @@ class Probes:
             ModelError: If a handler, bound or property depends on more than the order of rounds.
 
         """
-        if lowest == 0:  # renumbering maps no other state to this one
+        if lowest == 0:  # this state represents only itself, so there are no higher rounds to test
             return
         model, probe = self.model, partial(self._probe, lowest)
         for at, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
@@ -174,7 +178,7 @@ class Probes:
         self._calls[what] += 1
         try:
             result = function(*arguments)
-        except Exception:  # noqa: BLE001 - the search reports it
+        except Exception:  # noqa: BLE001 - the search itself reports this exception
             return
         nearby = range(1, NEARBY + 1) if self._calls[what] <= NEARBY_CALLS else ()
         for shift in (FAR, *nearby):
@@ -200,7 +204,10 @@ class Probes:
             )
 
     def _shift(self, value: Hashable, shift: int, lowest: int | None) -> Any:
-        """Shift rounds by ``shift`` periods; ``FAR`` also widens the gaps below ``lowest``."""
+        """Shift the rounds in ``value`` by ``shift`` periods.
+
+        If ``shift`` is ``FAR``, the gaps between the rounds below ``lowest`` are widened too.
+        """
 
         def image(old: int) -> int:
             if shift == FAR:
@@ -220,7 +227,11 @@ class Probes:
         self.model.observe(state)
 
     def _values(self, prop: Property, history: Hashable, *nodes: LocalState) -> Hashable:
-        """Evaluate a property and its premise; for a step, ``nodes`` holds both states."""
+        """Evaluate a property and its premise.
+
+        For an action property, ``nodes`` holds the local states before the step, followed by those
+        after it.
+        """
         if prop.subject is Subject.HISTORY:  # histories contain no rounds
             return None
         count = len(self.model.nodes)

@@ -16,9 +16,9 @@ class RandomWalkResult(Result):
     each bound pruned.
     """
 
-    walks: int  # completed walks
-    limit: int  # maximum length of a walk
+    walks: int  # the number of completed walks
+    limit: int  # the maximum length of a walk
     seed: int
     fault_one_in: int  # the factor by which faults, losses and stuttering steps were less likely
-    terminal_walks: int  # walks that ended where no step was enabled
+    terminal_walks: int  # the number of walks that ended in a state with no enabled step
     exact: bool

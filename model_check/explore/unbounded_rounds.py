@@ -1,10 +1,10 @@
-"""Unbounded rounds in a finite state space, by renumbering them.
+"""Renumber rounds, so that a model with unbounded rounds has a finite state space.
 
 A protocol that only compares rounds, and starts each new round above a round that it knows, behaves
-the same if all rounds are shifted by a constant. Below the lowest current round of any node, the
-gaps between rounds are irrelevant too, because no new round can fall into those gaps. Every state
-is therefore normalized: gaps below the lowest current round are closed, and distances above it are
-kept. Tallies (counters that are read only by bounds) are reset to 0.
+the same if all rounds are shifted by a constant. Each node has a current round. Below the lowest of
+these, the gaps between rounds are irrelevant too, because no new round can fall into those gaps.
+Every state is therefore normalized: gaps below the lowest current round are closed, and distances
+above it are kept. Tallies (counters that are read only by bounds) are reset to 0.
 
 The search checks this assumption: each normalized state must enable the same steps and satisfy the
 same properties as the original. :mod:`~paxiom.model_check.explore.round_probes` tests the higher
@@ -42,7 +42,7 @@ class States:
         self.starts: dict[GlobalState, GlobalState] = {}  # representative -> original
         self._probes = model.rounds and Probes(model, model.rounds)
         self._normalized: dict[GlobalState, GlobalState] = {}
-        self._compared = set[GlobalState]()  # already compared with their representatives
+        self._compared = set[GlobalState]()  # states already compared with their representatives
         self._steps: dict[GlobalState, tuple[Transition, ...]] = {}
         self._rounds_cache: dict[Any, frozenset[int]] = {}
         self._renamed: dict[tuple[Any, Images], Any] = {}
@@ -54,7 +54,7 @@ class States:
         return renamed
 
     def renamed(self, state: GlobalState) -> GlobalState:
-        """Return the representative of ``state``; raise ModelError if they behave differently."""
+        """Return the representative of ``state``; raise ModelError unless the two behave alike."""
         renamed = self.normalized(state)
         if renamed != state and state not in self._compared:
             self._compared.add(state)
@@ -62,7 +62,7 @@ class States:
         return renamed
 
     def probe(self, state: GlobalState) -> None:
-        """Reject a model that behaves differently in the states that ``state`` represents."""
+        """Reject the model unless all the states that ``state`` represents behave alike."""
         if not (self.rounds and self._probes):
             return
         for local in state.locals:
@@ -82,7 +82,8 @@ class States:
         """Yield every step that is enabled in ``state``; the successors are not normalized."""
         if self.rounds is None:
             return successors(self.model, state)
-        if state not in self._steps:  # shared by the search, the probes and the liveness check
+        # Cache the steps, because the search, the probes and the liveness check all need them.
+        if state not in self._steps:
             self._steps[state] = tuple(self._successors(state))
         return iter(self._steps[state])
 
@@ -130,7 +131,7 @@ class States:
         )
 
     def _lowest(self, state: GlobalState) -> int | None:
-        """Return the lowest current round of any running node."""
+        """Return the minimum of the running nodes' current rounds."""
         assert self.rounds
         current = (
             self.rounds.current(local.state) for local in state.locals if local.state is not None

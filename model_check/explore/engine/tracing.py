@@ -29,8 +29,8 @@ from paxiom.model_check.semantics.trace import Trace, replay
 def trace_of(search: Search, site: ViolationSite) -> Trace:
     """Return a shortest trace to a violation, replayed through the real handlers.
 
-    Under symmetry, the path consists of representatives, and the replay may reach any state in each
-    representative's orbit.
+    Under symmetry, the path consists of representatives. In place of each representative, the
+    replay may visit any state in its orbit.
     """
     path = path_to(search, site.state)
     goals = [_reaches(search, state) for state in path[1:]]
@@ -73,7 +73,10 @@ def _violates(search: Search, rank: int) -> Callable[[GlobalState, Transition], 
 
 
 def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
-    """Yield each initial state of the post-GST search, with its shallowest pre-GST source state."""
+    """Yield each initial state of the search after GST, with the number of its source state.
+
+    The source is the shallowest state of the search before GST that gives rise to it.
+    """
     tables, store, after_gst = search.tables, search.store, search.model.after_gst
     slots = [*range(tables.history_slot), tables.budget_slot]
     assert after_gst
@@ -97,7 +100,7 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
 
 
 def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
-    """Map each component to the number of its equivalence class after GST."""
+    """Map each component to a class number; the members of a class are equivalent after GST."""
     c, numbers = tables.c, dict[object, int]()
     classes = np.zeros(len(c.local), np.uint32)
     for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
@@ -122,7 +125,7 @@ def global_state_of(tables: Tables, ids: NDArray[np.uint32]) -> GlobalState:
 
 
 def compose_state(tables: Tables, numbers: list[int], inboxes: list[list[int]]) -> GlobalState:
-    """Return the global state with these local states, one per slot, and these inboxes."""
+    """Build a global state from the number of each slot's value and from the nodes' inboxes."""
     *nodes, history, budgets = [tables.objects.locals[number][1] for number in numbers]
     assert isinstance(budgets, Budgets)
     locals_ = tuple(each for each in nodes if isinstance(each, LocalState))

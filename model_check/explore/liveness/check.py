@@ -31,10 +31,10 @@ from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, Subject, visible
 
-LAPS = 3  # times that a cycle is replayed, to confirm that it closes
+LAPS = 3  # how many times a cycle is replayed, to confirm that it can be repeated
 WORST_FIRST = (Verdict.VIOLATED, Verdict.INCONCLUSIVE, Verdict.HOLDS)
 
-Group = tuple[int, ...]  # positions of nodes
+Group = tuple[int, ...]  # indices into the model's nodes
 
 
 def check_liveness(
@@ -86,7 +86,7 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
     fairness_of: dict[Action, Fairness] = {}
     round_increases = set[tuple[int, Action]]()
     beyond, passive = set[int](), set[Action]()
-    for number, state in enumerate(global_states):  # grows during the loop
+    for number, state in enumerate(global_states):  # the list grows during the loop
         steps.append([])
         for step, after in steps_from(states, state) if number not in beyond else ():
             successor = states.normalized(after) if step.pruned_by else states.renamed(after)
@@ -131,9 +131,10 @@ def steps_from(states: States, state: GlobalState) -> Iterator[tuple[Transition,
 
 
 def fairness_action(model: Model, step: Transition) -> Action:
-    """Return the action that a step belongs to for fairness: its node, event and message.
+    """Return the action under which a step counts for the purpose of fairness.
 
-    With unbounded rounds, messages or timers that differ only in their rounds are one action.
+    An action consists of the step's node and event, including any message. With unbounded rounds,
+    messages or timers that differ only in their rounds belong to the same action.
     """
     if step.outcome.fault == BYZANTINE or (step.outcome.fault and model.rounds):
         return step.node, step.outcome.action
@@ -220,7 +221,9 @@ class Labels(NamedTuple):
     """The atomic propositions of a temporal property in one state, for one group of nodes."""
 
     goal: bool  # the predicate holds
-    start: bool  # the predicate must hold now or later; for <>P, the caller adds the initial states
+    # Whether the predicate is required to hold in this state or a later one. For <>P this is always
+    # False, and the caller uses the initial states instead.
+    start: bool
     down: bool  # the predicate cannot be evaluated, because a node of the group is down
 
 

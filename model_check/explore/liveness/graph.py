@@ -1,7 +1,8 @@
-"""Fair-cycle detection and temporal properties on an explicit state graph.
+"""Detect fair cycles and check temporal properties on an explicit state graph.
 
-Stuttering steps are ignored: they neither enable an action nor count as taking it. A behaviour may
-stutter forever in a state, but doing so is fair only if no fair action is enabled there.
+Stuttering steps are ignored: an action counts as enabled or taken only if it changes the state. A
+behaviour may stutter forever in a state, but doing so is fair only if no fair action is enabled
+there.
 """
 
 from collections import deque
@@ -14,8 +15,8 @@ from itertools import islice
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.fairness import Fairness
 
-Action = Hashable  # an action: an event at a node
-MAX_STARTS = 100  # candidate cycle starts to try when choosing the shortest lasso
+Action = Hashable  # identifies an event at a node
+MAX_STARTS = 100  # how many states to try as the start of the cycle when choosing a short lasso
 
 
 @dataclass(frozen=True)
@@ -23,8 +24,8 @@ class Graph:
     """A state graph: numbered states, and edges labelled with actions.
 
     The states in ``beyond`` lie outside the bounds, so their successors are unknown.
-    ``round_increases`` holds the edges (state, action) that only increase rounds: they are
-    self-loops after renumbering, but not stuttering steps.
+    ``round_increases`` holds the edges (state, action) that only increase rounds. Renumbering the
+    rounds turns these edges into self-loops, but they are not stuttering steps.
     """
 
     steps: Sequence[Sequence[tuple[int, Action]]]  # per state: (successor, action)
@@ -32,8 +33,8 @@ class Graph:
     beyond: frozenset[int] = frozenset()
     initial: tuple[int, ...] = (0,)
     round_increases: AbstractSet[tuple[int, Action]] = frozenset()
-    passive: AbstractSet[Action] = frozenset()  # not counted as progress, such as faults
-    setup: AbstractSet[Action] = frozenset()  # initial actions that choose Byzantine nodes
+    passive: AbstractSet[Action] = frozenset()  # actions, such as faults, that are not progress
+    setup: AbstractSet[Action] = frozenset()  # actions that choose the Byzantine nodes at the start
 
     def non_stuttering_steps(self, state: int) -> Iterator[tuple[int, Action]]:
         """Yield the non-stuttering steps from ``state``."""
@@ -95,7 +96,7 @@ def paths(
     until: Callable[[int], object] = lambda _: False,
     follows: Callable[[Action], bool] = lambda _: True,
 ) -> Paths:
-    """Find shortest paths from ``sources``, through states of ``within`` if given.
+    """Find shortest paths from ``sources``. If ``within`` is given, visit only its states.
 
     The search takes only actions that satisfy ``follows``, and stops at the nearest state that
     satisfies ``until``.
@@ -144,8 +145,8 @@ def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
     """Yield the SCCs within ``region`` that a fair behaviour can stay in forever.
 
     If a fair action is enabled throughout an SCC but never taken inside it, no subset of the SCC is
-    fair. If a strongly fair action is enabled somewhere in it but never taken, the states that
-    enable the action are removed and the remainder is decomposed again.
+    fair. If a strongly fair action is enabled somewhere in the SCC but never taken inside it, the
+    states that enable the action are removed and the remainder is decomposed again.
     """
     regions = [set(region) - graph.beyond]
     while regions:
@@ -176,7 +177,11 @@ def leads_to(
     goal: AbstractSet[int],
     exempt: AbstractSet[int] = frozenset(),
 ) -> GraphResult:
-    """Check that after ``start``, every fair behaviour reaches ``goal`` or stays in ``exempt``."""
+    """Check that ``start`` leads to ``goal``.
+
+    After visiting a state in ``start``, every fair behaviour must reach ``goal``, or else
+    eventually stay in ``exempt`` forever.
+    """
     non_goal = graph.reached.keys() - goal
     pending = paths(
         graph, sorted(non_goal & start), non_goal, follows=lambda action: action not in graph.setup
@@ -250,9 +255,9 @@ def _verdict(
 ) -> GraphResult:
     """Return VIOLATED if a fair behaviour visits ``pending`` infinitely often.
 
-    Such a behaviour must end in one of the fair SCCs of ``region``, which ``fair`` lists. Without
-    such a behaviour, the verdict is INCONCLUSIVE if ``region`` leaves the bounds, and HOLDS
-    otherwise.
+    Such a behaviour must end in one of the fair SCCs of ``region``, which ``fair`` lists. If there
+    is no such behaviour, the verdict is INCONCLUSIVE if ``region`` has a state outside the bounds,
+    and HOLDS otherwise.
     """
     behaviour = _shortest(graph, region, pending, fair)
     if behaviour is not None:
@@ -268,7 +273,7 @@ def _verdict(
 
 
 def _stem(graph: Graph, region: Paths, state: int) -> tuple[tuple[int, Action], ...]:
-    """Return a path from an initial state to ``state`` that ends with a path inside ``region``."""
+    """Return a path from an initial state to a source of ``region``, and on to ``state``."""
     inside = path(region, state)
     return path(graph.reached, inside[0][0] if inside else state) + inside
 
@@ -356,7 +361,7 @@ def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int
 
 
 def _starved(graph: Graph, states: Sequence[int], taken: AbstractSet[Action]) -> set[Action]:
-    """Return the actions that a cycle through ``states`` must take to be fair, but omits."""
+    """Return the actions that a fair cycle through ``states`` must take but ``taken`` lacks."""
     enabled = [graph.enabled(state) for state in states]
     return {
         action

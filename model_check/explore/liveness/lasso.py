@@ -32,7 +32,7 @@ class FairnessConstraint:
     """
 
     step: Transition
-    fairness: Fairness | None  # None if the action need never be taken
+    fairness: Fairness | None  # None if no fairness assumption applies to the action
     taken: int | None = None
     disabled: int | None = None
 
@@ -66,7 +66,10 @@ def closes(model: Model, trace: Trace) -> bool:
 
 
 def fairness_constraints(model: Model, trace: Trace) -> list[FairnessConstraint]:
-    """Return a cycle's fairness constraints, starting with the actions it takes, in order."""
+    """Return a cycle's fairness constraints.
+
+    The constraints of the actions that the cycle takes come first, in the order of its steps.
+    """
     return sorted(_constraints(model, trace), key=lambda each: each.taken or len(trace) + 1)
 
 
@@ -107,7 +110,7 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
 
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
-    """Evaluate a temporal property on one trace; INCONCLUSIVE if the trace ends too early."""
+    """Evaluate a temporal property on one trace; return INCONCLUSIVE if the trace is too short."""
     return worst(_results(model, trace, prop).values()).verdict
 
 

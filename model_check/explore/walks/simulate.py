@@ -1,4 +1,4 @@
-"""Simulation: random walks from the initial state, for state spaces too large to exhaust.
+"""Simulation: random walks from the initial state, for models too large to search exhaustively.
 
 The result is determined by the model and the parameters of the walks. It does not depend on the
 number of workers, unless a time limit or Ctrl-C ends the simulation early.
@@ -39,11 +39,13 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.model_check.semantics.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import replay
 
-INITIAL_BATCH, MAX_BATCH = 64, 4096  # walks per batch; start small while the cache is cold
+# The number of walks in a batch. The first batches are small, because the handler cache is cold.
+INITIAL_BATCH, MAX_BATCH = 64, 4096
 BATCH_STEPS = 1 << 20  # the approximate maximum number of steps in a batch
 MAX_TABLE_BYTES = 1 << 28  # larger tables are reset between batches
 MAX_FAULT_ONE_IN = 1_000  # larger weights would need more than 32 random bits per choice
-STRIDE = np.uint64(0xD1342543DE82EF95)  # between the walks' seeds; odd, and differs from GOLDEN
+# The difference between the seeds of consecutive walks. It must be odd, and differ from GOLDEN.
+STRIDE = np.uint64(0xD1342543DE82EF95)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,7 +100,8 @@ def simulate(
 
     Returns:
         The result. Without a violation, the verdict is PASSED, or INCOMPLETE if the simulation
-        stops early or misses a ``reachable`` property. It is never HOLDS, so the result is falsy.
+        stops early or no walk satisfies one of the ``reachable`` properties. The verdict is never
+        HOLDS, so the result is falsy.
 
     Raises:
         ValueError: If a number is out of range.
@@ -217,7 +220,8 @@ class Simulator:
         if self.on_progress:
             self.on_progress(SearchProgress("tracing"))
         model, global_states = self.model, global_states_of(self.shared, walk.key, walk.length)
-        for local in global_states[-1].locals:  # the walk may have ended because observe= raises
+        # If the walk ended because ``observe`` raised an exception, raise it again here.
+        for local in global_states[-1].locals:
             observation(model, local)
         path = _without_cycles(global_states[:-1] if walk.is_step_violation else global_states)
         goals = [_reaches(state) for state in path[1:]]
@@ -279,7 +283,10 @@ def _reaches(goal: GlobalState) -> Goal:
 
 
 def _violates(model: Model, goal: GlobalState) -> Goal:
-    """Match a step that raises, or that reaches ``goal`` and violates an action property."""
+    """Return a predicate that recognizes the violating step of a walk.
+
+    That step either raises an exception, or reaches ``goal`` and violates an action property.
+    """
     return lambda state, step: (
         step.outcome.error is not None
         or (step.target == goal and bool(violated_by_step(model, state, step)))

@@ -27,8 +27,10 @@ from paxiom.model_check.explore.engine.tracing import compose_state
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
 from paxiom.model_check.semantics.global_state import GlobalState
 
-MAX_OPTIONS = 1 << 10  # enabled steps that a walker can list before it must rescan
-INITIAL_INBOX_SIZE = 16  # messages
+# The capacity of a walker's list of enabled steps. If the chosen step does not fit in the list, the
+# walker enumerates the steps again to find it.
+MAX_OPTIONS = 1 << 10
+INITIAL_INBOX_SIZE = 16  # in messages
 SAMPLE_SIZE = 1 << 18  # entries in the hash table of sampled states
 MAX_EXACT = SAMPLE_SIZE // 2  # above this, the number of distinct states is an estimate
 
@@ -49,10 +51,13 @@ def is_fault(action: str) -> bool:
 
 
 class Fingerprints:
-    """Fingerprints of local states or messages, independent of the current tables."""
+    """Fingerprints of local states or messages, which do not change when the tables are reset."""
 
     def __init__(self, known: dict[Hashable, int], parity: int) -> None:
-        """Continue the numbering in ``known``; ``parity`` is 0 for states, 1 for messages."""
+        """Continue the numbering in ``known``.
+
+        ``parity`` is 0 for local states and 1 for messages.
+        """
         self.known, self.parity = known, parity
         self.fingerprints = np.zeros(256, np.uint64)
         self.count = 0
@@ -92,7 +97,11 @@ class WalkTables:
         self._register_new()
 
     def reset(self) -> "WalkTables":
-        """Return empty tables that keep the fingerprints, examples and handler call count."""
+        """Return empty tables to replace these.
+
+        They keep the fingerprints, the record of which ``@reachable`` properties were satisfied,
+        and the number of handler calls.
+        """
         fresh = WalkTables(
             self.tables.model, self.fault_one_in, self.locals.known, self._envelopes.known
         )
@@ -136,7 +145,8 @@ class WalkTables:
         for number in range(self.locals.count, len(tables.objects.locals)):
             slot = tables.objects.locals[number][0]
             if slot < nodes:
-                tables.native.component(slot, number, 0)  # for Walkers.words
+                # ``Walkers.words`` packs each local state as a component with an empty inbox.
+                tables.native.component(slot, number, 0)
         self.locals.extend(tables.objects.locals)
         self._envelopes.extend(tables.objects.envelopes)
         if not self.store.fits(tables.native.component_counts):
@@ -150,7 +160,7 @@ class WalkTables:
         self._weight_count = len(tables.objects.actions)
 
     def violated_at_start(self) -> list[int]:
-        """Return the indexes of the properties that the initial state violates."""
+        """Return the indices of the properties that the initial state violates."""
         _, words = self.store.pack(self.start)
         return [
             property_index
@@ -170,7 +180,7 @@ class WalkTables:
 class ViolatingWalk:
     """A walk whose last step or last state violates a property.
 
-    If the last step is the violation, ``property_index`` is -1 and the property is determined on
+    If the last step violates a property, ``property_index`` is -1 and the property is determined on
     replay. ``key`` seeds the walk's random choices.
     """
 
@@ -211,7 +221,7 @@ class WalkCoverage:
             self._actions = [larger(each, actions) for each in self._actions]
 
     def collect(self, actions: list[str]) -> None:
-        """Add up the counts by action name, because a reset renumbers the actions."""
+        """Accumulate the counts by action name, since resetting the tables renumbers actions."""
         for counts in self._actions:
             for number in np.flatnonzero(counts):
                 self.actions[actions[number]] += int(counts[number])
@@ -232,8 +242,9 @@ class WalkCoverage:
         """Return the number of distinct states seen, and whether it is exact.
 
         Up to MAX_EXACT states are counted exactly. Beyond that, the number is estimated from the
-        states whose fingerprints begin with k zero bits. The result does not depend on the order of
-        the states or on the number of workers.
+        states whose fingerprints begin with k zero bits, for the smallest k that leaves at most
+        MAX_EXACT of them. The result does not depend on the order of the states or on the number of
+        workers.
         """
         level = max(int(io[kernel.IO_LEVEL]) for io in self._io)
         states = np.unique(np.concatenate([sample[0] for sample in self._samples]))
@@ -339,7 +350,7 @@ class WalkBatch:
         self._resolve(worker_stats, stop)
 
     def _check(self) -> None:
-        """Record the violating walks; from now on, search only for shorter violations."""
+        """Record the violating walks, and lower the length limit to find only shorter ones."""
         walkers = self.walkers
         kept = np.arange(kernel.MAX_UNCHECKED) < walkers.unchecked[:, None]
         for property_index, position in self.shared.check_invariants(

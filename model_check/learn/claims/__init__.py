@@ -1,8 +1,8 @@
 """Common claims about consensus, each with a verdict and a command that demonstrates it.
 
-The claims are in this package's TOML files, one per topic. Each is a controlled experiment: ``run``
-demonstrates the verdict, and ``control``, which differs in the relevant respect, shows that the
-outcome could have been different.
+The claims are in this package's TOML files, one per topic. Each claim is backed by a controlled
+experiment: ``run`` demonstrates the verdict, and ``control``, which differs in the relevant
+respect, shows that the outcome could have been different.
 """
 
 from enum import StrEnum
@@ -34,13 +34,13 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     statement: str
     verdict: ClaimVerdict
     why: str
-    """The reason, which starts with the condition ("true if") or corrects the claim ("false")."""
+    """The reason. It gives the condition of a "true if" claim, or corrects a "false" one."""
     tutorial: str = ""
     """Where the tutorial makes the claim, if it does."""
     source: str = ""
     """Where to read more."""
     run: str
-    """The evidence: a command, without ``paxiom``."""
+    """The evidence: a command line, without the leading ``paxiom``."""
     shows: str
     """A substring of the output of ``run``."""
     control: str = ""
@@ -77,7 +77,7 @@ def read(path: Path) -> Topic:
     """Read a file of claims."""
     try:
         return msgspec.toml.decode(path.read_bytes(), type=Topic)
-    except msgspec.DecodeError as error:  # the message gives the claim's zero-based index
+    except msgspec.DecodeError as error:  # its message includes the claim's zero-based index
         raise ClaimError(f"{path.name}: {error}") from None
 
 

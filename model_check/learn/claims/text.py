@@ -1,4 +1,4 @@
-"""Claims about consensus as text."""
+"""The output of ``paxiom learn claims``."""
 
 from collections.abc import Iterable, Iterator
 
@@ -15,7 +15,7 @@ def topics_lines(topics: Iterable[Topic], width: int) -> Iterator[Text]:
         for claim in topic.claims:
             yield from _statement_lines(claim, width)
         yield Text()
-    yield from hang("", "paxiom learn claims NUMBER runs the evidence.", width)
+    yield from hang("", "To see the evidence for a claim, run `paxiom learn claims NUMBER`.", width)
 
 
 def claim_lines(claim: Claim, width: int) -> Iterator[Text]:
