@@ -1,9 +1,10 @@
-"""Converts values to JSON, and renders and diffs that JSON.
+"""Convert values to JSON, render that JSON as text, and compute differences.
 
 Everything is printed from its JSON form, so that a live trace and a saved one look the same:
 
 - None, booleans, numbers and strings are unchanged. A label is a string, as in Python.
-- A tuple is a list; ``{"$set": [...]}`` and ``{"$map": [[key, value], ...]}`` are sorted.
+- A tuple is a list. A set is ``{"$set": [...]}`` and a map is ``{"$map": [[key, value], ...]}``;
+  both are sorted.
 - ``{"$": "Ballot", "round": 1, "proposer": "n1"}`` is a dataclass or a named tuple. If its
   class defines ``__str__``, that text is stored under ``"$text"`` and printed in place of the
   fields.
@@ -41,9 +42,9 @@ class Change(TypedDict):
 
 MAX_NESTING = 200  # levels; well below Python's recursion limit
 LARGEST_INT = 2**53  # larger integers lose precision in other JSON parsers
-# a dataclass with at most this many fields is printed without their names
+# A dataclass with at most this many fields is printed without the field names.
 MAX_POSITIONAL_FIELDS = 3
-MAX_INLINE = 40  # characters; a longer value is compared field by field
+MAX_INLINE = 40  # a dataclass whose text has more characters is compared field by field
 UNQUOTED_STRING = re.compile(r"(?!(?:None|True|False)$)[^\W\d][\w.:@/-]*")
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
 
@@ -104,7 +105,7 @@ def _repr(value: object) -> str:
 
 
 def sort_key(value: Json) -> tuple[Any, ...]:
-    """Return a sort key for JSON forms: numbers by size, n2 before n10."""
+    """Return a sort key for a JSON form. Digits compare as numbers, so n2 precedes n10."""
     match value:
         case None:
             return (0,)
@@ -154,14 +155,14 @@ def read_json(content: bytes) -> Json:
 
 
 def _parse_finite(text: str) -> float:
-    """Reject NaN and Infinity, which Python accepts but JSON does not."""
+    """Parse a float; reject NaN and Infinity, which Python accepts but JSON does not."""
     if math.isfinite(number := float(text)):
         return number
     raise ValueError(f"{text[:20]} is not a JSON number, or too large")
 
 
 def _object_with_unique_keys(pairs: list[tuple[str, Json]]) -> dict[str, Json]:
-    """Build a JSON object; reject duplicate keys, of which json would silently keep the last."""
+    """Build a JSON object; reject duplicate keys, which ``json`` would silently overwrite."""
     members = dict(pairs)
     if len(members) < len(pairs):
         names = [name for name, _ in pairs]
@@ -180,7 +181,7 @@ def _members(value: Json) -> Iterable[Json]:
 
 
 def plain(text: str) -> str:
-    """Escape characters that a terminal might interpret: control, bidi and invisible ones."""
+    """Escape control, bidirectional and invisible characters, which a terminal may interpret."""
     if text.isprintable():
         return text
     return "".join(
@@ -194,7 +195,7 @@ def plain_lines(text: str) -> str:
 
 
 def short(value: Json) -> str:
-    """Return a JSON form as short, readable text on one line; accepts any JSON."""
+    """Return any JSON value as short, readable text on one line."""
     match value:
         case str():
             return (
@@ -291,7 +292,10 @@ def _same_class(before: dict[str, Json], after: dict[str, Json]) -> bool:
 
 
 def _is_atomic(before: dict[str, Json], after: dict[str, Json]) -> bool:
-    """Whether to report a change as one value: ballot 1.n1 -> 1.n2, not proposer n1 -> n2."""
+    """Whether to report a changed dataclass as a whole rather than field by field.
+
+    For example, "ballot 1.n1 -> 1.n2" is clearer than "proposer n1 -> n2".
+    """
     names = _field_names(after)
     if len(names) > MAX_POSITIONAL_FIELDS or len(short(after)) > MAX_INLINE:
         return False

@@ -1,4 +1,4 @@
-"""Models: a protocol, its bounded environment and the properties to check.
+"""A model consists of a protocol, its bounded environment and the properties to check.
 
 The environment consists of the network, the fault budget and the client requests. A verdict holds
 only under these assumptions, so every result prints them.
@@ -20,7 +20,7 @@ from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Kind, Property, Subject
 
 INTERFACES = (Protocol, LogProtocol, ByzantineProtocol)
-MAX_COUNT = 1_000_000  # the largest count in a model: far more than any search can handle
+MAX_COUNT = 1_000_000  # the limit on a model's numeric options; far more than any search needs
 
 
 class UserError(Exception):
@@ -89,8 +89,8 @@ class Network:
         lossy: Whether messages may be lost.
         drops: The maximum number of messages that a lossy network loses; None for no limit.
         capacity: A bound on the messages in flight to one node; steps that exceed it are pruned.
-            A duplicating network counts distinct messages, except that with temporal properties a
-            message that is resent after its delivery counts twice.
+            On a duplicating network, only distinct messages count. However, if the model has
+            temporal properties, a message that is resent after its delivery counts twice.
         senders: Whether messages carry their sender. If not, ``receive`` gets None as ``source``,
             and equal messages from different nodes are interchangeable.
         partitioned: Pairs of nodes between which every message is lost, in both directions.
@@ -149,7 +149,7 @@ class Network:
 class Ignored(Enum):
     """What an unordered network does after GST with a message that its receiver does not handle.
 
-    The receiver is either down or ignores the message.
+    This applies if the receiver is down, or if it ignores the message.
     """
 
     DISCARDED = "discarded"
@@ -170,7 +170,7 @@ class Status(Enum):
 class Fault:
     """A kind of fault: its names, and the status of a node after the fault."""
 
-    plural: str  # the field of Faults that limits it
+    plural: str  # the name of the field of Faults that limits this kind of fault
     label: str  # in an action's name: "receive Vote, crash"
     phrase: str  # in a trace: "n1 crashes"
     status: Status
@@ -232,7 +232,7 @@ FAULTS = tuple(Fault(each.name, *each.metadata["kind"]) for each in fields(Fault
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Requests:
-    """The client workload. Each request may arrive at any time, at :meth:`Protocol.request`.
+    """The client workload. A request may arrive at any time; :meth:`Protocol.request` handles it.
 
     Attributes:
         nodes: The nodes that receive requests.
@@ -292,13 +292,13 @@ class UnboundedRounds:
 
     Annotate the fields that hold rounds as :data:`~paxiom.Round`. To keep the network finite too, a
     new message replaces any message in flight that differs from it only in its rounds, and messages
-    that their receiver ignores are dropped. Both are forms of message loss, so set ``is_stale`` if
-    the protocol cannot tolerate loss.
+    that their receiver ignores are dropped. Both measures are forms of message loss, so set
+    ``is_stale`` if the protocol cannot tolerate loss.
 
     Attributes:
         current: Maps a node's state to its current round; any round that the node starts must be
             higher. Returns None for a node that never starts a round.
-        max_gap: Steps are pruned if a round exceeds the lowest current round by more than this.
+        max_gap: Steps are pruned if a round is more than this far above the lowest current round.
         period: If the round determines the leader, the number of rounds after which leaders repeat.
         is_stale: ``is_stale(state, message)`` returns whether a node that ignores the message now
             will ignore it forever. If given, only such stale messages are dropped.
@@ -427,7 +427,7 @@ class Monitor(ABC):
 
     """
 
-    checks_apply_order = False  # whether it receives the effect OutOfOrder
+    checks_apply_order = False  # whether the monitor receives the effect OutOfOrder
 
     @abstractmethod
     def initial(self) -> Hashable:
@@ -572,7 +572,7 @@ class Model:
 
     @property
     def adversary(self) -> ByzantineProtocol[Any, Any]:
-        """The protocol as a :class:`ByzantineProtocol`: it defines what Byzantine nodes send."""
+        """The protocol as a :class:`ByzantineProtocol`, which defines what Byzantine nodes send."""
         assert isinstance(self.protocol, ByzantineProtocol)
         return self.protocol
 
@@ -660,7 +660,7 @@ class Model:
 
     @property
     def bound_names(self) -> tuple[str, ...]:
-        """The names of all bounds: state constraints, the gap between rounds, network capacity."""
+        """The names of all bounds, including those on round gaps and on network capacity."""
         names = [bound.name for bound in self.bounds]
         names += [self.rounds.bound] if self.rounds else []
         return (*names, *([self.network.bound] if self.network.capacity is not None else []))
@@ -671,12 +671,12 @@ def reject_temporal(model: Model, method: str) -> None:
     for prop in model.temporal_properties:
         raise ModelError(
             f"model {model.name!r}: {prop.name!r} is a temporal property, which {method} cannot "
-            "check: use paxiom check, or remove the property"
+            "check: use `paxiom check`, or remove the property"
         )
     if model.after_gst:
         raise ModelError(
             f"model {model.name!r} has properties after GST, which {method} cannot check: use "
-            "paxiom check, or remove them"
+            "`paxiom check`, or remove them"
         )
 
 
@@ -724,7 +724,9 @@ def after_gst(
         ignored = Ignored.DISCARDED
     if not model.has_monitor:
         model = replace(model, monitor=changes.get("monitor", model.monitor))
-    unchecked: tuple[object, ...] = properties  # Model rejects what is not a property
+    unchecked: tuple[object, ...] = (
+        properties  # Model later rejects any item that is not a property
+    )
     reads_history = any(p.subject.reads_history for p in unchecked if isinstance(p, Property))
     is_fifo = model.network.delivery is Delivery.FIFO
     defaults: dict[str, Any] = {
@@ -753,14 +755,15 @@ def extended(
 ) -> Model:
     """Return ``model`` with its protocol rebuilt as the subclass ``protocol``.
 
-    The subclass inherits the field values, and ``extra_fields`` supplies its additional fields.
+    The new instance copies the old one's field values, and ``extra_fields`` supplies its additional
+    fields.
     """
     base: Any = model.protocol
     inherited = {each.name: getattr(base, each.name) for each in fields(base)}
     return replace(model, protocol=protocol(**inherited, **extra_fields))
 
 
-TUPLE_FIELDS = {  # field -> (the type of its items, the remedy for another type)
+TUPLE_FIELDS = {  # field -> (the type of its items, the advice if an item has the wrong type)
     "properties": (Property, "declare one with @always, @step or @reachable"),
     "bounds": (Bound, "write Bound(name, predicate)"),
     "expected_actions": (str, "specify an action, such as 'receive Vote'"),

@@ -195,8 +195,8 @@ class RequestMonitor(Monitor):
     """Records client requests, which may be retried, and their responses.
 
     A request and its retries are one call, completed by the first response. A different response to
-    a retry is recorded as another call. Every retry of a read-only request is another call, since
-    its result may legitimately differ.
+    a retry is recorded as another call. A retry of a read-only request is also a separate call,
+    since its result may legitimately differ.
     """
 
     def initial(self) -> linearizability.Calls:

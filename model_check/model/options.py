@@ -1,7 +1,7 @@
 """A model's command-line options, derived from the signature of its factory function.
 
 A parameter that is a number, a boolean, a string or an enum becomes an option of the same name. A
-dataclass of such fields (Network, Faults) becomes one option per field.
+dataclass with fields of these types, such as Network or Faults, becomes one option per field.
 """
 
 import inspect
@@ -65,7 +65,7 @@ class Option:
         return f"--{self.name}"
 
     def usage(self) -> str:
-        """Describe the option: its name, the values that it accepts, its default."""
+        """Describe the option: its name, the values that it accepts and its default."""
         if self.kind is bool:
             return f"{self} / --no-{self.name}" if self.default is True else str(self)
         metavar = self.kind.__name__.upper()
@@ -158,7 +158,7 @@ def _option_type(hint: object, default: object) -> tuple[type | None, bool]:
 def parse_options(
     owner: str, options: Sequence[Option], args: Sequence[str]
 ) -> dict[Option, object]:
-    """Parse the options of a model; ``owner`` is its name in error messages."""
+    """Parse the options of a model; ``owner`` names the model in error messages."""
     values = {}
     remaining = list(args)
     while remaining:
@@ -183,7 +183,11 @@ def parse_options(
 
 
 def _find_option(owner: str, options: Sequence[Option], name: str) -> tuple[Option, bool | None]:
-    """Return the named option, and True for a flag --x, False for --no-x, or else None."""
+    """Return the option with this name, and the value that the name implies.
+
+    The implied value is True for a flag ``--x``, False for ``--no-x``, and None for an option that
+    is not boolean.
+    """
     spelled = name.replace("_", "-")
     for option in options:
         if spelled == option.name:
@@ -206,7 +210,7 @@ def arguments(values: Mapping[Option, object]) -> dict[str, object]:
 
 
 def option_values(values: Mapping[Option, object]) -> dict[str, Any]:
-    """Return options as JSON, by their names on the command line."""
+    """Return the options' values as JSON, keyed by their command-line names."""
     return {
         option.name: value.value if isinstance(value, Enum) else value
         for option, value in values.items()
@@ -214,7 +218,7 @@ def option_values(values: Mapping[Option, object]) -> dict[str, Any]:
 
 
 def option_args(options: Mapping[str, object]) -> list[str]:
-    """Return command-line arguments for the result of :func:`option_values`."""
+    """Convert the result of :func:`option_values` back to command-line arguments."""
     return [
         f"--{name}={str(value).lower() if value is None or isinstance(value, bool) else value}"
         for name, value in options.items()

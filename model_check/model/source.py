@@ -1,4 +1,4 @@
-"""Where classes and methods are defined, and which methods a class overrides.
+"""Find where classes and methods are defined, and which methods a class overrides.
 
 A *rule* is a method or field of a protocol that a mutant can override.
 """
@@ -67,7 +67,10 @@ def overrides(kind: type) -> Iterator[Override]:
 
 
 def rule_description(protocol: type, name: str) -> str:
-    """Return a rule's docstring; for a field, the sentences about it in the class docstring."""
+    """Return the docstring of a rule.
+
+    If the rule is a field, return the sentences of the class docstring that mention it.
+    """
     rule = getattr(protocol, name, None)
     if inspect.isfunction(rule):
         text = inspect.getdoc(rule) or ""
@@ -84,7 +87,10 @@ def overridden(kind: type) -> list[str]:
 
 
 def location_of_rules(protocol: type, root: Path) -> SourceLocation | None:
-    """Locate the rule that a protocol overrides if there is exactly one, otherwise its class."""
+    """Locate the rule that ``protocol`` overrides.
+
+    If it overrides no rule or several, locate the class itself.
+    """
     names = overridden(protocol)
     rule = vars(protocol)[names[0]] if len(names) == 1 else protocol
     return location_of(rule, root) or location_of(protocol, root)

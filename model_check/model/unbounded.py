@@ -1,4 +1,4 @@
-"""Removes the bounds that exist only to keep a state space small."""
+"""Remove the bounds that exist only to keep a state space small."""
 
 from dataclasses import replace
 

@@ -1,12 +1,13 @@
 """Check by state-space search how many crash-stop failures a protocol tolerates.
 
 From every state reachable within the bounds with at most f crashed nodes, the check tries to
-construct an execution that decides: messages in flight are delayed or lost, and the remaining nodes
-take turns to campaign, time out and receive requests. The bounds do not apply to that execution.
+construct an execution that reaches a decision. In that execution, messages in flight are delayed or
+lost, and the remaining nodes take turns to campaign, time out and receive requests. The bounds do
+not apply to it.
 
-On unordered channels, that execution simply delays the messages in flight. On FIFO channels, as in
-Zab, they must be lost instead. The model allows any message to be lost, since connections can be
-closed and reopened.
+On unordered channels, the messages in flight are simply delayed. On FIFO channels, as in
+Zab, they must be lost instead. Zab's model allows any message to be lost, since its connections can
+be closed and reopened.
 """
 
 from collections.abc import Hashable, Iterator, Sequence
@@ -33,8 +34,9 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.targets.search import SearchOptions, search
 from paxiom.spec.property import Property, Subject, always
 
-TURNS = 2  # attempts to lead, per node: a node may need its first attempt just to catch up
-MAX_STATES = 20_000  # limit of the search that confirms that a state is stuck
+# How many times each node tries to become leader. Its first attempt may serve only to catch up.
+TURNS = 2
+MAX_STATES = 20_000  # the state limit when searching to confirm that no decision is reachable
 
 
 class ToleranceRecord(Struct, frozen=True, kw_only=True):
@@ -78,7 +80,11 @@ def explore_tolerance(
 def _models(
     protocols: Sequence[ProtocolRecord], faults: int, rounds: int
 ) -> Iterator[tuple[str, Model]]:
-    """For each f, yield the minimal cluster, then variants with a fault added or a node removed."""
+    """Yield three models for each protocol and each number of faults f.
+
+    The first is the smallest cluster that tolerates f faults. The second has one more fault, and
+    the third has one node fewer.
+    """
     for protocol in protocols:
         make = PROTOCOLS[protocol.name].model
         for tolerated, min_nodes in enumerate(protocol.nodes_for_faults[:faults], 1):
@@ -144,7 +150,7 @@ def _with_decision_property(compared: ComparedProtocol, model: Model) -> Model:
 def _is_stuck(compared: ComparedProtocol, model: Model, trace: Trace) -> bool:
     """Whether no decision is reachable from the end of ``trace``, within bounds."""
     last = trace.steps[-1].target if trace.steps else trace.initial
-    assert last is not None, "an invariant is violated in a state"
+    assert last is not None, "a counterexample to an invariant ends in a state"
     undecided = replace(
         model, monitor=Decisions(compared.decision_effect), properties=(nothing_is_decided,)
     )
@@ -159,7 +165,7 @@ class Decisions(Monitor):
     decision_effect: type[Effect]
 
     def initial(self) -> bool:
-        """Start without a decision."""
+        """Return False: nothing is decided initially."""
         return False
 
     def watches(self, event: MonitorEvent) -> bool:

@@ -14,7 +14,11 @@ MAX_FAULTS = 3
 
 
 class MeasuredCost(Struct, frozen=True):
-    """The distinct message delay counts over all sizes n, and the message count as a polynomial."""
+    """The cost of an operation, measured at several cluster sizes.
+
+    ``delays`` lists the distinct numbers of message delays that were measured. ``messages`` is the
+    number of messages, as a polynomial in the cluster size n.
+    """
 
     delays: list[int | None]
     messages: str
@@ -25,7 +29,7 @@ class ProtocolRecord(Struct, frozen=True, kw_only=True):
 
     name: str
     fault: str
-    nodes_for_faults: list[int | None]  # the fewest nodes for 1, 2 and 3 faults
+    nodes_for_faults: list[int | None]  # the fewest nodes that tolerate 1, 2 and 3 faults
     value: MeasuredCost  # deciding one value
     leader: MeasuredCost | None  # an election, if the protocol has leaders
     change: MeasuredCost | None  # failover: from a leader's crash to the next decision
@@ -33,7 +37,10 @@ class ProtocolRecord(Struct, frozen=True, kw_only=True):
 
 
 def polynomial(points: Mapping[int, int]) -> str:
-    """Format the quadratic through all points, as in "n²+3n-7", or return "irregular"."""
+    """Format the quadratic that fits all points, as in "n²+3n-7".
+
+    Returns "irregular" if there is no such polynomial.
+    """
     sizes, counts = list(points), list(points.values())
     coefficients = np.polyfit(sizes, counts, 2).round(6)
     if not np.allclose(np.polyval(coefficients, sizes), counts):

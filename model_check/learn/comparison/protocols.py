@@ -43,8 +43,8 @@ class ComparedProtocol:
     """A protocol whose costs are measured. If it has a ``model``, it is also model-checked.
 
     ``election_timers`` returns the timers that running nodes must fire to elect a given node.
-    ``starts_with_leader`` is set if the first node leads from the start, and ``proposes_itself`` if
-    it proposes a value without a client request.
+    ``starts_with_leader`` is set if the first node leads from the start, and ``proposes_itself`` is
+    set if that node proposes a value without a client request.
     """
 
     make: Callable[[Nodes], Protocol[Any, Any]]
@@ -66,7 +66,7 @@ class ComparedProtocol:
         return execution, execution.fire(self.election_timers(names[0], names), names[0], Lead)
 
     def decide(self, count: int, stopped: int = 0) -> Measurement:
-        """Decide one value, under a leader if the protocol has one."""
+        """Measure the cost of deciding one value, after electing a leader if one is needed."""
         execution, _ = self.elect(count, stopped)
         if self.proposes_itself:
             return execution.boot(node_ids(count)[0], self.decision_effect)
@@ -109,7 +109,7 @@ class ComparedProtocol:
 
 
 def _flexible(nodes: Nodes) -> MultiPaxos:
-    """Return Flexible Multi-Paxos with phase 1 quorums of n - 1 nodes and phase 2 quorums of 2."""
+    """Return Flexible Multi-Paxos with quorum sizes n - 1 (phase 1) and 2 (phase 2)."""
     phase1, phase2 = Threshold(nodes, len(nodes) - 1), Threshold(nodes, 2)
     return MultiPaxos(nodes=nodes, phase1=phase1, phase2=phase2)
 

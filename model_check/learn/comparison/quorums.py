@@ -1,4 +1,4 @@
-"""Quorum systems side by side: intersection and fault tolerance.
+"""Compare quorum systems by their intersection properties and their fault tolerance.
 
 All figures come from enumerating every set of nodes, not from formulas.
 """
@@ -25,7 +25,10 @@ MAX_NODES = 9  # with more nodes, enumerating all subsets is slow
 
 
 def _grid(nodes: Nodes) -> tuple[Nodes, ...] | None:
-    """Arrange nodes in a grid that is as square as possible; None if their count is 1 or prime."""
+    """Arrange the nodes in a grid that is as square as possible.
+
+    Returns None if the number of nodes is 1 or a prime.
+    """
     count = len(nodes)
     rows = max((n for n in range(2, count) if n * n <= count and not count % n), default=None)
     if rows is None:
@@ -61,13 +64,16 @@ SYSTEMS: Mapping[str, Callable[[Nodes], QuorumPair | None]] = {
 class QuorumRecord(Struct, frozen=True):
     """The fault tolerance and intersection of a quorum system at one cluster size."""
 
-    read_tolerance: int  # crashes tolerated in the worst case
+    read_tolerance: int  # the number of crashes that reads tolerate in the worst case
     write_tolerance: int
     counterexample: tuple[list[str], list[str]] | None  # quorums that fail to intersect
 
 
 def quorum_systems(max_nodes: int) -> dict[str, list[QuorumRecord | None]]:
-    """Describe each system for 1 to ``max_nodes`` nodes; None at sizes where it is undefined."""
+    """Describe each quorum system for 1 to ``max_nodes`` nodes.
+
+    An entry is None if the system is undefined at that size.
+    """
     return {
         name: [_record(make(node_ids(count))) for count in range(1, max_nodes + 1)]
         for name, make in SYSTEMS.items()

@@ -21,19 +21,20 @@ READ = "read"
 
 @dataclass(frozen=True, kw_only=True)
 class ReadMethod:
-    """A way to serve reads; ``server_index`` selects the serving node, and node 0 leads."""
+    """A way to serve reads. Node ``server_index`` serves them, and node 0 is the leader."""
 
     make: Callable[..., Raft]
     response_effect: type[Effect] = Reply
     server_index: int = 0
 
     def measure(self, count: int) -> tuple[Measurement, int]:
-        """Return the cost of the second of two reads, and how many nodes write to disk."""
+        """Return the cost of the second of two reads, and the number of disks that it writes to."""
         names = node_ids(count)
         execution = Lockstep.booted(self.make(nodes=names, quorum=majority(names)))
         execution.fire({names[0]: Timer.ELECTION}, names[0], Lead)
         execution.read(names[self.server_index], READ, self.response_effect)
-        execution.fire({names[0]: Timer.HEARTBEAT}, None, Apply)  # followers learn the commit index
+        # Send a heartbeat, so that the followers learn the commit index.
+        execution.fire({names[0]: Timer.HEARTBEAT}, None, Apply)
         before = _disks(execution)
         measurement = execution.read(names[self.server_index], READ, self.response_effect)
         return measurement, sum(before[node] != disk for node, disk in _disks(execution).items())

@@ -16,9 +16,10 @@ from paxiom.impl.protocol import Effect, Protocol, Send, Step
 
 @dataclass(frozen=True, slots=True)
 class Measurement:
-    """The message ``delays`` until an awaited effect, and the ``messages`` sent until quiescence.
+    """The latency and the message count of one operation.
 
-    ``delays`` is None if the effect never happened.
+    ``delays`` is the number of message delays until the awaited effect happens, or None if it never
+    does. ``messages`` is the number of messages sent until none is in flight.
     """
 
     delays: int | None
@@ -85,7 +86,10 @@ class Lockstep:
     def _run(
         self, steps: list[tuple[NodeId, Step[Any]]], at: NodeId | None, awaited: type[Effect]
     ) -> Measurement:
-        """Count rounds until the awaited effect happens at ``at``, or at any node."""
+        """Execute ``steps``, and deliver messages in rounds until none is in flight.
+
+        The effect is awaited at the node ``at``, or at any node if ``at`` is None.
+        """
         in_flight: list[tuple[NodeId, NodeId, Hashable]] = []
         effects: list[tuple[NodeId, Effect]] = []
         for node, step in steps:
@@ -116,7 +120,10 @@ class Lockstep:
     def _execute(
         self, node: NodeId, step: Step[Any]
     ) -> tuple[list[tuple[NodeId, NodeId, Hashable]], list[tuple[NodeId, Effect]]]:
-        """Execute a step and its messages to self; return outgoing messages and all effects."""
+        """Execute a step, and deliver the messages that the node sends to itself.
+
+        Returns the messages to other nodes, and all effects.
+        """
         queue, in_flight, effects = [step], [], []
         while queue:
             step = queue.pop(0)

@@ -16,7 +16,7 @@ DECISION_LEGEND = (
     "that received the request learns the decision; the client's request and the reply add two "
     "more. Every message between nodes is counted. The cluster sizes are the smallest that decide "
     "a value with 1, 2 or 3 nodes down from the start; a Byzantine protocol must also be designed "
-    "to tolerate that many faults. Safety is not checked here: use paxiom check."
+    "to tolerate that many faults. Safety is not checked here: use `paxiom check`."
 )
 ELECTION_LEGEND = (
     "Counting starts when a node campaigns or detects the leader's failure, so timeouts are not "
@@ -91,7 +91,7 @@ def reads_lines(reads: Sequence[ReadRecord], width: int) -> Iterator[Text]:
 def tolerance_lines(
     explored: Mapping[str, Sequence[ToleranceRecord]], width: int
 ) -> Iterator[Text]:
-    """Yield a line for each search, in red if it contradicts the measurements."""
+    """Yield a line for each search; it is red if the verdict contradicts the measurements."""
     rows = [(name, each) for name, searches in explored.items() for each in searches]
     yield from table(
         ("explored", "nodes", "faults", "result"),
@@ -117,7 +117,7 @@ def _outcome(search: ToleranceRecord) -> str:
 def quorums_lines(
     systems: Mapping[str, Sequence[QuorumRecord | None]], width: int
 ) -> Iterator[Text]:
-    """Yield a table of quorum systems by cluster size, then examples of failed intersection."""
+    """Yield a table of quorum systems by cluster size, then quorums that fail to intersect."""
     sizes = range(1, max(map(len, systems.values())) + 1)
     yield Text("Crashes tolerated, in the worst case", HEAD)
     headers = ("nodes", *map(str, sizes))

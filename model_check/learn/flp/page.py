@@ -1,7 +1,7 @@
 """An interactive HTML page of a protocol's state graph, coloured by valency.
 
-In the data for flp.js, the last two states stand for all states that have decided 0 and all that
-have decided 1::
+The script flp.js reads data in the format below. The last two entries of ``states`` are special:
+one stands for all states in which 0 is decided, and the other for all in which 1 is decided::
 
     {"nodes": ["n1", ...],
      "states": [{"can": "0 or 1", "depth", "nodes": ["round 1: reports 0", ...],

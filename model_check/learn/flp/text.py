@@ -39,7 +39,7 @@ def description(valency: ValencyMap, state: int, action: Any, to: int) -> str:
 
 
 def flp_lines(maps: list[ValencyMap], with_coin: ValencyMap, width: int) -> Iterator[Text]:
-    """Illustrate the theorem; ``maps`` has one entry for each choice of inputs."""
+    """Illustrate the FLP theorem; ``maps`` has one entry for each choice of inputs."""
     yield Text("Ben-Or's protocol without its coin, among n1, n2 and n3", HEAD)
     yield Text()
     yield from table(

@@ -2,9 +2,9 @@
 
 Source: Fischer, Lynch and Paterson, "Impossibility of Distributed Consensus with One Faulty
 Process", JACM 1985 (cited as FLP). A state is *bivalent* if both decisions are still reachable.
-Some initial state is bivalent (lemma 2), and from a bivalent state, any message can be delivered so
-that the state after it is bivalent again (lemma 3). Hence some behaviour delivers every message and
-never decides.
+Some initial state is bivalent (lemma 2), and from a bivalent state, any message can be delivered,
+possibly after other steps, in such a way that the resulting state is bivalent again (lemma 3).
+Hence some behaviour delivers every message and never decides.
 
 There are three nodes, and behaviours are explored up to the first decision. Without the coin, no
 other bound is needed. With the coin, two nodes may keep tossing it forever while the third is
@@ -94,8 +94,9 @@ class ValencyMap:
     def stays_bivalent(self, node: NodeId) -> frozenset[int]:
         """Return the bivalent states from which a step of ``node`` can preserve bivalence.
 
-        Other nodes may move first. This covers every message that ``node`` could receive (FLP,
-        lemma 3): either the message triggers the step, or it arrives later and has no effect.
+        Other nodes may take steps first. Considering the steps of ``node`` covers every message
+        that ``node`` could receive (FLP, lemma 3): either the message triggers the step, or it
+        arrives later and has no effect.
         """
         predecessors = {
             state
@@ -126,19 +127,22 @@ class ValencyMap:
 
     @cached_property
     def will_decide(self) -> frozenset[int]:
-        """The undecided states from which every fair scheduler decides with probability 1."""
+        """The undecided states that lead to a decision with probability 1 under fair scheduling."""
         trapped = set[int]().union(*fair_end_components(self.graph, self.undecided))
         return self.undecided - graphs.states_reaching(self.graph, trapped)
 
 
 def acting_node(action: Any) -> NodeId:
-    """Return the node that takes an action, given as (source, node, message) or (node, event)."""
+    """Return the node that takes ``action``.
+
+    An action is either a tuple (source, node, message) or a tuple (node, event).
+    """
     node: NodeId = action[1] if isinstance(action[1], NodeId) else action[0]
     return node
 
 
 def fair_end_components(graph: Graph, region: AbstractSet[int]) -> list[set[int]]:
-    """Return the fair end components of ``region``: the SCCs a fair scheduler can stay in.
+    """Return the fair end components of ``region``: SCCs that a fair scheduler can stay in.
 
     The scheduler chooses who tosses a coin, but not the outcome. A toss that may leave its SCC
     therefore cannot be used to stay in it, and such tosses are removed until a fixed point is
@@ -187,7 +191,7 @@ def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, max_gap: int
 
 
 def until_decided(protocol: type[BenOr], *, max_gap: int) -> Model:
-    """Return a model of three nodes with unbounded rounds that ends at the first decision."""
+    """Return a three-node model with unbounded rounds, cut off at the first decision."""
     return replace(
         ben_or(protocol=protocol),
         symmetry=(),
@@ -197,7 +201,7 @@ def until_decided(protocol: type[BenOr], *, max_gap: int) -> Model:
 
 
 def is_stale(node: Node, message: Report | Proposal) -> bool:
-    """Whether ``message`` is stale: ``node`` has finished the phase that it belongs to."""
+    """Whether ``node`` has finished the phase that ``message`` belongs to."""
     return message.round < node.round or (
         message.round == node.round and node.awaits is not Awaited.REPORTS
     )

@@ -30,7 +30,7 @@ MessageTree = tuple[Any, ...]  # a tree of Relay, flattened only for a counterex
 
 
 class TraitorMessage(Struct, frozen=True):
-    """A traitor's message: an order and its claimed relay chain, latest first."""
+    """A traitor's message: an order and its claimed relay chain, most recent sender first."""
 
     by: str
     to: str
@@ -42,9 +42,9 @@ class TraitorStrategy(Struct, frozen=True):
     """A strategy of the traitors that violates an interactive consistency condition."""
 
     traitors: list[str]
-    order: Order | None  # of a loyal commander
+    order: Order | None  # the commander's order; None if the commander is a traitor
     messages: list[TraitorMessage]
-    obeyed: dict[str, Order]  # by loyal lieutenants
+    obeyed: dict[str, Order]  # the order that each loyal lieutenant obeys
 
     @property
     def violation(self) -> str:
@@ -57,7 +57,7 @@ class TraitorStrategy(Struct, frozen=True):
 def winning_strategy(
     count: int, traitors: int, rounds: int, *, signed_messages: bool
 ) -> TraitorStrategy | None:
-    """Return a strategy with which ``traitors`` of ``count`` generals succeed, or None.
+    """Return a winning strategy for ``traitors`` traitors among ``count`` generals, or None.
 
     Lieutenants are symmetric, so there are only two cases: a loyal commander and a traitorous one.
     """
@@ -101,7 +101,7 @@ def _oral_outcomes(
 def _deviations(
     rounds: int, generals: Generals, order: Order, messages: MessageTree
 ) -> Iterator[Relay]:
-    """Keep only the messages that deviate from the protocol, and the commander's orders."""
+    """Yield the traitors' messages that deviate from the protocol or come from the commander."""
     script = {(chain, to): order for chain, to, order in _flatten(messages)}
     deviations: list[Relay] = []
 
@@ -155,7 +155,7 @@ def _add_votes(
     loyal: list[NodeId],
     relayer: NodeId,
 ) -> dict[tuple[int, ...], MessageTree]:
-    """Add the orders that one lieutenant relays to the vote counts, in every combination."""
+    """Combine each tuple of vote counts with each outcome of ``relayer``'s OM instance."""
     totals: dict[tuple[int, ...], MessageTree] = {}
     for counts, messages in attack_votes.items():
         for outcome, relayed_messages in relayed.items():
@@ -203,7 +203,11 @@ class _Forger:
             self.letters = {(each, generals[:1]) for each in Order}
 
     def forge(self, signatures: int, post: Deliveries, held: KnownOrders) -> Deliveries:
-        """Send orders that carry ``signatures`` signatures to lieutenants who lack those orders."""
+        """Return the signed orders that the traitors send in this round.
+
+        Each carries ``signatures`` signatures, and goes to a lieutenant who does not yet hold that
+        order. The script decides which of the possible messages are sent.
+        """
         self.letters.update(letter for to, letter in post if to in self.traitors)
         self.letters |= {
             (order, (*names, by))

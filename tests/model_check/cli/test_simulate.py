@@ -188,4 +188,4 @@ model = paxos(nodes=3, ballots=3)
 def test_a_temporal_property_is_referred_to_check(paxiom: Run) -> None:
     target = f"{write('mine.py', FOR_EVER)}:polite"
 
-    assert "use paxiom check" in refused(paxiom("simulate", target))
+    assert "use `paxiom check`" in refused(paxiom("simulate", target))
