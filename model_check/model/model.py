@@ -724,9 +724,7 @@ def after_gst(
         ignored = Ignored.DISCARDED
     if not model.has_monitor:
         model = replace(model, monitor=changes.get("monitor", model.monitor))
-    unchecked: tuple[object, ...] = (
-        properties  # Model later rejects any item that is not a property
-    )
+    unchecked: tuple[object, ...] = properties  # Model later rejects items of any other type
     reads_history = any(p.subject.reads_history for p in unchecked if isinstance(p, Property))
     is_fifo = model.network.delivery is Delivery.FIFO
     defaults: dict[str, Any] = {

@@ -1,9 +1,10 @@
-"""The built-in protocols: one package each, with its models, refinement mapping and mutants.
+"""The built-in protocols. Each has a package with its models, refinement mapping and mutants.
 
 To add a protocol, list it here. No other file needs to change.
 """
 
-# The module of each built-in model; it defines a function with the name of the model.
+# Maps the name of each built-in model to a module, which defines a function of the same name (with
+# underscores for hyphens).
 MODELS = {
     "ben-or": "ben_or.model",
     "generals": "generals.model",
@@ -37,7 +38,7 @@ MODELS = {
     "zyzzyva": "zyzzyva.model",
 }
 
-# The modules with mutants, in the order of ``paxiom bugs``.
+# The modules with mutants, in the order in which ``paxiom bugs`` lists them.
 BUGS = (
     "paxos.bugs",
     "multi_paxos.bugs",

@@ -33,8 +33,8 @@ class Bug:
         slow: Whether the search at ``found_at`` takes more than ten seconds on one core.
         examples: The number of Hypothesis examples within which random testing with seed 1 finds
             the bug. It is at least three times the largest number needed in trials with three
-            seeds. The trials ran both with and without Hypothesis's use of constants from local
-            source code.
+            seeds. Hypothesis can draw constants from local source code; the trials ran both
+            with and without that feature.
         random_miss: For a bug that random testing misses: the number of examples tried and, if
             known, the reason for the miss.
     """
@@ -55,7 +55,7 @@ class Bug:
 
     @property
     def title(self) -> str:
-        """The first line of the mutant's docstring: what goes wrong."""
+        """The first line of the mutant's docstring, which says what goes wrong."""
         doc = self.protocol.__doc__ or ""
         return doc.strip().split("\n")[0].removeprefix(f"{self.number}: ")
 

@@ -2,8 +2,8 @@
 
 Deciding a block takes four views, and some bugs need seven, which is too deep to explore message by
 message. The model therefore has a single node that holds all honest replicas and runs the
-protocol's real handlers on them. Its steps are what a Byzantine leader can achieve in one view with
-the signatures of all Byzantine replicas.
+protocol's real handlers on them. The node's steps are the actions that a Byzantine leader can take
+in one view, using the signatures of all Byzantine replicas.
 
 The abstraction is sound for safety. A replica votes in increasing views, and its vote depends only
 on certificates of earlier views, so the steps of any behaviour can be sorted by view. A view has at
@@ -45,7 +45,7 @@ class ChainedState:
 
 @dataclass(frozen=True, slots=True)
 class ProposeTo:
-    """The leader sends a proposal to the replicas at the indexes ``places``."""
+    """The leader sends a proposal to the replicas whose indices are in ``places``."""
 
     block: Block
     places: tuple[int, ...]
@@ -65,10 +65,14 @@ class Execute(Effect):
 
 
 class ExecutionMonitor(LogMonitor):
-    """Unpacks Execute: the replicas share a node, but each has its own state machine."""
+    """Records the effects inside each Execute effect.
+
+    The replicas share one node, but each has its own state machine, so the order of applied blocks
+    is checked separately for each replica.
+    """
 
     def watches(self, event: MonitorEvent) -> bool:
-        """Watch Execute, the only effect."""
+        """Watch every effect; the node emits only Execute."""
         return isinstance(event, Emitted)
 
     def record(self, history: Hashable, event: MonitorEvent) -> LogHistory:
@@ -124,7 +128,10 @@ class ChainedViews(Protocol[ChainedState, Never]):
             yield from (ProposeTo(block, indexes) for indexes in distinct.values())
 
     def fire(self, state: ChainedState, timer: Hashable) -> Step[ChainedState]:
-        """Deliver a proposal to some replicas. End the view on a certificate or on ``Skip``."""
+        """Deliver a proposal to some replicas, or skip the view.
+
+        The view also ends if the proposal gets enough votes for a certificate.
+        """
         if not isinstance(timer, ProposeTo):
             return Step(self.next_view(state))
         steps = [
@@ -144,7 +151,7 @@ class ChainedViews(Protocol[ChainedState, Never]):
 
     @property
     def votes_needed(self) -> int:
-        """The number of honest votes that form a certificate together with all Byzantine votes."""
+        """The number of honest votes needed for a certificate if all Byzantine replicas vote."""
         nodes, faulty = self.protocol.nodes, self.protocol.tolerates
         counts = range(len(nodes) - faulty + 1)
         return next(each for each in counts if self.protocol.is_certificate(nodes[: each + faulty]))
@@ -163,7 +170,8 @@ def on_proposal(protocol: ChainedHotStuff, replica: Replica, block: Block) -> St
     """Return a replica's step on receiving a proposal."""
     step = protocol.receive(replica, protocol.leader(block.view), Proposal(block))
     assert step is not None
-    # Reset ``prepared`` to merge states: only an honest leader reads it, and no leader is honest.
+    # Only an honest leader reads ``prepared``, and no leader is honest. Reset it, so that states
+    # that differ only in this field are merged.
     return Step(replace(step.state, prepared=GENESIS), step.effects)
 
 
@@ -178,7 +186,7 @@ def decisions(step: Step[Replica]) -> list[Effect]:
 
 
 def canonical(replicas: Iterable[Replica]) -> tuple[Replica, ...]:
-    """Sort replicas by view, lock and decision, to canonicalise the state."""
+    """Sort replicas by view, lock and decision, to canonicalize the state."""
 
     def sort_key(replica: Replica) -> tuple[int | tuple[int, ...], ...]:
         blocks = (replica.locked, replica.decided)
@@ -192,8 +200,8 @@ def hotstuff_chained(
 ) -> Model:
     """Chained HotStuff with Byzantine leaders.
 
-    Checks state machine safety. As many replicas are Byzantine as the protocol tolerates, and they
-    lead every view. Source: Yin et al., HotStuff, PODC 2019, section 5.
+    Checks state machine safety. The number of Byzantine replicas is the maximum that the protocol
+    tolerates, and they lead every view. Source: Yin et al., HotStuff, PODC 2019, section 5.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.

@@ -1,11 +1,12 @@
 """Liveness of basic HotStuff, abstracted to one step per view, with honest leaders in rotation.
 
 The model has a single node that holds all honest replicas and runs the protocol's real handlers on
-them. They enter each view together. Byzantine replicas promptly send a NewView that reports no
-block, so the leader can reach a quorum without hearing from every honest replica. They also delay
-their votes, completing a certificate so late that some replicas time out before they receive it.
+them. The honest replicas enter each view together. Byzantine replicas promptly send a NewView that
+reports no block, so the leader can reach a quorum without hearing from every honest replica.
+Byzantine replicas also delay their votes, which can complete a certificate so late that some
+replicas time out before they receive it.
 
-Before GST all votes are late. After GST, messages between honest replicas arrive in time.
+Before GST, all votes are late. After GST, messages between honest replicas arrive in time.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -52,8 +53,8 @@ class ViewState:
 class ViewSchedule:
     """The schedule of one view. The leader proposes once it has NewView messages from ``heard``.
 
-    If votes are late, ``seen`` gives the number of certificates that each other honest replica
-    receives before it times out.
+    If votes are late, ``seen`` gives, for each honest replica except the leader, the number of
+    certificates that it receives before it times out.
     """
 
     number: Round
@@ -80,7 +81,10 @@ class BasicViews(Protocol[ViewState, Never]):
         """Do nothing: messages are delivered inside ``run_view``, not by the network."""
 
     def timers(self, state: ViewState) -> Iterable[ViewSchedule]:
-        """Enumerate one schedule per distinct outcome of the view, until a block is decided."""
+        """Return one schedule for each distinct outcome of the view.
+
+        There are no schedules once a block has been decided.
+        """
         if has_decided(state):
             return ()
         return {
@@ -90,8 +94,8 @@ class BasicViews(Protocol[ViewState, Never]):
     def schedules(self, state: ViewState) -> Iterator[ViewSchedule]:
         """Enumerate the leader's NewView quorums and, if votes are late, each replica's timeout.
 
-        A replica that receives every certificate decides, so in a late schedule each replica other
-        than the leader misses at least the last certificate.
+        A replica that receives every certificate decides, so in a schedule with late votes, each
+        replica other than the leader misses at least the last certificate.
         """
         protocol, prepared_blocks = self.protocol, prepared(state)
         nodes, phase, certificates = protocol.nodes, Phase.PREPARE, 1
@@ -192,7 +196,10 @@ def after_view(protocol: HotStuff, before: ViewState, replicas: list[Replica]) -
 
 
 def pruned(block: Block, held: AbstractSet[Block]) -> Block:
-    """Return ``block`` with only those ancestors that some replica holds as prepared or locked."""
+    """Return ``block`` without those of its ancestors that are not in ``held``.
+
+    ``held`` contains the prepared block and the locked block of every replica.
+    """
     if block.parent is None:
         return block
     ancestor = next((each for each in reversed(block.parent.branch) if each in held), GENESIS)
@@ -215,9 +222,9 @@ def hotstuff_liveness(
 ) -> Model:
     """Liveness of basic HotStuff over unbounded views.
 
-    Checks that a block is decided after GST. One step of the model is one view. As many replicas
-    are Byzantine as the protocol tolerates, and the honest ones lead in rotation. Source: Yin et
-    al., HotStuff, PODC 2019, section 4.4.
+    Checks that a block is decided after GST. One step of the model is one view. The number of
+    Byzantine replicas is the maximum that the protocol tolerates, and the honest replicas lead in
+    rotation. Source: Yin et al., HotStuff, PODC 2019, section 4.4.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
@@ -249,7 +256,7 @@ def hotstuff_liveness(
         rounds=UnboundedRounds(current=lambda each: each.view, choices=(ViewSchedule,)),
         assumptions=(
             f"{replicas.tolerates} of {nodes} replicas are Byzantine; the others lead in turn",
-            f"views before GST: {views_before_gst}; then only Byzantine replicas vote late",
-            "all honest replicas enter a view together, over any number of views",
+            f"views before GST: {views_before_gst}; after GST, only Byzantine replicas vote late",
+            "all honest replicas enter each view together; the number of views is unbounded",
         ),
     )

@@ -26,7 +26,8 @@ from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
 
 Votes = frozenset[Vote]
 ONE_SLOT = {"slots": 1, "value_count": 2}
-# A smaller state space: either node is a phase 1 quorum, and phase 2 needs both.
+# Two nodes give a smaller state space. Either node alone is a phase 1 quorum, and a phase 2 quorum
+# needs both.
 TWO_NODES = {"nodes": 2, "phase1": 1, **ONE_SLOT}
 CRASH, DISK_LOSS, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
 CLASSIC = "a classic error"
@@ -109,7 +110,7 @@ class MergesByPosition(MultiPaxos):
     found_at={**ONE_SLOT, "ballots": 1, "requests": 2, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="the Multi-Paxos counterpart of P08",
-    random_miss="a ballot must be used before and after a crash; not found in 180 examples",
+    random_miss="the same ballot must be used before and after a crash; not found in 180 examples",
 )
 class ForgetsBallots(MultiPaxos):
     """A leader forgets its ballots in a crash, and reuses one."""
@@ -180,7 +181,7 @@ class PreparesAfterLastDecision(MultiPaxos):
     found_at={**ONE_SLOT, "leaders": 2, "ballots": 3},
     missed_at={"ballots": 2},
     source="the Multi-Paxos counterpart of P02",
-    random_miss="one candidate must receive votes of two ballots; not found in 180 examples",
+    random_miss="one candidate must receive votes from two ballots; not found in 180 examples",
 )
 class AdoptsLowestVote(MultiPaxos):
     """A new leader adopts the command of the lowest vote reported in a slot."""

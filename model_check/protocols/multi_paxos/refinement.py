@@ -1,9 +1,9 @@
 """The refinement mapping from Multi-Paxos to the FlexibleMultiPaxos spec.
 
-It applies the mapping of Paxos to each slot. Slots are the spec's indexes, and the no-op is one of
-its values. ``prepared``, ``promised`` and ``left`` cover all slots at once. A ``decision`` is
-recorded when it is announced or applied. A step that proposes in or applies several slots maps to
-one action per slot.
+It applies the refinement mapping of Paxos to each slot. Slots are the spec's indexes, and the no-op
+is one of the spec's values. The relations ``prepared``, ``promised`` and ``left`` cover all slots
+at once. A ``decision`` is recorded when it is announced or applied. If a step proposes or applies
+commands in several slots, it maps to one action per slot.
 """
 
 from collections.abc import Hashable
@@ -63,7 +63,8 @@ class MultiPaxosMapping(RoundMapping):
             case Send(_, Decided(Vote(slot, _, command))) | Apply(slot, command):
                 round_number = self.chosen_in(history, command, slot)
                 return history | {Fact("decision", (slot, round_number, command))}
-            case Reply(value) if value is not None:  # writes and empty reads reply with None
+            # None is the reply to a write, and to a read of a register that was never written.
+            case Reply(value) if value is not None:
                 decided = {fact.arguments[-1] for fact in history if fact.relation == "decision"}
                 return history if value in decided else history | unknown(event.effect)
             case _:

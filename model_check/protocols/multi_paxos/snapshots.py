@@ -1,8 +1,8 @@
 """Multi-Paxos with snapshots, in a bounded environment.
 
 The state machine records the command of every slot, so the compacted decisions can be recovered
-from a snapshot. Properties observe a node with those decisions restored, which lets all properties
-of Multi-Paxos apply unchanged.
+from a snapshot. The observation of a node includes those decisions, so all properties of
+Multi-Paxos apply unchanged.
 """
 
 from collections.abc import Hashable
@@ -37,7 +37,7 @@ class SlotRecorder(Replicated):
 
 
 def observe_replica(node: Replica) -> spec.MultiPaxosMachine | Down:
-    """Return the part of a node that properties observe, with the decisions in its snapshot."""
+    """Return what properties observe of a node, including the decisions in its snapshot."""
     server = node.server
     assert isinstance(server, CompactedServer)
     observed = replica(server)
