@@ -1,4 +1,4 @@
-"""Runs of a cluster as traces, for ``paxiom trace show`` and the trace viewer."""
+"""Convert runs of a cluster to traces, for ``paxiom trace show`` and the trace viewer."""
 
 from bisect import bisect_left
 from collections import Counter
@@ -35,7 +35,7 @@ from paxiom.model_check.traces.recording import trace_document
 from paxiom.spec.properties.histories import Recorded, check_linearizability
 from paxiom.spec.property import Explanation, Subject, always
 
-MAX_STEPS = 300  # steps in a trace
+MAX_STEPS = 300  # the maximum length of a trace
 CRASH = next(fault for fault in FAULTS if fault.status is Status.DOWN and fault.keeps_disk)
 
 Note = Callable[[driver.Event | None, Step[Any]], object]
@@ -53,7 +53,7 @@ class NodeStep:
 
 
 def watch(node_driver: driver.Driver[Any], note: Note) -> None:
-    """Call ``note`` with each step of a node and the event that caused it (None for a restart)."""
+    """Call ``note`` with the triggering event (None for a restart) and the result of each step."""
     handle, restart, apply_step = node_driver.handle, node_driver.restart, node_driver.apply_step
     event: driver.Event | None = None
 
@@ -75,7 +75,7 @@ def watch(node_driver: driver.Driver[Any], note: Note) -> None:
 
 
 def checker_event(node: NodeId, event: driver.Event | None) -> Event:
-    """Convert a driver's event to the checker's."""
+    """Convert a runtime event to the corresponding event of the model checker."""
     match event:
         case driver.Receive(source, message):
             return Deliver(Envelope(source, node, message))
@@ -91,14 +91,14 @@ def checker_event(node: NodeId, event: driver.Event | None) -> Event:
 
 
 class Clients(Monitor):
-    """A monitor whose history, the clients' calls, is supplied from outside."""
+    """A monitor that records nothing itself: :func:`steps_until` supplies the clients' history."""
 
     def initial(self) -> tuple[Recorded, ...]:
-        """No calls."""
+        """Return the empty history."""
         return ()
 
     def watches(self, event: MonitorEvent) -> bool:
-        """No event at a node changes the history."""
+        """Return False, because no event at a node changes the history."""
         return False
 
     def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
@@ -110,7 +110,7 @@ class Clients(Monitor):
 
 
 def trace_of(cluster: Cluster, recorder: Recorder, node_steps: Sequence[NodeStep]) -> TraceDocument:
-    """Return a trace of the last steps up to the first response that is not linearizable."""
+    """Return a trace that ends at the first response that makes the history non-linearizable."""
     violation = recorder.check().violation
     assert violation, "the history is linearizable"
     calls = [call for call in recorder.calls.values() if call.key == violation.impossible.key]
@@ -192,7 +192,7 @@ def sent_before(node_steps: Sequence[NodeStep]) -> Counter[Envelope]:
 
 
 def relevant(node_steps: Sequence[NodeStep], start: Mapping[NodeId, LocalState]) -> list[NodeStep]:
-    """Drop steps that change no state and cause no change elsewhere."""
+    """Return the steps that change their node's state or send a message that leads to a change."""
     state = {node: local.state for node, local in start.items()}
     changes = []
     for node_step in node_steps:
@@ -222,7 +222,7 @@ def sent_messages(node_step: NodeStep) -> tuple[Envelope, ...]:
 
 
 def call_as_of(call: Recorded, events: int) -> Recorded:
-    """Return a call as it appears after the first ``events`` events."""
+    """Return ``call`` as it appears in the prefix of the history whose length is ``events``."""
     return call if call.returned < events else replace(call, returned=inf, result=None)
 
 

@@ -1,4 +1,4 @@
-"""Workloads: the operations that test clients call."""
+"""Workloads: the operations that clients invoke during a test."""
 
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass

@@ -14,7 +14,7 @@ from paxiom.model_check.model.options import UnknownOptionError, suggestion
 from paxiom.model_check.traces.format import paxiom_version
 from paxiom.model_check.view.reports.github import usage_error
 
-COMMANDS = {  # by heading
+COMMANDS = {  # the summary of each command, grouped by its heading in the help
     "Check": {
         "check": "Check a model's properties in every reachable state.",
         "simulate": "Run random walks on a model that is too large to check.",
@@ -63,7 +63,7 @@ HELP = ("-h", "--help")
 OPTIONS = (*HELP, "--version")
 RAY = "--ray"
 PORTABLE = {"check-history", *HELP}  # the arguments of ``cluster`` that do not need POSIX
-COMMAND_OPTIONS = Group("Options", sort_key=-1)  # listed before the groups that commands share
+COMMAND_OPTIONS = Group("Options", sort_key=-1)  # listed before the shared option groups
 
 app = App(
     name="paxiom",
@@ -82,7 +82,7 @@ app = App(
 
 
 def _register(parent: App, package: str, summaries: Mapping[str, str], group: Group | str) -> None:
-    """Add commands to ``parent`` without importing their modules from ``package``."""
+    """Add commands to ``parent`` without importing their modules, which are in ``package``."""
     for number, (name, summary) in enumerate(summaries.items()):
         listing: dict[str, Any] = {
             "name": name,
@@ -128,7 +128,7 @@ def run(args: Sequence[str]) -> int:
 
 
 def _with_address(args: Sequence[str]) -> Sequence[str]:
-    """Give --ray an empty address if it has none."""
+    """Insert an empty argument after ``--ray`` if no address follows it."""
     at = args.index(RAY) + 1 if RAY in args else 0
     if at and (at == len(args) or args[at].startswith("-")):
         return [*args[:at], "", *args[at:]]
@@ -164,7 +164,7 @@ def _require_posix() -> None:
 
 def _describe(error: Exception, args: Sequence[str]) -> str:
     """Return an error's message, worded to follow "error: "."""
-    if isinstance(error, UnknownOptionError):  # perhaps a misspelt option of the command itself
+    if isinstance(error, UnknownOptionError):  # it may be a misspelt option of the command itself
         options = app.parse_commands(args)[1][-1].assemble_argument_collection()
         return error.describe(name for option in options for name in option.names)
     if isinstance(error, UnusedCliTokensError) and error.unused_tokens:
@@ -174,7 +174,7 @@ def _describe(error: Exception, args: Sequence[str]) -> str:
 
 
 def _show_model_options(command: App, target: str) -> None:
-    """Add the options of a model to the help of a command that takes one: check paxos -h."""
+    """Print the model's options after the command's help, as for ``paxiom check paxos -h``."""
     if target not in HELP and command.assemble_argument_collection()[0].name == "MODEL":
         from paxiom.model_check.cli.model_options import show_model  # noqa: PLC0415 - rarely needed
 

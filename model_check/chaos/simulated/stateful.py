@@ -29,9 +29,10 @@ def simulated(
 
     Args:
         service: The service.
-        operations: A strategy for its operations; by default from the type hint of ``apply``.
+        operations: A strategy that generates its operations. By default, it is derived from the
+            type hint of ``apply``.
         cluster: The cluster to simulate; by default three Raft nodes.
-        server: The class of its servers.
+        server: The class of the cluster's servers.
 
     Example:
         >>> from paxiom.impl.services.kv import KeyValueStore
@@ -43,7 +44,7 @@ def simulated(
     nodes = st.sampled_from(target.log.nodes)
 
     class SimulatedCluster(RuleBasedStateMachine):
-        """Each example starts once there is a leader."""
+        """A cluster under test. Each example begins by waiting for a leader."""
 
         @initialize(seed=st.integers(0, 1_000))
         def start(self, seed: int) -> None:
@@ -56,7 +57,7 @@ def simulated(
 
         @rule(fault=st.sampled_from(list(FAULTS)), node=st.none() | nodes)
         def inject_fault(self, fault: str, node: NodeId | None) -> None:
-            """Inject a fault at ``node``, or at the leader."""
+            """Inject a fault at ``node``, or at the leader if ``node`` is None."""
             machines = self.simulation.machines
             self.simulation.inject(fault, machines[node] if node else self.simulation.leader)
 

@@ -1,4 +1,4 @@
-"""Simulated runs as traces."""
+"""Record simulated runs, and convert them to traces."""
 
 from typing import Any
 
@@ -16,12 +16,12 @@ OTHER_SEEDS = 6  # additional seeds to try for each smaller schedule
 
 
 class TracedMachine(Machine):
-    """A machine that records each step of its node; there must be only one group."""
+    """A machine that records each step of its node. The cluster must have only one group."""
 
     simulation: "TracedSimulation"
 
     def boot(self) -> None:
-        """Recover the node, and trace its driver."""
+        """Start the node, and record its recovery and all its later steps."""
         super().boot()
         self.note(Recover())
         watch(
@@ -60,7 +60,7 @@ class TracedSimulation(Simulation):
 
 
 def shrunk_trace(cluster: Cluster, seed: int, server: type[Server] = Server) -> TraceDocument:
-    """Shrink the failing run of ``seed`` to few calls and faults, and return its trace.
+    """Shrink the failing run of ``seed`` by removing calls and faults, and return its trace.
 
     Removing a call shifts the timing of everything after it, so each smaller schedule is also tried
     with other seeds.

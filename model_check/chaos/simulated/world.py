@@ -12,13 +12,16 @@ from paxiom.impl.runtime.ports import Done
 
 Action = Callable[[], object]
 
-EPOCH = 1_800_000_000.0  # seconds since 1970, when a simulation begins
+EPOCH = 1_800_000_000.0  # the Unix time at which a simulation begins
 TICK = 1e-6  # seconds added to a deadline, to compensate for rounding
 STALL = 3.0  # extra seconds per write on a slow disk
 
 
 class World:
-    """The event queue. Time advances only between actions, and ``random`` makes all choices."""
+    """The event queue of a discrete-event simulation.
+
+    Time advances only between actions. ``random`` is the only source of nondeterminism.
+    """
 
     def __init__(self, random: Random) -> None:
         self.random, self.now, self.epoch = random, 0.0, EPOCH
@@ -40,26 +43,26 @@ class World:
 
 @dataclass
 class Process:
-    """A process on a machine, and its :class:`~paxiom.impl.runtime.ports.Clock`.
+    """A process on a machine. It implements :class:`~paxiom.impl.runtime.ports.Clock`.
 
-    The clock is offset by ``ahead``, and runs ``rate`` times as fast as simulated time. A paused
-    process runs its overdue actions when it resumes.
+    Its clock has the offset ``ahead``, and runs ``rate`` times as fast as simulated time. If the
+    process is paused, its actions are deferred until it resumes.
     """
 
     world: World
     ahead: float
     rate: float
     on_error: Callable[[Exception], object]
-    clock_offset: float = 0  # of the wall clock, in seconds
+    clock_offset: float = 0  # an additional offset of the wall clock, in seconds
     is_alive: bool = True
     deferred: list[Action] | None = None
 
     def now(self) -> float:
-        """Return the time."""
+        """Return the time on this process's monotonic clock."""
         return self.ahead + self.rate * self.world.now
 
     def date(self) -> float:
-        """Return the seconds since 1970."""
+        """Return the wall-clock time, as Unix time."""
         return self.world.epoch + self.now() + self.clock_offset
 
     def set_rate(self, rate: float) -> None:
@@ -69,12 +72,11 @@ class Process:
     def call_at(self, when: float, action: Action) -> None:
         """Run ``action`` at ``when``, if the process is still alive."""
         world_time = (when - self.ahead) / self.rate
-        self.world.call_at(
-            world_time + TICK, partial(self.do, action)
-        )  # never early despite rounding
+        # Add TICK so that a rounding error cannot make the action run early.
+        self.world.call_at(world_time + TICK, partial(self.do, action))
 
     def do(self, action: Action) -> None:
-        """Run ``action`` now, or when the process resumes."""
+        """Run ``action`` now, or defer it if the process is paused."""
         if self.deferred is not None:
             self.deferred.append(action)
         elif self.is_alive:
@@ -97,7 +99,7 @@ class Process:
 
 @dataclass
 class SlowLink:
-    """A FIFO link in one direction: ``bandwidth`` in bytes per second, ``latency`` in seconds."""
+    """A one-way FIFO link. ``bandwidth`` is in bytes per second, and ``latency`` in seconds."""
 
     bandwidth: float
     latency: float
@@ -105,7 +107,7 @@ class SlowLink:
     sent: int = 0  # bytes
 
     def transmit(self, now: float, size: int) -> float:
-        """Queue ``size`` bytes, and return when they arrive."""
+        """Queue ``size`` bytes, and return their arrival time."""
         self.sent += size
         self.busy_until = max(now, self.busy_until) + size / self.bandwidth
         return self.busy_until + self.latency
@@ -115,8 +117,8 @@ class SimulatedDisk:
     """The :class:`~paxiom.impl.runtime.ports.Disk` of a machine, used by ``process``.
 
     ``content`` is durable; a power cut may also leave a prefix of the pending write. ``versions``
-    has the content after each write. ``replaced`` is called once a new file, which begins with a
-    snapshot, is synced.
+    lists the content after each write. The callback ``replaced`` runs after the file has been
+    replaced and synced; the new file begins with a snapshot.
     """
 
     process: Process
@@ -153,7 +155,7 @@ class SimulatedDisk:
         self.write(content, synced)
 
     def write(self, content: bytes, done: Done) -> None:
-        """Write ``content`` and sync, or fail."""
+        """Start to write and sync ``content``. The write may fail if the disk is broken or full."""
         error = None
         if self.is_broken:
             error = OSError(EIO, "the disk is broken")
@@ -173,7 +175,7 @@ class SimulatedDisk:
         process.do(done)
 
     def cut_power(self) -> None:
-        """Keep a prefix of a pending append; a pending replacement is atomic."""
+        """Simulate a power cut, which may tear a pending append but not a pending replacement."""
         if self.pending_content.startswith(self.content):
             end = self.world.random.randint(len(self.content), len(self.pending_content))
             self.content = self.pending_content[:end]

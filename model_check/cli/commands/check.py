@@ -48,15 +48,16 @@ def check(
 ) -> int:
     """Check the properties of MODEL in every reachable state.
 
-    MODEL takes its own options, such as --nodes 3; paxiom models MODEL lists them. MODEL can also
-    be a spec, such as spec:paxos.
+    MODEL takes its own options, such as --nodes 3; run "paxiom models MODEL" to list them. MODEL
+    can also be a spec, such as spec:paxos.
 
-    Exit codes: 0 HOLDS; 1 VIOLATED, UNREACHED, a changed baseline, or a warning with --strict;
+    Exit codes: 0 HOLDS; 1 VIOLATED, UNREACHED, a changed baseline, or (with --strict) a warning;
     2 invalid command or model; 3 INCOMPLETE or INCONCLUSIVE; 130 interrupted.
 
     :param point_of_no_return: Find the first step of the counterexample after which a violation
         stays reachable, whatever steps follow.
-    :param baseline: Exit with 1 if a count, such as the number of states, differs from this file.
+    :param baseline: Exit with 1 if a count, such as the number of states, differs from the one
+        recorded in this file.
     :param update_baseline: Record the counts in the baseline.
     """
     model_name, args = require_model(model)
@@ -106,7 +107,7 @@ def check(
 
 
 def _workspace() -> Path:
-    """Return the directory that paths in reports are relative to: on GitHub, the checkout."""
+    """Return the base directory for paths in reports. In GitHub Actions, it is the checkout."""
     return Path(os.environ.get("GITHUB_WORKSPACE") or Path.cwd())
 
 

@@ -22,7 +22,7 @@ def explore(
 ) -> None:
     """Step through MODEL in the browser: choose an enabled step and see its outcome.
 
-    Prints a localhost URL that contains a secret token. Press Ctrl-C to stop.
+    The command prints a localhost URL that contains a secret token. Press Ctrl-C to stop.
 
     Exit codes: 2 invalid command or model, 130 interrupted.
 

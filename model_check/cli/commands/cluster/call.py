@@ -33,7 +33,7 @@ class Connection:
     """How to connect to a running service."""
 
     endpoints: str = "127.0.0.1:7001"
-    """HOST:PORT of any node, or several, separated by commas."""
+    """The HOST:PORT of any node, or a comma-separated list of such addresses."""
     certificates: Path | None = None
     """A directory with ca.pem, cert.pem and key.pem."""
     timeout: float = 10.0
@@ -88,7 +88,7 @@ def call(
 
 
 async def _call(operation: str, connection: Connection, *, stale: bool) -> Any:
-    """Call the service, rebuilding its types from the schemas that it sends."""
+    """Call the service, after rebuilding its types from the schemas that it sends."""
     async with connection.client(codec_of_clients()) as client:
         welcome = await client.welcome()
     classes = {each.kind: _class_of(each) for each in welcome.schemas}
@@ -117,7 +117,8 @@ def _class_of(schema: Schema) -> type:
         cls = base(name, list(schema.names))
     else:
         cls = type(name, (Label,), {})
-    cls.__module__ = __name__ if schema.kind == name else ""  # see wire_name
+    # Choose the module so that ``wire_name``, which prefixes users' classes, gives ``schema.kind``.
+    cls.__module__ = __name__ if schema.kind == name else ""
     return cls
 
 

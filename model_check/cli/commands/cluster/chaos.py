@@ -57,15 +57,15 @@ def chaos(
     full disks, power loss and clock skew.
 
     Exit codes: 0 PASSED; 1 the history is not linearizable, a node exited, or a simulated cluster
-    did not recover; 2 invalid command; 3 the test was too weak (no leader was lost, or no calls
+    did not recover; 2 invalid command; 3 the test was too weak (there was no failover, or no calls
     overlapped) or the history was too large to check.
 
     :param seconds: Duration of fault injection.
     :param seed: Seed of the fault schedule and the workload.
     :param protocol: The replication protocol.
-    :param mutant: Run a mutant, given by its number (R18) or the rule it removes.
-    :param history: Save the history to this file, for paxiom cluster check-history. The history of
-        a violation is always saved.
+    :param mutant: Run a mutant, specified by its number (such as R18) or by the rule it removes.
+    :param history: Save the history to this file, for "paxiom cluster check-history". The history
+        of a violation is always saved.
     :param deterministic: Use deterministic simulation instead of processes. A failure is then
         reproducible from its seed, and is shown as a trace.
     :param runs: Number of deterministic simulations, with consecutive seeds; default: 1.
@@ -94,7 +94,7 @@ def chaos(
         file = history or Path(f"chaos-{seed}.jsonl")
         lines = map(FORMS["json"], outcome.recorder.events)
         file.write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
-        notify(f"the history is in {file}: paxiom cluster check-history {file}")
+        notify(f"the history is in {file}; check it with: paxiom cluster check-history {file}")
     return exit_code(outcome.verdict.value)
 
 
@@ -137,7 +137,7 @@ def _show_trace(document: TraceDocument, output: TraceOptions) -> int:
 
 
 def _lines(outcome: ChaosResult, width: int) -> Iterator[Text]:
-    """Summarize a test with real processes."""
+    """Summarize a test that ran real processes."""
     kinds = Counter(name for _, name, _ in outcome.faults)
     yield Text(
         f"{outcome.verdict.value}  {outcome.completed_calls:,} calls, {len(outcome.faults)} faults",

@@ -31,7 +31,7 @@ def check_history(
     check.
 
     :param form: Convert FILE to this format instead of checking it.
-    :param out: Write the conversion to this file instead of standard output.
+    :param out: Write the converted history to this file instead of standard output.
     """
     if not files:
         raise UserError("no file given")
@@ -51,7 +51,10 @@ def check_history(
 
 
 def _check(file: Path) -> int:
-    """Print the verdict on one history; report errors without raising, so later files are read."""
+    """Print the verdict on one history, and return its exit code.
+
+    Errors are printed rather than raised, so that the remaining files are still checked.
+    """
     try:
         history = read_history(file)
         calls, result = models.check_history(history)

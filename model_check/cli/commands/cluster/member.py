@@ -26,7 +26,7 @@ def member(
     action: Annotated[Action, Parameter(name="ACTION", help="add, remove or replace.")],
     /,
     *nodes: Annotated[
-        str, Parameter(name="NODES", help="NAME=HOST:PORT of a new node, NAME of an old one.")
+        str, Parameter(name="NODES", help="NAME=HOST:PORT of a node to add, NAME of one to remove.")
     ],
     connection: Connection = Connection(),
 ) -> int:
@@ -34,7 +34,8 @@ def member(
 
     "add n4=HOST:PORT" adds a node, "remove n1" removes one, and "replace n1 n4=HOST:PORT" does both
     in one step. Start the new node with --join first; it is a learner until it has caught up. "add"
-    also updates the address of a node that has moved. With TLS, use a node's certificate.
+    also updates the address of a node that has moved. With TLS, this command needs the certificate
+    of a node.
 
     Exit codes: 0 done; 2 the change was rejected, or no node is reachable.
     """

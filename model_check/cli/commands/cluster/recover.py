@@ -25,9 +25,9 @@ def recover(
 ) -> int:
     """Force a new single-node cluster after SERVICE has permanently lost its quorum.
 
-    Stop the surviving node, and pass the options that it was started with. The command is rejected
-    while a majority is reachable. Writes not replicated to this node are lost. The other nodes must
-    never be restarted.
+    Stop the surviving node, and run this command with the options that the node was started with.
+    The command is rejected while a majority is reachable. Writes that were not replicated to this
+    node are lost. The other nodes must never be restarted.
 
     Exit codes: 0 done, 2 rejected.
 
@@ -47,6 +47,7 @@ def recover(
     address = config.peers[config.node]
     notify(f"{config.node} is now a single-node cluster, with {log_length} log entries")
     notify(
-        f"run it with --peers {config.node}={address}, and add new nodes with paxiom cluster member"
+        f"run it with --peers {config.node}={address}, "
+        "and add new nodes with `paxiom cluster member`"
     )
     return SUCCESS

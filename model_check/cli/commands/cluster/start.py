@@ -52,11 +52,11 @@ class NodeOptions:
     peers: str = ""
     """Addresses of the nodes: n1=HOST:PORT,n2=HOST:PORT,n3=HOST:PORT."""
     join: str = ""
-    """Join the service that runs at HOST:PORT; then add this node with paxiom cluster member."""
+    """Join the service that runs at HOST:PORT; then add this node with "paxiom cluster member"."""
     listen: str = ""
     """HOST:PORT to listen on; default: this node's address in --peers."""
     advertise: str = ""
-    """HOST:PORT at which others reach this node, if it is not in --peers."""
+    """HOST:PORT at which other nodes reach this one; default: its address in --peers."""
     certificates: Path | None = None
     """A directory with ca.pem, cert.pem and key.pem, for mutual TLS."""
     insecure: bool = False
@@ -109,15 +109,15 @@ def start(
 ) -> int:
     """Start a replicated SERVICE.
 
-    By default, all nodes run on this machine; with --name, only that node does. Ctrl-C stops them.
-    Data persists across restarts.
+    By default, all nodes run on this machine; with --name, only the named node does. Press Ctrl-C
+    to stop. Data persists across restarts.
 
     Exit codes: 0 clean shutdown, 1 a node failed, 2 invalid command, address or data directory.
 
     :param nodes: How many nodes to run on this machine.
     :param port: The port of the first node; the others use consecutive ports.
     :param data: The data directory; default: SERVICE-data.
-    :param upgrade: Accept data written by another version of SERVICE (docs/how-to/members.md).
+    :param upgrade: Accept data written by another version of SERVICE; see docs/how-to/members.md.
     """
     if options.name is None and options != NodeOptions():
         raise UserError("options such as --listen apply to a single node: add --name")
@@ -173,9 +173,9 @@ def _run_all(processes: Processes) -> int:
 
 
 def _run_one(cluster: Cluster, config: NodeConfig, *, upgrade: bool) -> int:
-    """Run a node until a signal ends it."""
+    """Run one node until it fails, it receives a signal, or its parent process exits."""
     if not FIXED_HASH_SEED.items() <= os.environ.items():
-        os.execve(sys.executable, command(*sys.argv[1:]), {**os.environ, **FIXED_HASH_SEED})  # noqa: S606 - it is paxiom
+        os.execve(sys.executable, command(*sys.argv[1:]), {**os.environ, **FIXED_HASH_SEED})  # noqa: S606 - restarts paxiom itself
     logging.basicConfig(level=logging.INFO, format="%(message)s")
 
     async def serve() -> None:

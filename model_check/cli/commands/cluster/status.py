@@ -20,15 +20,15 @@ from paxiom.model_check.view.text.layout import table
 
 HEADINGS = "node", "", "term", "applied", "behind", "waiting", "last sync", "elections won", "up"
 UNREACHABLE = "unreachable"
-REFRESH_SECONDS = 1.0  # seconds
+REFRESH_SECONDS = 1.0
 
-Statuses = Sequence[Mapping[NodeId, Status | None]]  # for each group
+Statuses = Sequence[Mapping[NodeId, Status | None]]  # one mapping per group
 
 
 def status(*, as_json: AsJson = False, connection: Connection = Connection()) -> int:
     """Show the role, term and replication lag of each node of a running service.
 
-    On a terminal, the table refreshes until Ctrl-C is pressed. With --json, there is an
+    On a terminal, the table refreshes until Ctrl-C is pressed. With --json, the output has one
     object for each group.
 
     Exit codes: 0 all nodes respond, agree on the leader and have intact data; 1 one of these
@@ -58,7 +58,7 @@ async def _poll(connection: Connection, *, watch: bool) -> Statuses:
 
 
 def lines(statuses: Statuses) -> Iterator[Text]:
-    """Render one line per node, or one per group and node if there are several groups."""
+    """Render one line per node, repeated for each group if there are several groups."""
     rows, is_healthy = [], []
     for number, group in enumerate(statuses):
         for row in rows_of(group):
@@ -77,7 +77,8 @@ def problems(group: Mapping[NodeId, Status | None]) -> dict[str, str]:
             descriptions[node] = f"{node}: {status.divergence}"
         for other in group.keys() & set(status.rolled_back if status else ()):
             descriptions[other] = (
-                f"{other} has lost data that it had synced: replace it with paxiom cluster member"
+                f"{other} has lost data that it had synced: to replace it, run "
+                "`paxiom cluster member`"
             )
     return descriptions
 
