@@ -11,6 +11,6 @@ VERDICTS = {
 
 
 def exit_code(verdict: str, stopped: str | None = None) -> int:
-    """Return the exit code for a verdict; ``stopped`` is why a search is incomplete."""
+    """Return the exit code for a verdict. ``stopped`` is the reason why the search ended early."""
     code = VERDICTS.get(verdict.lower(), VIOLATED)
     return INTERRUPTED if code == INCOMPLETE and stopped == "interrupted" else code

@@ -23,11 +23,12 @@ class OutputError(Exception):
 
 def main() -> None:
     """Run the command and exit."""
-    try:  # the imports take a while, and Ctrl-C may come during them
+    try:  # the imports are slow enough for Ctrl-C to interrupt them
         from paxiom.model_check.cli.app import run  # noqa: PLC0415
     except KeyboardInterrupt:
         sys.exit(exit_codes.INTERRUPTED)
-    for name in ("COLUMNS", "LINES"):  # Rich accepts a size of 0, and crashes on digits like "²"
+    # Discard invalid terminal sizes: Rich would use a size of 0, and crash on digits such as "²".
+    for name in ("COLUMNS", "LINES"):
         if not re.fullmatch("[1-9][0-9]{0,4}", os.environ.get(name, "")):
             os.environ.pop(name, None)
     try:
@@ -37,7 +38,8 @@ def main() -> None:
     except OutputError as error:
         code = exit_codes.BROKEN_PIPE if error.is_broken_pipe else exit_codes.USAGE
         if sys.stdout:
-            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # for the flush at exit
+            # Python flushes standard output at exit. Redirect it, so that the flush cannot fail.
+            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         if not error.is_broken_pipe:
             sys.stderr.write(f"error: {error}\n")
     except Exception:  # noqa: BLE001 - exit code 1 would mean a violated property
@@ -48,7 +50,7 @@ def main() -> None:
 
 
 class _Stream(io.FileIO):
-    """The unbuffered layer of standard output or error, through which every write passes."""
+    """The raw stream beneath standard output or standard error. Every write passes through it."""
 
     def write(self, content: Any, /) -> int:
         """Write ``content``. Failures on standard error are ignored: they cannot be reported."""
@@ -62,7 +64,7 @@ class _Stream(io.FileIO):
 
 
 def prepare_streams() -> None:
-    """Make standard output raise OutputError on failure, and escape what it cannot encode."""
+    """Set up the standard streams to raise OutputError and to escape unencodable characters."""
     if sys.stderr is None:
         sys.stderr = Path(os.devnull).open("w")  # noqa: SIM115 - it stays open
     if sys.stdout is None:
@@ -74,7 +76,8 @@ def prepare_streams() -> None:
             stream = io.TextIOWrapper(
                 io.BufferedWriter(raw),
                 stream.encoding,
-                line_buffering=stream.line_buffering or stream.write_through,  # PYTHONUNBUFFERED
+                # PYTHONUNBUFFERED sets ``write_through``; line buffering approximates it.
+                line_buffering=stream.line_buffering or stream.write_through,
             )
             setattr(sys, name, stream)
         if isinstance(stream, io.TextIOWrapper):

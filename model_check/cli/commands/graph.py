@@ -22,7 +22,8 @@ def graph(
 
     Exit codes: 0 success; 2 invalid command or model, or too many states.
 
-    :param form: dot or graphml; default: inferred from the name of the output file, else dot.
+    :param form: dot or graphml; default: inferred from the name of the output file, or dot on
+        standard output.
     :param out: Write to this file instead of standard output.
     :param max_states: Fail if the model has more states than this.
     """

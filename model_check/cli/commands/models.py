@@ -11,7 +11,7 @@ from paxiom.model_check.cli.output import show
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.view.text.layout import hang, rows
 
-FAMILIES = {  # titles, by package
+FAMILIES = {  # the title of each protocol family, by package name
     "ben_or": "Ben-Or (randomized)",
     "generals": "Byzantine generals",
     "hotstuff": "HotStuff",
@@ -46,4 +46,4 @@ def _overview(width: int) -> Iterator[Text]:
         ((FAMILIES.get(key, key), ", ".join(each)) for key, each in families.items()), width
     )
     yield Text()
-    yield from hang("", "paxiom models NAME describes a model and its options.", width)
+    yield from hang("", "`paxiom models NAME` describes a model and its options.", width)

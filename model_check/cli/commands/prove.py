@@ -47,10 +47,10 @@ def prove(
     vacuous proof, a failed audit, or a theorem that is false or not tight; 2 invalid command or
     spec; 3 a solver gave up; 130 interrupted.
 
-    :param names: Built-in specs, FILE.py:CLASS, or quorum for the theorems that justify the specs'
-        quorum axioms; default: everything built in.
+    :param names: A built-in spec, FILE.py:CLASS, or the word "quorum", which selects the theorems
+        that justify the specs' quorum axioms; default: all built-in specs and theorems.
     :param cross_check: Check each proof with cvc5 as well.
-    :param seeds: Repeat each proof with this many other seeds.
+    :param seeds: Repeat each proof with this many additional random seeds for the solver.
     :param audit: Omit each guard, axiom and invariant in turn, and report which are needed.
     :param show: Print the specs as formulas instead of proving them.
     """

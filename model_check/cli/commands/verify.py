@@ -50,16 +50,16 @@ def verify(
 ) -> int:
     """Check that the code of MODEL refines a spec, and prove the spec for any number of nodes.
 
-    The result is a chain. Link 1 checks the refinement within the bounds of MODEL. For any number
-    of nodes, link 2 proves the spec's invariants, link 3 its quorum axioms, and link 4, where it
-    applies, that the spec refines consensus or a replicated log. The last link checks MODEL's own
-    properties.
+    The result is a chain of checks and proofs. Link 1 checks the refinement within the bounds of
+    MODEL. The next links hold for any number of nodes: link 2 proves the spec's invariants, and
+    link 3 proves its quorum axioms. Where applicable, link 4 proves that the spec refines consensus
+    or a replicated log. The last link checks MODEL's own properties.
 
     MODEL must have the option --refinement, or be built with paxiom.logic.refined.
 
-    Exit codes: 0 every link holds; 1 a link failed, or a warning with --strict; 2 invalid
-    command or model; 3 a link is incomplete (a search reached a limit, a solver gave up, or an
-    axiom is not an instance of the theorem that it names); 130 interrupted.
+    Exit codes: 0 every link holds; 1 a link failed, or --strict is set and there is a warning;
+    2 invalid command or model; 3 a link is incomplete (a search reached a limit, a solver gave up,
+    or an axiom is not an instance of the theorem that it names); 130 interrupted.
 
     :param cross_check: Check each proof with cvc5 as well; default: on if cvc5 is installed.
     """

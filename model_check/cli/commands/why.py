@@ -32,8 +32,8 @@ def why(
 ) -> int:
     """Explain RULE of a protocol: remove the rule, and show the shortest counterexample.
 
-    If RULE names a protocol, list its rules. If it names a model of your own whose protocol
-    overrides inherited rules, show those rules and the counterexample.
+    If RULE names a protocol, list its rules. RULE may also name a model of your own whose protocol
+    overrides inherited rules; the command then shows those rules and the model's counterexample.
 
     Exit codes: 0 there is a counterexample, 1 there is none, 2 unknown rule, 3 the search is
     incomplete, 130 interrupted.

@@ -50,4 +50,7 @@ def test_evidence_that_needs_the_checkout_reports_it(paxiom: Run) -> None:
     ran = paxiom("learn", "claims", "125")
 
     assert ran.code == 2
-    assert "this claim needs examples/: run the command in a checkout of paxiom" in ran.err
+    assert (
+        "this claim needs the directory examples/: run the command in a checkout of paxiom"
+        in ran.err
+    )

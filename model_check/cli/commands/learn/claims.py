@@ -18,12 +18,12 @@ def claims(
     *args: Annotated[str, Parameter(name="WORD", allow_leading_hyphen=True)],
     as_json: AsJson = False,
 ) -> int:
-    """List common claims about consensus with their verdicts, or run the check behind a claim.
+    """List common claims about consensus with their verdicts, or check one of them.
 
     Exit codes: 0 success, 2 unknown claim, 3 the evidence is incomplete, 130 interrupted.
 
-    :param args: Search terms, or a claim's number followed by options for the command that checks
-        the claim, such as --html run.html.
+    :param args: Words to search for, or the number of a claim. Options after the number, such as
+        --html run.html, are passed to the command that checks the claim.
     """
     if not args or not args[0].isdecimal():
         topics = catalogue.find(" ".join(args))
@@ -39,5 +39,5 @@ def claims(
     if code == INCOMPLETE:
         notify(f"claim {number} is not settled here: the evidence is incomplete")
     if code == USAGE and "examples/" in claim.run:
-        notify("this claim needs examples/: run the command in a checkout of paxiom")
+        notify("this claim needs the directory examples/: run the command in a checkout of paxiom")
     return SUCCESS if code == VIOLATED else code  # a violation is the expected evidence

@@ -31,7 +31,7 @@ def compare(
     Exit codes: 0 success, 1 model checking contradicts the measurements, 2 invalid command, 3 a
     search is incomplete, 130 interrupted.
 
-    :param faults: Check each protocol's tolerance of up to this many crash-stop faults.
+    :param faults: Check whether each protocol tolerates up to this many crash-stop faults.
     :param rounds: Number of ballots, terms or views to explore.
     """
     protocols, reads = measure_all(), measure_reads()

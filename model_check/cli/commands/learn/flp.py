@@ -12,10 +12,10 @@ def flp(*, html: OutputFile | None = None) -> None:
     """Demonstrate the impossibility result of Fischer, Lynch and Paterson (FLP).
 
     No deterministic protocol guarantees consensus in an asynchronous system where one node may
-    crash. The demonstration uses Ben-Or's randomized protocol with its coin removed.
+    crash. The demonstration uses Ben-Or's randomized protocol without its coin flips.
 
-    :param html: Save the state graph to this file as an HTML page on which you choose the order
-        of message delivery.
+    :param html: Save the state graph to this file as an interactive HTML page, on which you can
+        choose the order of message delivery.
     """
     valency_maps = [explore(inputs) for inputs in INPUTS]
     (bivalent,) = (each for each in valency_maps if each.bivalent)

@@ -26,13 +26,13 @@ def generals(
 ) -> int:
     """Check whether the loyal generals agree despite the traitors.
 
-    The algorithms are OM(m) and SM(m) of Lamport, Shostak and Pease, and n1 is the commander. Every
-    placement and strategy of the traitors is tried.
+    The algorithms are OM(m) and SM(m) of Lamport, Shostak and Pease. The commander is n1. Every
+    choice of traitors is tried, with every strategy that they could follow.
 
-    Exit codes: 0 they agree, 1 the traitors can succeed, 2 invalid command.
+    Exit codes: 0 the loyal generals agree, 1 the traitors can succeed, 2 invalid command.
 
     :param number: Number of generals, including the commander.
-    :param traitors: How many of them are traitors.
+    :param traitors: Number of generals who are traitors.
     :param rounds: Number of relay rounds, m; default: the number of traitors.
     :param signed: Use unforgeable signed messages: SM(m) instead of OM(m).
     """

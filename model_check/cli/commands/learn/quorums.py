@@ -12,10 +12,10 @@ from paxiom.model_check.targets.search import within
 def quorums(
     *, nodes: Annotated[int, within(1, MAX_NODES)] = MAX_NODES, as_json: AsJson = False
 ) -> None:
-    """Compare quorum systems: which quorums intersect, and how many failures each tolerates.
+    """Compare quorum systems: which quorums intersect, and how many failures are tolerated.
 
     Every set of nodes is tried. To check whether a protocol is safe with such quorums, use the
-    options --phase1, --phase2 and --grid-rows when you run paxiom check on a Paxos model.
+    options --phase1, --phase2 and --grid-rows when you run "paxiom check" on a Paxos model.
 
     :param nodes: Largest number of nodes.
     """

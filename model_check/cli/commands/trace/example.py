@@ -15,7 +15,7 @@ from paxiom.spec.property import Kind
 def example(*model: ModelArgs, output: TraceOptions = TraceOptions()) -> int:
     """Generate a trace of MODEL that reaches each of its @reachable properties in turn.
 
-    Each segment is a shortest path to the next property.
+    Each segment is a shortest path to a state that satisfies the next property.
 
     Exit codes: 0 all properties were reached; 1 a property cannot be reached from the end of the
     previous segment within the bounds; 2 invalid command or model; 3 a search took too long.

@@ -21,9 +21,9 @@ from paxiom.model_check.view.text.trace import trace_lines
 def replay(file: TraceFile, /, *model: ModelArgs, output: TraceOptions = TraceOptions()) -> int:
     """Replay the steps in FILE on the current model.
 
-    If the model is in a file of your own, give it as the next argument, as for paxiom check. The
-    model's bounds are ignored. If the replay diverges from the recording, the first difference is
-    shown.
+    If the model is in a file of your own, name the model after FILE, in the form that "paxiom
+    check" accepts. The model's bounds are ignored. If the replay diverges from the recording, the
+    first difference is shown.
 
     Exit codes: 0 the property holds on this trace; 1 it is violated; 2 a step is no longer enabled,
     or the lasso is no longer a fair cycle; 3 a liveness property is still pending.

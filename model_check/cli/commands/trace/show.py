@@ -19,7 +19,9 @@ from paxiom.model_check.view.text.trace import Detail, trace_lines
 TraceFile = Annotated[
     Path,
     Parameter(
-        name="FILE", allow_leading_hyphen=True, help="A trace or a result; - is standard input."
+        name="FILE",
+        allow_leading_hyphen=True,
+        help='A saved trace or result, or "-" for standard input.',
     ),
 ]
 
@@ -40,7 +42,7 @@ def show(
 
     :param form: text, html, test, json, mermaid or itf; default: inferred from the name of OUT.
     :param out: Write to this file instead of standard output.
-    :param diff: A second trace to show side by side in html.
+    :param diff: A second trace to show beside the first (html format only).
     """
     document = read_trace(file)
     if form is None and out is None:

@@ -20,7 +20,7 @@ from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.text.minimised import shrink_lines
 from paxiom.model_check.view.text.trace import trace_lines
 
-DEFAULT_MAX_STATES = 1_000_000  # the default limit of each search
+DEFAULT_MAX_STATES = 1_000_000  # per search
 
 
 def shrink(
@@ -34,9 +34,10 @@ def shrink(
 ) -> None:
     """Find the smallest bounds that reproduce the violation in FILE, and the shortest trace.
 
-    If the model is in a file of your own, give it as the next argument, as for paxiom check. The
-    model's bounds are lowered one at a time: nodes, ballots or terms, log length, values, requests,
-    faults, losses, messages in flight. By default each search stops after a million states.
+    If the model is in a file of your own, name the model after FILE, in the form that "paxiom
+    check" accepts. The model's bounds are lowered one at a time: nodes, ballots or terms, log
+    length, values, requests, faults, losses, messages in flight. By default, each search stops
+    after a million states.
 
     :param only: Lower only this option of the model; may be repeated.
     """
