@@ -11,8 +11,9 @@ from paxiom.spec.properties.replicated_log import leader_exists
 def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_gap: int = 1) -> Model:
     """Repeated split votes in Raft: a livelock.
 
-    If election timeouts keep expiring together, no leader is ever elected. The expected result is a
-    lasso. Randomised timeouts make this livelock improbable (RAFT §5.2).
+    If election timeouts keep expiring at the same time, no leader is ever elected. The expected
+    result is a lasso-shaped counterexample. Randomised timeouts make this livelock improbable (RAFT
+    §5.2).
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.

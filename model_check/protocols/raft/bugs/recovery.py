@@ -8,9 +8,9 @@ bugs = Bugs(
     raft_recovery,
     omitted={
         "F02": "tikv/tikv#11932: the surviving server may lack committed entries. That cannot be "
-        "prevented; paxiom cluster recover reports where its log ends.",
-        "F03": "etcd-io/etcd#15548: a check compares the data of two clusters. Here clusters do "
-        "not communicate.",
+        "prevented, so `paxiom cluster recover` reports where the server's log ends.",
+        "F03": "etcd-io/etcd#15548: a consistency check compares the data of two different "
+        "clusters. Here clusters do not communicate.",
     },
 )
 
@@ -22,7 +22,8 @@ bugs = Bugs(
     found_at={"lost": 0, "terms": 2, "max_log": 2},
     missed_at={"lost": 1},
     source="etcd-io/etcd#14009; etcd-io/etcd#2331",
-    note="One server forms a new cluster while the other two continue: the logs diverge.",
+    note="One server forms a new cluster while the other two continue in the old one, so their "
+    "logs diverge.",
 )
 class ForcesNewClusterDespiteQuorum(RecoveringRaft):
     """A server forces a new cluster although the old one still has a quorum."""

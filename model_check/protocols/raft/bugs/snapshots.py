@@ -29,8 +29,9 @@ SANDTABLE = "found by SandTable (EuroSys 2024)"
 bugs = Bugs(
     raft_snapshots,
     omitted={
-        "S09": "etcd-io/raft#124: a leader waits until a follower stores exactly what it was "
-        "sent, and no more. Here leaders do not track snapshots in flight.",
+        "S09": "etcd-io/raft#124: a leader waits for a follower to acknowledge exactly the "
+        "snapshot that the leader sent, even if the follower already has later entries. Here "
+        "leaders do not track snapshots in flight.",
     },
 )
 

@@ -15,7 +15,7 @@ bugs = Bugs(raft_witness)
     length=10,
     found_at={"terms": 2, "max_log": 2},
     missed_at={"terms": 1},
-    source="tikv/rfcs#31, which explains why it is unsafe",
+    source="tikv/rfcs#31, which explains why this is unsafe",
 )
 class WitnessIgnoresLogLength(WitnessedRaft):
     """A witness votes for a candidate with a shorter log, if its last term is the same."""

@@ -70,17 +70,17 @@ def raft_full(
     faults: Faults = Faults(),
     refinement: bool = False,
 ) -> Model:
-    """Raft with the extensions that a cluster runs.
+    """Raft with the extensions that the runtime uses.
 
-    Combines raft-membership, raft-snapshots, raft-pre-vote and raft-transfer. Client requests are
-    configuration changes and leadership transfers.
+    Combines the models raft-membership, raft-snapshots, raft-pre-vote and raft-transfer. Clients
+    request only configuration changes and leadership transfers.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
         nodes: Number of initial voters.
         spare: Number of further servers that can be added.
-        add: Number of spare servers that a change adds.
-        remove: Number of initial voters that a change removes.
+        add: Number of spare servers that a configuration change adds.
+        remove: Number of initial voters that a configuration change removes.
         terms: Maximum number of terms.
         max_log: Maximum number of log entries.
         snapshot_every: Number of newly applied entries after which a node may take a snapshot.

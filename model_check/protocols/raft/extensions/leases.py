@@ -28,14 +28,14 @@ def raft_leases(
 ) -> Model:
     """Raft with local reads under leader leases.
 
-    Extends raft-reads with clocks, and checks linearizability. Only the first two servers receive
-    requests and time out; with leadership transfer, only the first server times out. Source:
-    Ongaro's thesis, section 6.4.1.
+    Extends the raft-reads model with clocks, and checks linearizability. Only the first two servers
+    receive requests and time out. If the protocol has leadership transfer, only the first server
+    times out. Source: Ongaro's thesis, section 6.4.1.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
         lease_ticks: Duration of a lease at the node that grants it, in clock ticks.
-        margin: The leader gives up its lease this many ticks early, to allow for clock skew.
+        margin: Number of ticks by which the leader shortens its lease, to allow for clock skew.
         skew: Maximum difference between two clocks, in ticks. With None, clocks do not advance.
         nodes: Number of nodes.
         terms: Maximum number of terms.
@@ -59,7 +59,7 @@ def raft_leases(
     require_counts("raft-leases", 1, lease_ticks=lease_ticks, skew=skew)
     require_counts("raft-leases", 0, lease_ticks - 1, margin=margin)
     model = raft_reads(
-        # raft_reads only calls the class, so a partial can stand in for it.
+        # raft_reads does nothing with the class but instantiate it, so a partial works too.
         protocol=partial(protocol, lease_ticks=lease_ticks, margin=margin),  # type: ignore[arg-type]
         nodes=nodes,
         terms=terms,
@@ -84,7 +84,10 @@ def raft_leases(
 
 
 def restrict_timeouts(nodes: tuple[NodeId, ...]) -> Bound:
-    """Let only these servers time out. Any server may still campaign on TimeoutNow."""
+    """Return a bound under which only ``nodes`` start an election on a timeout.
+
+    Any server may still start an election when it receives TimeoutNow.
+    """
 
     def within(node: Replica) -> bool:
         server = node.server

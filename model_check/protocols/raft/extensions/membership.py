@@ -87,8 +87,8 @@ def raft_membership(
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
         nodes: Number of initial voters.
         spare: Number of further servers that can be added.
-        add: Number of spare servers that a change adds.
-        remove: Number of initial voters that a change removes.
+        add: Number of spare servers that a configuration change adds.
+        remove: Number of initial voters that a configuration change removes.
         learners: Also allow spare servers to be added as learners.
         terms: Maximum number of terms.
         max_log: Maximum number of log entries.
@@ -97,8 +97,8 @@ def raft_membership(
         noop: A new leader appends a no-op, so logs grow even without clients.
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
-        liveness: Also check that, after GST, a change completes and no removed server disrupts the
-            leader.
+        liveness: Also check that, after GST, a configuration change completes and no removed server
+            disrupts the leader.
         refinement: Check refinement instead: that the protocol implements its abstract spec, which
             is proved for any number of nodes.
 

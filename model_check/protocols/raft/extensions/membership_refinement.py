@@ -1,20 +1,22 @@
 """The refinement mapping from Raft with membership changes to its spec.
 
-An entry of the spec is a (term, index) pair, without the command. A configuration is the tuple of
-voter sets that each need a majority.
+In the spec, a log entry is a (term, index) pair, without the command. A configuration is a tuple of
+voter sets, and a quorum must contain a majority of each set. The spec's relations are recorded as
+follows.
 
-- ``seen``, ``left``, ``vote``, ``end``: the persisted state. A vote or acknowledgement that is sent
-  before it is persisted also counts.
-- ``campaigned``: a candidate persists a new vote for itself. The fact includes the end of its log.
-- ``contains``, ``last_change``, ``members``: a node persists an entry that no log has yet. Only the
-  leader of its term can have created the entry, even if that leader crashes before announcing
-  itself.
-- ``leader``, ``term_end``, ``elected``, ``deposed``: a node becomes leader, with the votes cast for
-  it so far.
+- ``seen``, ``left``, ``vote``, ``end``: a node persists its state. A vote or acknowledgement that
+  is sent before it is persisted also counts.
+- ``campaigned``: a candidate persists a new vote for itself. The fact includes the last entry of
+  the candidate's log.
+- ``contains``, ``last_change``, ``members``: a node persists an entry that is not yet in any log.
+  Only the leader of the entry's term can have created it, so the node is recorded as that leader,
+  even if it crashes before it emits ``Lead``.
+- ``leader``, ``term_end``, ``elected``, ``deposed``: a node becomes leader. Its quorum consists of
+  all nodes that have voted for it so far.
 - ``acked``: a follower sends an acknowledgement, or a leader persists its own entry.
 - ``committed``, ``settled``, ``passed``, ``bound``: a node applies an entry that is not yet
-  recorded as committed. The leader of the node's term is then taken to have committed the first
-  entry of that term, at or after the applied entry, that a quorum has acknowledged. A new
+  recorded as committed. The mapping then considers the entries of the node's current term that a
+  quorum has acknowledged, and commits the first one that does not precede the applied entry. A new
   configuration entry likewise implies that the previous configuration entry is committed.
 - ``applied``: a node applies an entry.
 """
@@ -43,7 +45,7 @@ ORIGIN: Position = (0, 0)
 
 
 class MembershipMapping(RaftMappingBase):
-    """Maps effects to tuples of the spec's relations, for bounded terms and logs."""
+    """Maps effects to tuples of the spec's relations, given bounds on terms and log length."""
 
     def __init__(self, protocol: Membership, terms: int, log: int) -> None:
         self.nodes, self.initial_members = protocol.nodes, protocol.initial_members
@@ -78,7 +80,10 @@ class MembershipMapping(RaftMappingBase):
                 return facts
 
     def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
-        """Record the persisted term, vote and log. A new entry comes from its term's leader."""
+        """Record the persisted vote and log.
+
+        A node that persists a new entry is recorded as the leader of the entry's term.
+        """
         end = unique(facts, "end", node)
         if stable.vote is not None:
             vote = Fact("vote", (node, stable.term, stable.vote))
@@ -91,7 +96,8 @@ class MembershipMapping(RaftMappingBase):
             if Fact("contains", (position, position)) not in facts:
                 facts = self.record_entry(facts, node, previous, position, entry)
             previous = position
-        # The next facts should already hold. If one is new, no action of the spec matches the step.
+        # In a correct protocol, the facts added below already hold. If one of them is new, no
+        # action of the spec matches the step, and the refinement check fails.
         log = [(entry.term, index) for index, entry in enumerate(stable.log, 1)]
         facts |= {Fact("contains", (previous, each)) for each in log}
         return facts - {Fact("end", (node, end))} | {Fact("end", (node, previous))}
@@ -99,7 +105,7 @@ class MembershipMapping(RaftMappingBase):
     def record_entry(
         self, facts: Facts, node: NodeId, previous: Position, position: Position, entry: Entry
     ) -> Facts:
-        """Extend the log of a leader by an entry."""
+        """Record that ``node``, as leader, appends ``entry`` to its log after ``previous``."""
         term, _ = position
         facts = self.record_leader(facts, node, term)
         last = unique(facts, "last_change", previous)
@@ -117,7 +123,7 @@ class MembershipMapping(RaftMappingBase):
         }
 
     def record_leader(self, facts: Facts, node: NodeId, term: int) -> Facts:
-        """Record a new leader with all the votes cast for it so far."""
+        """Record that ``node`` leads ``term``, elected by all nodes that have voted for it."""
         if Fact("leader", (node, term)) in facts:
             return facts
         end = unique(facts, "campaigned", node, term)
@@ -130,7 +136,10 @@ class MembershipMapping(RaftMappingBase):
         }
 
     def ensure_committed(self, facts: Facts, term: int, position: Position) -> Facts:
-        """Commit an entry, unless an entry committed in ``term`` or earlier already covers it."""
+        """Record that the entry at ``position`` is committed.
+
+        Nothing changes if a committed entry from ``term`` or an earlier term already covers it.
+        """
         committed_positions = (each for (each,) in tuples(facts, "committed") if each[0] <= term)
         if any(Fact("contains", (each, position)) in facts for each in committed_positions):
             return facts
@@ -138,7 +147,10 @@ class MembershipMapping(RaftMappingBase):
         return after if after != facts else self.record_commit(facts, position)
 
     def commit_next(self, facts: Facts, term: int, position: Position) -> Facts:
-        """Commit the first quorum-acknowledged entry of ``term`` at or after ``position``."""
+        """Commit the first entry of ``term`` that a quorum has acknowledged, if there is one.
+
+        Entries with a lower index than ``position`` are skipped.
+        """
         end = unique(facts, "term_end", term)
         voter_sets = unique(facts, "members", unique(facts, "last_change", end))
         for each in self.positions:
@@ -168,7 +180,10 @@ class MembershipMapping(RaftMappingBase):
 
 
 def acked(facts: Facts, node: NodeId, up_to: Position) -> Facts:
-    """Return the facts of a node that acknowledges a term's entries up to an index."""
+    """Return the facts that hold once ``node`` has acknowledged the entry ``up_to``.
+
+    The acknowledgement also covers the earlier entries of the same term.
+    """
     term, index = up_to
     entries = (each for each, same in tuples(facts, "contains") if each == same and each[0] == term)
     return frozenset(Fact("acked", (node, each)) for each in entries if each[1] <= index)
@@ -190,7 +205,7 @@ def related(facts: Facts, relation: str, *prefix: Hashable) -> set[Any]:
 
 
 def unique(facts: Facts, relation: str, *prefix: Hashable) -> Any:
-    """Return the only element of the set that :func:`related` returns."""
+    """Return the last element of the only tuple of a relation that starts with ``prefix``."""
     (value,) = related(facts, relation, *prefix)
     return value
 
@@ -199,7 +214,10 @@ def unique(facts: Facts, relation: str, *prefix: Hashable) -> Any:
 
 
 def majorities(members: Configuration) -> Voters:
-    """Return the voter sets that each need a majority: two during joint consensus, else one."""
+    """Return the voter sets of a configuration: two during joint consensus, otherwise one.
+
+    A quorum must contain a majority of each set.
+    """
     return tuple(filter(None, (members.outgoing, members.voters)))
 
 
@@ -209,14 +227,14 @@ def is_quorum(nodes: frozenset[NodeId], voter_sets: Voters) -> bool:
 
 
 def positions(terms: int, log: int) -> tuple[Position, ...]:
-    """Return all (term, index) pairs, in the order of the spec's entries."""
+    """Return all (term, index) pairs, in the order in which the spec compares entries."""
     return (ORIGIN, *product(range(1, terms + 1), range(1, log + 1)))
 
 
 def reachable_configurations(
     first: Configuration, changes: Iterable[ConfChange]
 ) -> tuple[Voters, ...]:
-    """Return all configurations reachable by the changes, including joint ones."""
+    """Return all configurations, joint or not, that ``changes`` can produce from ``first``."""
     reached, stack = {majorities(first): first}, [first]
     while stack:
         current = stack.pop()
@@ -274,5 +292,6 @@ def refinement(
             "first": {(): 0},
         },
         steps=4 + 2 * log,
-        non_monotonic={"end", "term_end"},  # a leader may add two entries at once
+        # A leader may append two entries in one step, which moves the end of its log twice.
+        non_monotonic={"end", "term_end"},
     )

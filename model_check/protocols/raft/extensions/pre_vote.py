@@ -28,8 +28,8 @@ def raft_pre_vote(
 ) -> Model:
     """Raft with PreVote and CheckQuorum.
 
-    Checks the properties of raft, and that a server does not increase its term on its own. Source:
-    Ongaro's thesis, sections 4.2.3, 6.2 and 9.6.
+    Checks the properties of the raft model. Also checks that no server gets more than one term
+    ahead of a majority. Source: Ongaro's thesis, sections 4.2.3, 6.2 and 9.6.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
@@ -39,7 +39,7 @@ def raft_pre_vote(
         requests: Maximum number of client requests per node.
         noop: A new leader appends a no-op, so logs grow even without clients.
         isolated: Partition the first server from all others until GST. Needs ``liveness``.
-        reachable_peers: After GST, the first server can reach only this many peers. Needs
+        reachable_peers: Number of peers that the first server can reach after GST. Needs
             ``liveness``.
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
@@ -105,7 +105,8 @@ def with_isolated_server(model: Model) -> Model:
 def with_broken_links(model: Model, reachable_peers: int) -> Model:
     """Let the first server reach only ``reachable_peers`` others after GST.
 
-    Before GST that server is connected to a bare majority, and the remaining servers are isolated.
+    Before GST that server belongs to a connected group that is just large enough to be a majority,
+    and the remaining servers are isolated.
     """
     first, *others = model.nodes
     cut_links = tuple((first, each) for each in others[reachable_peers:])
@@ -126,13 +127,16 @@ def with_broken_links(model: Model, reachable_peers: int) -> Model:
 
 
 def liveness_model(model: Model, *properties: Property) -> Model:
-    """Return the model after GST, checking progress and ``properties``."""
+    """Return the model that applies after GST.
+
+    It checks ``properties``, and that a leader commits its log.
+    """
     assert model.after_gst
     return replace(model.after_gst, properties=(spec.a_leader_commits_its_log, *properties))
 
 
 def restrict_candidates(*nodes: NodeId) -> Bound:
-    """Let only these servers campaign before GST."""
+    """Return a bound under which only ``nodes`` may start an election before GST."""
 
     def within(server: Server) -> bool:
         return server.id in nodes or not isinstance(server.role, PreCandidate | Candidate)

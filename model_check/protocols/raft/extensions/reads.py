@@ -28,7 +28,7 @@ WRITER, READER = Client("writer"), Client("reader")
 
 @dataclass(frozen=True, slots=True)
 class Variable:
-    """A service that stores one value."""
+    """A read/write register: a service that stores one value."""
 
     initial: ClassVar[Hashable] = None
 
@@ -39,7 +39,7 @@ class Variable:
 
 @dataclass(frozen=True, slots=True)
 class RequestVariable(Variable):
-    """A variable that takes client requests and returns responses, without deduplication."""
+    """A register that takes client requests and returns responses, without deduplication."""
 
     def apply(self, state: Hashable, operation: Any) -> tuple[Hashable, Hashable]:
         """Apply the operation of a request."""

@@ -1,8 +1,8 @@
 """Raft with snapshots, in a bounded environment.
 
 The state machine records every log entry, so the compacted entries can be recovered from a
-snapshot. Properties observe a server with its uncompacted log, which lets all properties of Raft
-apply unchanged.
+snapshot. Properties observe each server as if its log had never been compacted, so all properties
+of Raft apply unchanged.
 """
 
 from collections.abc import Hashable
@@ -43,7 +43,7 @@ class EntryRecorder(Replicated):
     """Passes whole log entries (term and command) to the service, including no-ops."""
 
     def command(self, entry: Hashable) -> Hashable:
-        """Return the entry."""
+        """Return the whole entry, rather than only its command."""
         return entry
 
 
@@ -51,13 +51,15 @@ def uncompacted(stable: CompactedStable) -> Stable:
     """Return the persistent state with the compacted entries restored from the snapshot."""
     log = stable.log
     prefix = (log.snapshot.machine or ())[: log.last_included_index]
-    if prefix:  # use the term that the server itself keeps for the last compacted entry
+    # Give the last compacted entry the term that the server has stored for it, so that properties
+    # notice if that term is wrong.
+    if prefix:
         prefix = (*prefix[:-1], replace(prefix[-1], term=log.term))
     return Stable(stable.term, stable.vote, prefix + log.entries)
 
 
 def split_in_two(entries: Entries) -> tuple[Entries, Entries]:
-    """Split a state into two chunks: its last entry, and the rest."""
+    """Split the entries of a snapshot into two chunks: the last entry, and all the others."""
     return entries[-1:], entries[:-1]
 
 
@@ -78,7 +80,7 @@ class SnapshotMapping(Monitor):
         return self.mapping.initial()
 
     def watches(self, event: MonitorEvent) -> bool:
-        """Also watch restored snapshots and replies."""
+        """Watch Restore and Reply effects, and every event that the wrapped mapping watches."""
         match event:
             case Emitted(effect=Restore() | Reply()):
                 return True
@@ -86,7 +88,10 @@ class SnapshotMapping(Monitor):
                 return self.mapping.watches(event)
 
     def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
-        """Add the facts that the event establishes. For a Reply, its Apply added them."""
+        """Add the facts that the event establishes.
+
+        A Reply adds none, because the Apply of the same entry has already added them.
+        """
         assert isinstance(history, frozenset)
         match event:
             case Emitted(node, Persist(CompactedStable() as stable)):
@@ -129,8 +134,9 @@ def raft_snapshots(
 ) -> Model:
     """Raft with snapshots and log compaction.
 
-    Checks the properties of raft, and that each state machine reflects exactly the applied entries.
-    InstallSnapshot sends a snapshot in two chunks. Source: Ongaro's thesis, chapter 5.
+    Checks the properties of the raft model, and that each state machine reflects exactly the
+    applied entries. InstallSnapshot sends a snapshot in two chunks. Source: Ongaro's thesis,
+    chapter 5.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
