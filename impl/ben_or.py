@@ -5,17 +5,18 @@ Protocols", PODC 1983 (cited as BO): protocol A, among N nodes of which t < N/2 
 
 In each round, every node *reports* its value to all, and waits for N - t reports. If more than half
 of all nodes report the same value, the node *proposes* that value; otherwise its proposal is empty.
-It then waits for N - t proposals. It adopts a value that at least one of them carries, and decides
-the value if more than t do. If all are empty, it tosses a coin.
+It then waits for N - t proposals. If at least one of these proposals carries a value, the node
+adopts that value; if more than t do, it also decides the value. If all proposals are empty, it
+tosses a coin.
 
-Why it is safe: two majorities of reports share a node, so a round has only one proposed value. If
-more than t nodes propose that value, every set of N - t proposals contains it. So all nodes adopt
-the value, and decide it in the next round at the latest.
+Why it is safe: two majorities of reports share a node, so a round has at most one proposed value.
+If more than t nodes propose that value, every set of N - t proposals contains it. So all nodes
+adopt the value, and decide it in the next round at the latest.
 
 Why it terminates: under any schedule, all coins of a round may agree, and with probability 1 they
-eventually do. Every deterministic protocol has a fair execution that never decides: Fischer, Lynch
-and Paterson, "Impossibility of Distributed Consensus with One Faulty Process", JACM 1985 (cited as
-FLP). :class:`WithoutCoin` has such an execution.
+eventually do. The coin is necessary, because every deterministic protocol has a fair execution that
+never decides; see Fischer, Lynch and Paterson, "Impossibility of Distributed Consensus with One
+Faulty Process", JACM 1985 (cited as FLP). :class:`WithoutCoin` has such an execution.
 
 Departures. A node receives its own messages immediately. A message for a phase that its receiver
 has not reached stays in flight. The coin is modelled as two timers, one per outcome.
@@ -41,7 +42,10 @@ class Report:
 
 @dataclass(frozen=True, slots=True)
 class Proposal:
-    """To all: the value that a majority reported, or None. In BO, (2, r, v, D) or (2, r, ?)."""
+    """To all: the value that a majority reported, or None.
+
+    BO writes these messages as (2, r, v, D) and (2, r, ?), respectively.
+    """
 
     round: Round
     value: Value | None
@@ -49,7 +53,7 @@ class Proposal:
 
 @dataclass(frozen=True, slots=True)
 class Coin:
-    """A coin that shows ``value``."""
+    """A timer that represents a coin toss with the outcome ``value``."""
 
     value: Value
 
@@ -161,7 +165,7 @@ class BenOr(Protocol[Node, Report | Proposal]):
         return self.propose(node) if awaited is Awaited.REPORTS else self.conclude(node)
 
     def timers(self, state: Node) -> Iterable[Coin]:
-        """A coin may show either value."""
+        """Offer both outcomes of the coin toss, if the node is waiting for one."""
         return map(Coin, VALUES) if state.awaits is Awaited.COIN else ()
 
     def fire(self, state: Node, timer: Hashable) -> Step[Node]:

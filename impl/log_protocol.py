@@ -25,7 +25,7 @@ class LogProtocol(Protocol[State, Message]):
     """
 
     def read(self, state: State, command: Hashable) -> Step[State] | None:
-        """Handle a read-only ``command``; by default, like any other request.
+        """Handle a read-only ``command``. By default, it is treated like any other request.
 
         Emit ``Reply(command)`` once the local state machine may serve the command.
         """

@@ -1,8 +1,8 @@
 """An immutable map for large service states, whose iteration order depends only on its content.
 
 It is a B+ tree with path copying (Driscoll, Sarnak, Sleator and Tarjan, "Making Data Structures
-Persistent", JCSS 38(1), 1989). The hash tries of rpds, immutables and pyrsistent iterate in an
-order that differs between processes, which makes replicas diverge.
+Persistent", JCSS 38(1), 1989). The hash tries of rpds, immutables and pyrsistent are unsuitable:
+their iteration order differs between processes, which would make replicas diverge.
 """
 
 from bisect import bisect_left, bisect_right
@@ -19,8 +19,9 @@ V = TypeVar("V")
 
 FANOUT = 32
 
-# A leaf has sort keys and (key, value) pairs. A branch has children and their lower bounds; the
-# first bound is never consulted. A node is not modified once a map refers to it.
+# A leaf has sort keys and (key, value) pairs. An internal node has the lower bounds of its
+# children, and the children; the first bound is never consulted. A node is not modified once a map
+# refers to it.
 Node = tuple[list[Any], list[Any]]
 
 
@@ -51,7 +52,8 @@ class Map(Mapping[K, V]):
         while len(root[0]) > FANOUT:
             root, height = _branch(_split(root, FANOUT)), height + 1
         self._root, self._height, self._size = root, height, len(rows)
-        self._last_edit: tuple[Node, dict[K, V], dict[K, V]] | None = None  # see unshared
+        # A shortcut for ``unshared``: the previous root, and the removed and added items.
+        self._last_edit: tuple[Node, dict[K, V], dict[K, V]] | None = None
 
     def __len__(self) -> int:
         return self._size
@@ -127,7 +129,7 @@ class Map(Mapping[K, V]):
 
 
 class _Items(ItemsView[K, V]):
-    """Iterates over the leaves, instead of looking up each key."""
+    """A view of the items that iterates over the leaves, instead of looking up each key."""
 
     __slots__ = ()
     _mapping: Map[K, V]

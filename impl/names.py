@@ -14,14 +14,14 @@ Example:
 
 from typing import TYPE_CHECKING, Annotated, Final, NewType
 
-MAX_LABELS = 1_000  # per type; far more than can be explored
+MAX_LABELS = 1_000  # per label type; far more than any search can explore
 
 
 class Label(str):
     """An opaque name, like a model value in TLC.
 
-    The checker finds labels in states and messages by their type. Symmetry reduction permutes those
-    that the model declares interchangeable.
+    The checker finds labels in states and messages by their type. Symmetry reduction permutes the
+    labels that the model declares interchangeable.
     """
 
     __slots__ = ()
@@ -59,7 +59,7 @@ class Value(Label):
 
 ROUND: Final = "round"
 if TYPE_CHECKING:
-    Round = Annotated[int, ROUND]  # a term, a view, an epoch, the round of a ballot; 0: none yet
+    Round = Annotated[int, ROUND]  # a term, view, epoch or ballot round; 0 means none yet
 else:  # Round(x) returns x itself, so the checker can follow a round through the cast
     Round = Annotated[NewType("Round", int), ROUND]
 

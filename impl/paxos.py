@@ -11,14 +11,14 @@ if there is none (accept, 2a); an *acceptor* that has promised no higher ballot 
 
 Why it is safe:
 - P2b: if a value is chosen, every proposal with a higher ballot has that value.
-- P2c: for each proposal in ballot b there is a quorum such that either none of its members ever
-  votes below b, or the proposal has the value of their highest vote below b.
+- P2c: for each proposal in ballot b, there is a quorum such that either none of its members ever
+  votes in a ballot below b, or the proposal has the value of their highest-ballot vote below b.
 
 Departures. Ballots are ordered by round, then by the proposer's name, and a proposer picks its
 lowest ballot above every ballot it knows of. An acceptor that votes raises its promise to the
-ballot of the vote, which PMS does not state but needs: see :meth:`Paxos.promise_after_vote`. A
-learner keeps only the last vote of each acceptor: it may miss a chosen value, but never decides
-wrongly.
+ballot of the vote. PMS does not state this rule, but safety depends on it: see
+:meth:`Paxos.promise_after_vote`. A learner keeps only the last vote of each acceptor: it may miss a
+chosen value, but never decides wrongly.
 
 Left out: leader election (any proposer may retry at any time), rejections (a stale request is
 ignored), spreading a decision among learners.
@@ -37,7 +37,7 @@ from paxiom.impl.quorum import QuorumSystem
 
 @dataclass(frozen=True, slots=True)
 class Vote:
-    """An acceptance: ``value`` at ``ballot``."""
+    """An acceptor's vote for ``value`` in ``ballot``."""
 
     ballot: Ballot
     value: Value
@@ -106,7 +106,7 @@ class Stable:
 
 @dataclass(frozen=True, slots=True)
 class Proposer:
-    """An attempt to get ``value`` chosen in ``ballot``; forgotten in a crash."""
+    """An attempt to get ``value`` chosen in ``ballot``. This state is lost in a crash."""
 
     ballot: Ballot
     value: Value
@@ -161,8 +161,8 @@ class Paxos(Protocol[Server, Message]):
     def promise_after_vote(self, acceptor: Acceptor, ballot: Ballot) -> Ballot | None:
         """A vote is also a promise: from now on the acceptor ignores lower ballots.
 
-        PMS does not say so. Otherwise an acceptor outside the quorum of phase 1 could vote in a
-        lower ballot afterwards, and forget its higher vote.
+        PMS does not state this rule. Without it, an acceptor outside the phase 1 quorum could later
+        vote in a lower ballot, and forget its higher vote.
         """
         return ballot
 
@@ -186,21 +186,21 @@ class Paxos(Protocol[Server, Message]):
     def acceptor_after_disk_loss(self) -> Acceptor | None:
         """A node that has lost its disk must not act as an acceptor: its promises are unknown.
 
-        Chandra, Griesemer and Redstone, "Paxos Made Live" (2007), §5.1, let it rejoin later;
-        Michael et al., "Recovering Shared Objects Without Stable Storage" (DISC 2017), show why
-        their condition is not enough.
+        Chandra, Griesemer and Redstone, "Paxos Made Live" (2007), §5.1, allow such a node to rejoin
+        later; Michael et al., "Recovering Shared Objects Without Stable Storage" (DISC 2017), show
+        why their condition is not enough.
         """
         return None
 
     # Start and recovery.
 
     def start(self, node: NodeId) -> Step[Server]:
-        """Boot without promises, and persist that: a missing record then means a lost disk."""
+        """Boot, and persist the empty state, so that a missing record indicates a lost disk."""
         server = Server(node)
         return Step(server, (Persist(self.stable(server)),))
 
     def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
-        """Restart from disk, without the current attempt and the votes received."""
+        """Restart from disk. The current proposal and the received votes are lost."""
         match record:
             case Stable(acceptor, used):
                 return Step(Server(node, acceptor=acceptor, used=used))
@@ -230,7 +230,7 @@ class Paxos(Protocol[Server, Message]):
         return self.prepare(state, state.proposer.value)
 
     def prepare(self, server: Server, value: Value) -> Step[Server]:
-        """Phase 1a: pick a ballot, persist it, ask every acceptor for its promise."""
+        """Phase 1a: pick a ballot, persist it, and ask every acceptor for its promise."""
         ballot = self.next_ballot(server)
         server = replace(server, used=ballot, proposer=Proposer(ballot, value))
         return self.persist_then(server, *broadcast(self.nodes, Prepare(ballot)))

@@ -25,8 +25,8 @@ SNAPSHOT: Final = "snapshot"  # the timer that triggers log compaction
 class Effect:
     """The base class of the actions that a handler requests.
 
-    The effects of a step are executed in order, and a crash may occur between any two. Subclass it
-    to report an event of your own to a :class:`~paxiom.Monitor`.
+    The effects of a step are executed in order, and a crash may occur between any two. Subclass
+    ``Effect`` to report an event of your own to a :class:`~paxiom.Monitor`.
 
     Example:
         >>> from dataclasses import dataclass
@@ -66,7 +66,8 @@ class Persist(Effect):
     """Write to stable storage, atomically and before any later effect of the step.
 
     Attributes:
-        record: Replaces the node's previous record. :meth:`Protocol.recover` receives the last one.
+        record: The value to store, which replaces the node's previous record. After a crash,
+            :meth:`Protocol.recover` receives the last record.
 
     Example:
         >>> from paxiom import NodeId, Persist, Send, Step
@@ -101,9 +102,9 @@ class Apply(Effect):
     """Apply a committed log entry to the state machine. :class:`~paxiom.LogMonitor` records it.
 
     Attributes:
-        index: The position of the entry in the log, from 1.
+        index: The position of the entry in the log, starting at 1.
         entry: The entry.
-        term: The term (view, epoch) in which the node learned that it is committed.
+        term: The term (view, epoch) in which the node learned that the entry is committed.
 
     Example:
         >>> from paxiom import Apply
@@ -217,7 +218,7 @@ class Protocol(ABC, Generic[State, Message]):
     def receive(self, state: State, source: NodeId, message: Message) -> Step[State] | None:
         """Handle ``message`` from ``source``, or return None to ignore it.
 
-        ``source`` is None on a network without senders.
+        ``source`` is None if the model's network does not record senders.
         """
 
     def timers(self, state: State) -> Iterable[Hashable]:
@@ -237,7 +238,7 @@ class Protocol(ABC, Generic[State, Message]):
         raise NotImplementedError
 
     def recover(self, node: NodeId, record: Hashable) -> Step[State]:
-        """Restart after a crash. ``record`` is the last one persisted, or None if there is none.
+        """Restart after a crash. ``record`` is the last value persisted, or None if there is none.
 
         A node that persists a record in ``start`` can distinguish a lost disk from a first boot.
         """

@@ -50,7 +50,7 @@ class Threshold:
     size: int
 
     def __post_init__(self) -> None:
-        """Reject a size that makes every set a quorum, or none."""
+        """Reject a size with which every set, or no set, would be a quorum."""
         if not 1 <= self.size <= len(self.members):
             count = len(self.members)
             raise ValueError(f"a quorum of {self.size} out of {count} nodes: choose 1 to {count}")
@@ -71,7 +71,7 @@ class Weighted:
     threshold: int
 
     def __post_init__(self) -> None:
-        """Reject negative weights, and a threshold that makes every set a quorum, or none."""
+        """Reject negative weights, and a threshold that every set, or no set, would reach."""
         total = sum(weight for _, weight in self.weights)
         if negative := [str(node) for node, weight in self.weights if weight < 0]:
             raise ValueError(f"{', '.join(negative)} has a negative weight")
@@ -217,7 +217,7 @@ def majorities(members: Nodes) -> QuorumPair:
 
 
 def flexible(members: Nodes, first: int, second: int) -> QuorumPair:
-    """Return quorums of ``first`` nodes for phase 1, ``second`` for phase 2 (Howard et al. 2016).
+    """Return flexible quorums, whose size differs between the two phases (Howard et al. 2016).
 
     They intersect if ``first + second`` exceeds the number of members. That is enough for Paxos,
     where each ballot has one proposer. Raft's election quorums must also intersect each other.
@@ -244,14 +244,15 @@ def row_and_column(rows: tuple[Nodes, ...]) -> QuorumPair:
 def grid_protocol(rows: tuple[Nodes, ...]) -> QuorumPair:
     """Return the quorums of the grid protocol (Cheung et al. 1990).
 
-    A read quorum has one node of each column. A write quorum has that and one complete column.
+    A read quorum has one node of each column. A write quorum consists of a read quorum and one
+    complete column.
     """
     cover, column = EachLine(columns(rows)), FullLine(columns(rows))
     return QuorumPair(cover, Joint(cover, column), Threshold(_all(rows), 1))
 
 
 def weighted_majorities(weights: tuple[tuple[NodeId, int], ...]) -> QuorumPair:
-    """Return more than half of the total weight for both phases (Gifford 1979)."""
+    """Return weighted majorities for both phases: over half of the total weight (Gifford 1979)."""
     system = Weighted(weights, sum(weight for _, weight in weights) // 2 + 1)
     return QuorumPair(system, system, Threshold(system.members, 1))
 
@@ -267,10 +268,10 @@ def with_witnesses(data: Nodes, witnesses: Nodes) -> QuorumPair:
 
 
 def byzantine(members: Nodes) -> QuorumPair:
-    """Return Byzantine quorums, which intersect in a correct node: (n+f+1)/2 of n > 3f nodes.
+    """Return Byzantine quorums, any two of which share a correct node.
 
-    With 3f+1 nodes, a quorum has 2f+1, as in PBFT (Malkhi and Reiter 1998; Castro and Liskov, OSDI
-    1999).
+    A quorum has ⌈(n+f+1)/2⌉ of the n > 3f nodes. With 3f+1 nodes, that is 2f+1, as in PBFT (Malkhi
+    and Reiter 1998; Castro and Liskov, OSDI 1999).
     """
     faulty = max_byzantine(len(members))
     system = Threshold(members, (len(members) + faulty) // 2 + 1)
@@ -278,7 +279,7 @@ def byzantine(members: Nodes) -> QuorumPair:
 
 
 def max_byzantine(count: int) -> int:
-    """Return the number of Byzantine faults that ``count`` nodes tolerate: under a third."""
+    """Return how many of ``count`` nodes may be Byzantine: fewer than a third."""
     return (count - 1) // 3
 
 

@@ -1,19 +1,19 @@
-"""Chained HotStuff: one vote per view, pipelined over three blocks.
+"""Chained HotStuff: one round of votes per view, pipelined over three blocks.
 
 Source: sections 5 and 6 of the paper cited in :mod:`paxiom.impl.byzantine.hotstuff`, whose rules
 and messages are used here.
 
-Each view has a proposal and one vote on it, and the next leader extends the block with a child that
-carries the block's quorum certificate. That certificate prepares the block, pre-commits its parent,
-and commits the grandparent.
+Each view has one proposed block and one round of votes on it. The next leader extends the block
+with a child that carries the block's quorum certificate. That certificate prepares the block,
+pre-commits its parent, and commits the grandparent.
 
 Why it is safe: when a block is decided, a quorum is locked on it or on a descendant. Only a later
 certificate on another branch could release those locks, and there is none: the views of the three
 certificates are consecutive, so no other certificate can have been made in between.
 
 Departures. A replica ignores a proposal that does not arrive in its own view (as in section 5). It
-locks even if views were skipped (as in section 6, where the paper also fills them with blank
-blocks; here a branch simply has no block for a skipped view).
+updates its lock even if views were skipped (as in section 6). The paper fills skipped views with
+dummy blocks, whereas here a branch has no block for a skipped view.
 """
 
 from collections.abc import Iterator
@@ -84,7 +84,7 @@ class ChainedHotStuff(HotStuff):
         return Step(after, (*effects, vote))
 
     def learn(self, replica: Replica, block: Block) -> tuple[Replica, tuple[Effect, ...]]:
-        """Replica: lock, and execute what is decided (Algorithm 4, update)."""
+        """Replica: update the lock, and execute newly decided blocks (Algorithm 4, update)."""
         chain = tuple(block.below(steps) for steps in range(self.phases, 0, -1))
         prepared = max(replica.prepared, chain[-1], key=lambda each: each.view)
         after = replace(replica, prepared=prepared, locked=self.lock(replica, chain[1]))
@@ -103,10 +103,10 @@ class ChainedHotStuff(HotStuff):
 
 
 class TwoPhaseHotStuff(ChainedHotStuff):
-    """Two-phase HotStuff: decides with two certificates, and locks on the latest (HS 4.4).
+    """Two-phase HotStuff: two certificates decide a block, and one sets the lock (HS 4.4).
 
-    It is safe, but not responsive: a correct leader that misses the one replica with the highest
-    lock proposes a block that this replica must reject.
+    It is safe, but not responsive: if a correct leader does not hear from the one replica with the
+    highest lock, it proposes a block that this replica must reject.
     """
 
     phases = 2

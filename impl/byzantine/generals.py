@@ -22,14 +22,18 @@ class Order(Enum):
 
 # --- oral messages -----------------------------------------------------------------------------
 
-# The order that the last general of a chain relays to another general.
+# Given a chain of generals, a receiver and an order, returns the order that the last general of the
+# chain actually sends to that receiver.
 Relay = Callable[[Generals, NodeId, Order], Order]
 
 
 def oral(
     rounds: int, chain: Generals, lieutenants: Generals, order: Order, relay: Relay
 ) -> dict[NodeId, Order]:
-    """Run OM(``rounds``), commanded by the last of ``chain``; return the orders obeyed (§3)."""
+    """Run OM(``rounds``), and return the order that each lieutenant obeys (§3).
+
+    The last general in ``chain`` acts as the commander.
+    """
     received = {each: relay(chain, each, order) for each in lieutenants}
     if rounds == 0:
         return received
@@ -66,8 +70,8 @@ def signed(
 ) -> dict[NodeId, Order]:
     """Run SM(``rounds``), and return the order that each loyal lieutenant obeys (§4).
 
-    ``forge`` returns the traitors' messages with a given number of signatures, built from the
-    messages of the loyal generals.
+    In each round, ``forge`` receives the number of signatures that a message must have, the loyal
+    generals' messages and the orders that they know. It returns the traitors' messages.
     """
     commander, *lieutenants = generals
     known_orders = {each: set[Order]() for each in lieutenants if each not in traitors}

@@ -6,8 +6,8 @@ chained protocol of section 5, see :mod:`paxiom.impl.byzantine.chained_hotstuff`
 
 Blocks form a tree. The leader of a *view* extends a block, and collects votes in three phases: to
 *prepare* it, to *pre-commit* it and to *commit* it. After each phase it broadcasts a *quorum
-certificate*: the signatures of a quorum. Replicas lock on a block that a quorum has prepared, and
-decide a block, with its ancestors, once a quorum has committed it.
+certificate*: the signatures of a quorum. Replicas lock on a block once a quorum has pre-committed
+it, and decide a block, with its ancestors, once a quorum has committed it.
 
 Why it is safe: two quorums share a correct replica, which votes once in each phase of a view. So a
 view has at most one certificate for each phase. When a block is decided, a quorum is locked on it.
@@ -15,7 +15,8 @@ A locked replica votes for a conflicting block only if that block's parent has a
 later view.
 
 Departures. A block names its view, so there is one certificate for each block and phase. A replica
-may change views at any time: see :meth:`HotStuff.next_view`. Signatures are the names of senders.
+may change views at any time: see :meth:`HotStuff.next_view`. A signature is represented by the
+sender's name.
 
 Left out: view synchronization (the pacemaker of section 6), clients.
 """
@@ -44,7 +45,7 @@ class Block:
     parent: "Block | None" = None
 
     def __str__(self) -> str:
-        """Name the blocks of the branch by their views: b1(a)<-b3(b)."""
+        """Show the branch, naming each block by its view and command, as in ``b1(a)<-b3(b)``."""
         if self.parent is None:
             return "genesis"
         name = f"b{self.view}({self.command})" if self.command else f"b{self.view}"
@@ -52,11 +53,11 @@ class Block:
 
     @property
     def branch(self) -> tuple["Block", ...]:
-        """The chain from the genesis block, exclusive, to this block."""
+        """The ancestors of this block other than the genesis block, followed by this block."""
         return (*self.parent.branch, self) if self.parent else ()
 
     def below(self, steps: int) -> "Block":
-        """Return the ancestor at the given distance, or the genesis block."""
+        """Return the ancestor at distance ``steps``, or the genesis block if there is none."""
         return self.parent.below(steps - 1) if self.parent and steps else self
 
     def extends(self, other: "Block") -> bool:
@@ -158,9 +159,9 @@ class Replica:
 class HotStuff(ByzantineProtocol[Replica, Message]):
     """Basic HotStuff among ``nodes``.
 
-    Any two quorums of ``quorum`` must share a correct node. The ``leaders`` rotate, one view each.
-    A correct leader proposes the first of ``commands``. A Byzantine leader equivocates only in its
-    first view, so a model needs as many leaders as views.
+    Any two quorums of ``quorum`` must share a correct node. The ``leaders`` take turns, one per
+    view. A correct leader proposes the first of ``commands``. A Byzantine leader equivocates only
+    in its first view, so a model needs as many leaders as views.
     """
 
     nodes: tuple[NodeId, ...]
@@ -331,7 +332,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
-        """Vote for every block, and publish every certificate."""
+        """Vote for every proposed block, and broadcast every certificate that can be built."""
         match message:
             case Proposal(block):
                 phases = (Phase.PREPARE, Phase.PRE_COMMIT, Phase.COMMIT)
@@ -351,7 +352,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         """Byzantine leader: collect a vote, and broadcast the certificate once it is complete.
 
         The leader adds its own signature twice, to test that duplicates are counted only once. It
-        keeps only the votes of the latest phase, since no vote depends on a later one.
+        keeps only the votes of the latest phase, since a vote never depends on a later vote.
         """
         latest = max((each.time for _, each in votes), default=vote.time)
         signers = (*(each for each, signed in votes if signed == vote), node, node)
@@ -371,7 +372,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
 
 
 def execute(decided: Block, block: Block, view: int) -> Iterator[Effect]:
-    """Execute the blocks up to ``block`` that were not ``decided`` before."""
+    """Execute ``block`` and its ancestors, except those on the branch of ``decided``."""
     for index, each in enumerate(block.branch, start=1):
         if not decided.extends(each):
             yield Apply(index, each, view)

@@ -44,7 +44,10 @@ class General:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OralMessages(ByzantineProtocol[General, Command | Report]):
-    """OM(1) among ``nodes``, commanded by the first. Tolerating a traitor takes four nodes."""
+    """OM(1) among ``nodes``, the first of which is the commander.
+
+    At least four nodes are needed to tolerate a traitor.
+    """
 
     broadcast_types = (Command, Report)
 
@@ -76,7 +79,7 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
         return Order if state.id == self.nodes[0] and not state.obeys else ()
 
     def fire(self, state: General, timer: Hashable) -> Step[General]:
-        """Commander: send his order to all, and obey it."""
+        """Commander: broadcast the order, and obey it."""
         assert isinstance(timer, Order)
         command = broadcast(self.others(state.id), Command(timer))
         return Step(replace(state, order=timer, obeys=True), (*command, Decide(timer)))
@@ -85,7 +88,8 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
         self, state: General, source: NodeId, message: Command | Report
     ) -> Step[General] | None:
         """Lieutenant: keep the first message of each general, and decide once all have arrived."""
-        if state.obeys or state.id in (self.nodes[0], source):  # a traitor may reflect a report
+        # A traitor may replay a general's own report to him.
+        if state.obeys or state.id in (self.nodes[0], source):
             return None
         match message:
             case Command(order) if state.order is None and source == self.nodes[0]:

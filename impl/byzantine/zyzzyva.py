@@ -4,25 +4,26 @@ Sources: Kotla, Alvisi, Dahlin, Clement, Wong, "Zyzzyva: Speculative Byzantine F
 SOSP 2007 (cited as ZYZ); Abraham, Gueta, Malkhi, Alvisi, Kotla, Martin, "Revisiting Fast Practical
 Byzantine Fault Tolerance", arXiv 1712.01367, 2017 (cited as AGM), which shows that ZYZ is unsafe.
 
-Of 3f+1 replicas, f may be Byzantine. The primary of a *view* orders a request; replicas execute it
-and respond to the client. The request *completes* if all 3f+1 responses match, or if the client
-sends 2f+1 matching responses, a *commit certificate*, to the replicas, and 2f+1 acknowledge it. A
-replica that suspects the primary sends a ViewChange message, called its *report* here. The next
-view starts from 2f+1 reports.
+Up to f of the 3f+1 replicas may be Byzantine. The primary of a *view* orders a request; replicas
+execute it and respond to the client. The request *completes* if all 3f+1 responses match, or if
+2f+1 replicas acknowledge a *commit certificate*, which the client assembles from 2f+1 matching
+responses. A replica that suspects the primary sends a ViewChange message, called its *report* here.
+The next view starts from 2f+1 reports.
 
 Why it is safe: consider any 2f+1 reports. If a request completed with 3f+1 responses, f+1 of the
 reports contain it. If it completed with a commit certificate, at least one report contains that
 certificate. Later views keep that request, so any conflicting order is either from an earlier view,
 or from the same view and without a certificate.
 
-Departures. ZYZ prefers certificates to orders, and long histories to short ones, whatever their
-view: both preferences are unsafe (AGM 2). Clients are not nodes: responses go to all replicas,
-which gather the certificate themselves. Reports go to all as well, so the first order of a view
-stands for NewView, which would only repeat the reports. Certificates in reports are trusted, since
-they cannot be forged.
+Departures. In a view change, ZYZ prefers certificates to orders, and long histories to short ones,
+regardless of their views. Both preferences are unsafe (AGM 2), so here the later view takes
+precedence. Clients are not nodes: responses go to all replicas, which gather the certificate
+themselves. Reports go to all as well, so a NewView message would only repeat them; the first order
+of a view takes its place. Certificates in reports are trusted, since they cannot be forged.
 
-Left out: all slots but the first, and so histories, checkpoints and fill-hole; the votes against a
-primary, since a replica may leave a view at any time here; ViewConfirm; repeated messages.
+Left out: all slots but the first, and therefore histories, checkpoints and fill-hole messages;
+accusations against a primary, since a replica may leave a view at any time here; ViewConfirm
+messages; retransmission.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -71,7 +72,10 @@ class LocalCommit:
 
 @dataclass(frozen=True, slots=True)
 class ViewChange:
-    """To all: the sender's last certificate and order, on leaving all views before ``view``."""
+    """To all: the sender has left all views before ``view``.
+
+    The message reports the sender's last certificate and the last order that it executed.
+    """
 
     view: Round
     certificate: Certificate | None = None
@@ -137,8 +141,9 @@ class Replica:
 class Zyzzyva(ByzantineProtocol[Replica, Message]):
     """Agreement on the first request.
 
-    A ``quorum`` has 2f+1 replicas; a ``weak`` quorum has f+1, so one of them is correct. Byzantine
-    replicas send messages for the first ``views`` views and for ``requests``.
+    A ``quorum`` has 2f+1 replicas; a ``weak`` quorum has f+1, so at least one of them is correct.
+    Byzantine replicas send messages only for the first ``views`` views, and only about the given
+    ``requests``.
     """
 
     broadcast_types = (OrderRequest, SpecResponse, ViewChange)
@@ -184,7 +189,8 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
     def common_order(self, orders: Orders) -> OrderRequest | None:
         """Find an order whose request f+1 replicas last executed in that view or later (ZYZ 3).
 
-        One of those replicas is correct. Two requests cannot each appear in f+1 of 2f+1 reports.
+        At least one of those replicas is correct. Two requests cannot each appear in f+1 of 2f+1
+        reports.
         """
         for _, order in sorted(orders, key=lambda each: (-each[1].view, each[0])):
             same = {
@@ -219,7 +225,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         return (Timer.CHANGE_VIEW,)
 
     def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
-        """Leave the view, and report what was certified and executed (ZYZ 3, view changes)."""
+        """Leave the view, and report the last certificate and order (ZYZ 3, view changes)."""
         report = ViewChange(state.view + 1, state.certificate, state.order)
         status = Starting(frozenset({(state.id, report)}))
         after = replace(state, view=report.view, status=status)
@@ -239,7 +245,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
     def on_order(
         self, replica: Replica, source: NodeId, order: OrderRequest
     ) -> Step[Replica] | None:
-        """Execute what the primary of the view orders."""
+        """Execute the request that the primary of the view has ordered."""
         if source != self.primary(order.view) or not self.may_execute(replica, order):
             return None
         return self.execute(replica, order)
@@ -332,7 +338,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
-        """Send reports with each order received, and with each certificate that can be built."""
+        """Send reports that carry a received order, or a certificate that can now be built."""
         assert collected is None or isinstance(collected, frozenset)
         responders: dict[SpecResponse, frozenset[NodeId]] = dict(collected or ())
         match message:
@@ -345,9 +351,8 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
                 responders[message] = before | {source}
                 if not self.is_certificate(responders[message]):
                     return Step(frozenset(responders.items()))
-                responders[message] = frozenset(
-                    self.nodes
-                )  # regardless of whose responses they were
+                # Forget who responded: states that differ only in that are now equivalent.
+                responders[message] = frozenset(self.nodes)
                 reports = self.reports_with(Certificate(view, request))
                 return Step(frozenset(responders.items()), self.send_all(node, *reports))
         return None

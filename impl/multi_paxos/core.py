@@ -6,24 +6,24 @@ Robbert van Renesse and Deniz Altinbuken, "Paxos Made Moderately Complex", ACM C
 
 Every node plays all roles. A *candidate* picks a ballot and runs phase 1 once for all slots:
 acceptors promise to ignore lower ballots, and report their last vote in each slot. With a quorum of
-promises it becomes the *leader* of its ballot: it proposes again whatever may have been decided,
-fills the gaps with *no-ops*, and from then on runs only phase 2, for several slots at a time. A
-command with votes from a quorum in one ballot is *decided*; slots are decided in any order, and
-*applied* to the state machine in order.
+promises it becomes the *leader* of its ballot: it re-proposes every command that may have been
+decided, fills the gaps with *no-ops*, and from then on runs only phase 2, for several slots at a
+time. A command is *decided* once a quorum has voted for it in one ballot. Slots are decided in any
+order, and *applied* to the state machine in order.
 
 Why it is safe: each slot is an instance of Paxos (see :mod:`paxiom.impl.paxos`). One promise covers
 all slots, and in a slot for which a quorum reports no vote, any command may be proposed, including
 a no-op. Two concurrent leaders do no harm, because their ballots differ.
 
-Departures. PMMC's scout and commanders are the states ``Candidate`` and ``Leader``, not processes,
-and the same nodes act as PMMC's replicas: commands go directly to the leader, which assigns each a
-slot. An acceptor reports only votes from the first slot that the candidate does not know to be
-decided, and keeps the last vote of each slot (PMMC §4.1). A preempted leader is not notified: it
-steps down when its own acceptor receives a higher ballot.
+Departures. PMMC's scout and commander processes are replaced by the roles ``Candidate`` and
+``Leader``. The same nodes also act as PMMC's replicas: commands go directly to the leader, which
+assigns each a slot. An acceptor keeps only its last vote in each slot (PMMC §4.1). It reports these
+votes starting at the first slot that the candidate does not know to be decided. A preempted leader
+is not notified: it steps down when its own acceptor receives a higher ballot.
 
-Left out: when to run for leader (any of ``leaders`` may campaign at any time); catching up on
-decisions of earlier leaders; discarding slots that all nodes have applied; reconfiguration; reads
-(see :mod:`paxiom.impl.multi_paxos.lease`).
+Left out: a policy for starting elections (any of ``leaders`` may campaign at any time); catching up
+on decisions of earlier leaders; discarding slots that all nodes have applied; reconfiguration;
+reads (see :mod:`paxiom.impl.multi_paxos.lease`).
 """
 
 from collections.abc import Hashable, Iterable
@@ -42,7 +42,7 @@ NOOP = None  # a command that changes nothing
 
 @dataclass(frozen=True, slots=True)
 class Vote:
-    """An acceptance: ``command`` for ``slot`` at ``ballot``."""
+    """An acceptor's vote for ``command`` in ``slot`` and ``ballot``."""
 
     slot: int
     ballot: Ballot
@@ -98,7 +98,7 @@ Message = Prepare | Promise | Accept | Accepted | Decided
 
 
 class Timer(Enum):
-    """A node's timeout to run for leader, and a leader's timeout to retransmit."""
+    """A node's election timeout, and a leader's retransmission timeout."""
 
     ELECTION = "election"
     RETRANSMIT = "retransmit"
@@ -148,7 +148,7 @@ class Leader:
 
 @dataclass(frozen=True, slots=True)
 class Retired:
-    """The role of a node that has lost its promises and votes with its disk: it stays silent."""
+    """The role of a node that has lost its disk, and so its promises and votes. It is silent."""
 
 
 Role = Follower | Candidate | Leader | Retired
@@ -156,7 +156,7 @@ Role = Follower | Candidate | Leader | Retired
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """One node: ``received`` has the last vote of each acceptor in every undecided slot."""
+    """One node. ``received`` holds each acceptor's last known vote in every undecided slot."""
 
     id: NodeId
     stable: Stable = Stable()
@@ -285,7 +285,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
     # Events.
 
     def start(self, node: NodeId) -> Step[Server]:
-        """Boot without promises, and persist that: a missing record then means a lost disk."""
+        """Boot, and persist the empty state, so that a missing record indicates a lost disk."""
         return Step(Server(node), (Persist(Stable()),))
 
     def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
@@ -313,7 +313,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return self.finish_step(state, self.prepare(state))
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Leader: propose a client's command in the next slot; others ignore it."""
+        """Leader: propose a client's command in the next slot. Other nodes ignore the command."""
         leader = state.role
         if not isinstance(leader, Leader) or not self.may_propose(state, leader.next):
             return None
@@ -392,7 +392,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return self.become_leader(server, candidate)
 
     def become_leader(self, server: Server, candidate: Candidate) -> Step[Server]:
-        """Phase 2a for commands that may have been decided, and for the gaps (PMS §3)."""
+        """Phase 2a: re-propose commands that may have been decided, and fill the gaps (PMS §3)."""
         accepts = tuple(
             Accept(
                 slot, candidate.ballot, self.command_to_propose(self.votes_in_slot(candidate, slot))
@@ -428,13 +428,13 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return Step(server, broadcast(receivers, Accepted(vote)))
 
     def with_acceptor(self, server: Server, acceptor: Acceptor) -> Server:
-        """Update the acceptor of ``server``, which steps down if the promise is higher."""
+        """Update the acceptor of ``server``, and step down if it has promised a higher ballot."""
         promised = acceptor.promised
         role = Follower() if promised and self.steps_down(server, promised) else server.role
         return replace(server, stable=replace(server.stable, acceptor=acceptor), role=role)
 
     def on_accepted(self, server: Server, source: NodeId, vote: Vote) -> Step[Server] | None:
-        """Record the last vote of each acceptor in a slot; learn what is decided (PMS §2.3)."""
+        """Record an acceptor's vote, and learn the decision if a quorum agrees (PMS §2.3)."""
         if any(known.slot == vote.slot for known in server.decided):
             return None
         old = {(n, cast) for n, cast in server.received if n == source and cast.slot == vote.slot}
@@ -444,7 +444,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return self.learn(server, vote) if self.is_chosen(server.received, vote) else Step(server)
 
     def learn(self, server: Server, vote: Vote) -> Step[Server] | None:
-        """Record a decision; the leader that proposed it announces it."""
+        """Record a decision, and announce it if this node is the leader that proposed it."""
         if any(known.slot == vote.slot for known in server.decided):
             return None
         received = frozenset((n, cast) for n, cast in server.received if cast.slot != vote.slot)

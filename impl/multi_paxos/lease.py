@@ -16,13 +16,13 @@ holder's proposals are decided, and once it has applied all earlier decisions, i
 latest. Clocks that are at most ``skew`` ticks apart can gain ``2 * skew`` ticks on each other, so
 the margin must be at least that.
 
-Departures. In PML only votes grant a lease, and an acceptor ignores all messages from others; here
-it only withholds promises from other proposers, which is enough, since no node can lead without
-promises. A restarted acceptor, which has forgotten its grants, makes no promise for one lease
-duration.
+Departures. In PML only votes grant a lease, and an acceptor ignores all messages from nodes other
+than the leaseholder. Here it only withholds promises from other proposers, which is enough, since
+no node can lead without promises. A restarted acceptor, which has forgotten its grants, makes no
+promise for one lease duration.
 
 Left out: renewing a lease when there is nothing to write (PML proposes a dummy value); releasing a
-lease; concurrent clients: a node accepts one write at a time.
+lease; concurrent clients (a node accepts one write at a time).
 """
 
 from collections.abc import Hashable
@@ -49,7 +49,10 @@ PROMISES = 0  # the pseudo-slot for the lease requested in phase 1; real slots s
 
 @dataclass(frozen=True, slots=True)
 class Grant:
-    """For ``left`` more ticks, this acceptor makes promises only to ``to``; if None, to no one."""
+    """A lease grant, which lasts for ``left`` more ticks.
+
+    Meanwhile the acceptor makes promises only to the node ``to``, or to no node if that is None.
+    """
 
     to: NodeId | None
     left: int
@@ -61,8 +64,8 @@ class LeasedServer(Server):
 
     Attributes:
         grant: The lease that this node, as an acceptor, has granted.
-        requested: For each undecided slot, the ticks for which this leader would hold the lease if
-            a quorum of votes for that slot arrived now.
+        requested: For each undecided slot, the lease time that would remain if a quorum of votes
+            for that slot arrived now.
         lease: The remaining ticks of the lease that this leader holds.
         last_inherited_slot: The last slot in use when this leader was elected.
         pending_write_slot: The slot of the write that the client is waiting for.
@@ -83,9 +86,10 @@ class LeasedServer(Server):
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class LeasedMultiPaxos(MultiPaxos):
-    """Multi-Paxos with leases of ``lease_ticks`` ticks, held for ``margin`` ticks less.
+    """Multi-Paxos with leases of ``lease_ticks`` ticks.
 
-    The margin must be at least twice the ``skew`` of the clocks.
+    A leader gives up its lease ``margin`` ticks early. The margin must be at least twice the
+    ``skew`` of the clocks.
     """
 
     lease_ticks: int
@@ -104,7 +108,7 @@ class LeasedMultiPaxos(MultiPaxos):
         return Grant(None, self.lease_ticks)
 
     def lease_duration(self) -> int:
-        """Hold a lease for less time than it was granted, because clocks drift (PML §5.2)."""
+        """Hold a lease for less time than was granted, to allow for clock skew (PML §5.2)."""
         return self.lease_ticks - self.margin
 
     def remaining_lease(self, server: LeasedServer, slot: int) -> int:
@@ -156,7 +160,7 @@ class LeasedMultiPaxos(MultiPaxos):
     # Leaders.
 
     def prepare(self, server: Server) -> Step[Server]:
-        """Ask for promises, and with them for a lease."""
+        """Ask for promises; the same request also asks for a lease."""
         step = super().prepare(server)
         requested = frozenset({(PROMISES, self.lease_duration())})
         return Step(replace(leased(step.state), requested=requested), step.effects)
@@ -176,7 +180,7 @@ class LeasedMultiPaxos(MultiPaxos):
         return Step(after, step.effects)
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Serve a read under the lease or ignore it; propose a write unless one is pending."""
+        """Serve a read if the lease allows it, or propose a write if no other write is pending."""
         server = leased(state)
         match command:
             case Write(value) if server.pending_write_slot is None:
@@ -200,7 +204,7 @@ class LeasedMultiPaxos(MultiPaxos):
         )
 
     def on_accepted(self, server: Server, source: NodeId, vote: Vote) -> Step[Server] | None:
-        """With votes from a quorum, hold the lease that they grant."""
+        """Once a quorum has voted, extend the lease to the time that their votes grant."""
         step = super().on_accepted(server, source, vote)
         leader = server.role
         if step is None or not isinstance(leader, Leader) or vote.ballot != leader.ballot:

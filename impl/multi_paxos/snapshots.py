@@ -12,8 +12,9 @@ was actually decided. A candidate that is behind an acceptor's snapshot receives
 instead of a promise, since the promise would omit votes.
 
 Departures. PMMC discards a slot once f + 1 replicas have learned it, because its replicas have no
-stable storage; here, a snapshot is persisted in place of the votes. A PMMC acceptor adds its first
-retained slot to its promise; here it withholds the promise.
+stable storage; here, a snapshot is persisted in place of the votes. In PMMC, a promise also reports
+the first slot that the acceptor has retained; here, an acceptor that has discarded requested votes
+withholds its promise.
 
 Left out: sending a snapshot in chunks.
 """
@@ -81,7 +82,7 @@ class CompactedStable(Stable):
 
 @dataclass(frozen=True, slots=True)
 class CompactedServer(Server):
-    """One node, which keeps votes and decisions only for the slots after its snapshot."""
+    """One node. It stores votes and decisions only for the slots after its snapshot."""
 
     stable: CompactedStable = CompactedStable()
 
@@ -105,7 +106,7 @@ class CompactedServer(Server):
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class SnapshotPaxos(MultiPaxos):
-    """Multi-Paxos with snapshots; one is due every ``snapshot_every`` applied slots."""
+    """Multi-Paxos that takes a snapshot after every ``snapshot_every`` applied slots."""
 
     snapshot_every: int = 1
 
@@ -155,7 +156,8 @@ class SnapshotPaxos(MultiPaxos):
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Handle a message, unless the disk was lost."""
-        return super().receive(state, source, message)  # type: ignore[arg-type]  # dispatches it
+        # The base method only passes the message to ``dispatch``, which handles the new types.
+        return super().receive(state, source, message)  # type: ignore[arg-type]
 
     def dispatch(self, server: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Dispatch a message, unless its slot has been compacted."""

@@ -1,7 +1,8 @@
 """Witnesses for Multi-Paxos: acceptors that vote but store no commands.
 
 Source: Jehan-François Pâris, "Voting with Witnesses: A Consistency Scheme for Replicated Files",
-ICDCS 1986, where a witness stores a version number instead of a file; here, a ballot.
+ICDCS 1986, where a witness stores a version number instead of a file. Here, the ballot serves as
+the version number.
 
 A witness promises and votes like any acceptor, so that any majority is a quorum, but it stores only
 the slot and ballot of its vote. A candidate that receives such a vote learns its ballot, but not
@@ -10,9 +11,9 @@ the command of the highest vote in each slot.
 
 Why it is safe: the leader proposes the command of the highest vote in a quorum, as in Multi-Paxos.
 The cost is availability: if only one data node and some witnesses voted for a command, a candidate
-must wait for that data node. If any two quorums share a data node
-(:func:`paxiom.impl.quorum.with_witnesses`), it would be enough to take the highest vote that
-includes a command.
+must wait for that data node. If every two quorums shared a data node
+(:func:`paxiom.impl.quorum.with_witnesses`), the candidate would not need to wait: it could take the
+highest vote that includes a command.
 
 Departures: a leader sends whole commands to witnesses, which drop them. Left out: reads; turning a
 witness into a data node when a data node is lost (Pâris does so).
@@ -79,7 +80,7 @@ class WitnessedMultiPaxos(MultiPaxos):
         return super().learn(server, vote) if self.may_learn(server) else None
 
     def with_acceptor(self, server: Server, acceptor: Acceptor) -> Server:
-        """Update the acceptor; a witness drops the commands from its votes."""
+        """Update the acceptor; a witness stores its votes without their commands."""
         if server.id in self.witnesses:
             votes = frozenset[Vote]().union(*map(self.kept_vote, acceptor.votes))
             acceptor = replace(acceptor, votes=votes)

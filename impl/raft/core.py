@@ -7,7 +7,7 @@ Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014 (O
 A *follower* that hears from no leader becomes a *candidate*: it starts a new term and asks for
 votes. With votes from a quorum it becomes the only *leader* of that term. The leader appends
 clients' commands to its log and replicates them; a follower accepts entries if its log matches the
-leader's up to that point. An entry of the leader's own term that is stored on a quorum is
+leader's up to the preceding entry. An entry of the leader's own term that is stored on a quorum is
 *committed*, and so are all entries before it; committed entries are *applied* in order.
 
 Why it is safe (RAFT Figure 3):
@@ -18,8 +18,8 @@ Why it is safe (RAFT Figure 3):
 
 A follower that rejects entries responds with a *conflict hint*, the index from which the leader
 should resend. The leader thus finds where the logs match in one round trip if the follower's log is
-too short, and one more for each term with conflicting entries (RAFT §5.3, OD §3.5). Safety does not
-depend on the hint: the follower checks the next AppendEntries like any other.
+too short, plus one round trip for each term with conflicting entries (RAFT §5.3, OD §3.5). Safety
+does not depend on the hint: the follower checks the next AppendEntries like any other.
 
 Departures. A server that denies its vote responds only if the candidate's term is stale: other
 denials carry no information. The conflict hint is an index without its term, so the leader may
@@ -29,8 +29,8 @@ sends entries as soon as it has them, and again with every heartbeat. Servers th
 ignore client requests; ``leader_hint`` says where to redirect them.
 
 The other modules of this package add pre-vote, leadership transfer, ReadIndex, snapshots and
-membership changes. Clusters run their combination, :mod:`paxiom.impl.raft.full`. Sessions are in
-:mod:`paxiom.impl.service`.
+membership changes. Real clusters run the combination of all these extensions,
+:mod:`paxiom.impl.raft.full`. Client sessions are in :mod:`paxiom.impl.service`.
 """
 
 from bisect import bisect_left
@@ -62,7 +62,7 @@ Log = tuple[Entry, ...]  # the entry at index i, counted from 1, is log[i - 1]
 
 @dataclass(frozen=True, slots=True)
 class RequestVote:
-    """Candidate to all: a request for votes, with the end of the candidate's log."""
+    """Candidate to all: a request for votes, with the index and term of its last log entry."""
 
     term: Round
     last_index: int
@@ -151,7 +151,7 @@ class Leader:
 
 @dataclass(frozen=True, slots=True)
 class Retired:
-    """The role of a server that has lost its vote and log with its disk: it stays silent."""
+    """The role of a server that has lost its disk, and so its vote and log. It stays silent."""
 
 
 Role = Follower | Candidate | Leader | Retired
@@ -184,12 +184,12 @@ class Server:
 
 
 def term_at(log: Log, index: int) -> int:
-    """Return the term of the entry at ``index``; 0 before the first entry and after the last."""
+    """Return the term of the entry at ``index``, or 0 if there is no such entry."""
     return log[index - 1].term if 1 <= index <= len(log) else 0
 
 
 def extended(log: Log, *entries: Entry) -> Log:
-    """Return ``log`` with more entries; ``log`` may also be a compacted log."""
+    """Return ``log`` with ``entries`` appended; ``log`` may also be a compacted log."""
     return log + entries
 
 
@@ -214,7 +214,8 @@ class Raft(LogProtocol[Server, Message]):
 
     def __init_subclass__(cls) -> None:
         """Reject unsupported combinations of extensions."""
-        super(Raft, cls).__init_subclass__()  # slots=True replaces the class
+        # slots=True replaces the class, which breaks a bare super().
+        super(Raft, cls).__init_subclass__()
         check_extensions(cls)
 
     # Rules: membership.
@@ -296,7 +297,7 @@ class Raft(LogProtocol[Server, Message]):
         log, rejected = server.log, append.prev_index
         if rejected > len(log):
             return len(log) + 1
-        earlier = range(server.commit + 1, rejected)  # their terms never decrease
+        earlier = range(server.commit + 1, rejected)  # sorted by term, so bisection applies
         first = bisect_left(earlier, term_at(log, rejected), key=lambda at: term_at(log, at))
         return earlier[first] if first < len(earlier) else rejected
 
@@ -361,7 +362,7 @@ class Raft(LogProtocol[Server, Message]):
     # Events.
 
     def start(self, node: NodeId) -> Step[Server]:
-        """Boot with an empty log, and persist it: a missing record then means a lost disk."""
+        """Boot, and persist the empty state, so that a missing record indicates a lost disk."""
         server = self.state(node)
         return Step(server, (Persist(server.stable),))
 
@@ -389,7 +390,7 @@ class Raft(LogProtocol[Server, Message]):
         return self.finish_step(state, self.time_out(state))
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Leader: append a client's command and replicate it; others ignore it (RAFT §5.3)."""
+        """Leader: append and replicate a client's command. Other servers ignore it (RAFT §5.3)."""
         if not isinstance(state.role, Leader):
             return None
         return self.finish_step(state, self.append(state, command))
@@ -551,7 +552,7 @@ class Raft(LogProtocol[Server, Message]):
     def on_append_response(
         self, server: Server, source: NodeId, response: AppendEntriesResponse
     ) -> Step[Server] | None:
-        """Update the peer's indexes, commit what a quorum stores, send what is missing (§5.3)."""
+        """Update the peer's indexes and the commit index, and send any missing entries (§5.3)."""
         if not isinstance(server.role, Leader) or response.term != server.term:
             return None
         before = next(peer for peer in server.role.peers if peer.node == source)

@@ -2,7 +2,7 @@
 
 Extensions are not orthogonal. A lease can outlive the configuration that granted it, or remain in
 force after a leadership transfer has deposed its holder. A witness could be chosen as a transferee,
-or be allowed to campaign by the rules for membership changes. So only the combinations that this
+or the rules for membership changes could allow it to campaign. So only the combinations that this
 package defines and tests are supported:
 
 - ``TransferRaft`` includes ``PreVoteRaft``.
@@ -18,7 +18,8 @@ from typing import Any
 def check_extensions(cls: Any) -> None:
     """Raise TypeError unless a subclass of Raft has a supported combination of extensions."""
     built_in = [each for each in cls.__mro__ if each.__module__.startswith(f"{__package__}.")]
-    # Not issubclass: while an ABC is being created, calling it would fill its base's caches.
+    # Avoid ``issubclass``: calling it while an ABC is being created would fill the caches of that
+    # ABC's base class.
     leaves = [a for a in built_in if not any(a in b.__mro__[1:] for b in built_in)]
     if len(leaves) > 1:
         names = " and ".join(each.__name__ for each in leaves)

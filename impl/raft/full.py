@@ -19,7 +19,7 @@ from paxiom.impl.requests import ConfChange, Rejection
 
 Message = reads.Message | ReadIndex | ReadIndexResponse | snapshots.Message | transfer.Message
 
-TRAILING_BATCHES = 16  # a snapshot leaves at most this many full batches in the log
+TRAILING_BATCHES = 16  # compaction keeps at most this many full batches of trailing entries
 
 
 @dataclass(frozen=True)
@@ -31,8 +31,9 @@ class FullServer(SnapshotServer, MemberServer, ReadServer, TransferServer):
 class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
     """Raft with snapshots, membership changes, pre-vote, check-quorum, transfer and ReadIndex.
 
-    The ``witnesses`` vote, but neither lead nor serve reads. A message carries at least one entry,
-    and more while the total ``size`` of their commands is at most ``batch_bytes``.
+    The ``witnesses`` vote, but neither lead nor serve reads. If ``size`` is given, a message
+    carries only as many entries as fit in ``batch_bytes``, but always at least one; ``size``
+    returns the size of a command in bytes.
     """
 
     state: ClassVar[type[Server]] = FullServer
@@ -51,7 +52,7 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
         return Send(send.to, replace(append, entries=append.entries[:fitting]))
 
     def compact(self, state: Server, machine: Hashable) -> Step[Server]:
-        """Limit the trailing entries by bytes too, because every snapshot writes them again."""
+        """Limit the trailing entries by bytes too, since they are rewritten with each snapshot."""
         if not self.size:
             return super().compact(state, machine)
         index = self.last_compactible_index(state)
@@ -83,7 +84,8 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""
-        return super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
+        # The base method reads only the term; ``dispatch`` handles the additional message types.
+        return super().receive(state, source, message)  # type: ignore[arg-type]
 
 
 @dataclass(frozen=True)

@@ -51,7 +51,8 @@ class Configuration:
     """A cluster configuration, stored as the command of a log entry.
 
     During joint consensus, ``outgoing`` are the old voters. ``removed`` are former members that
-    have yet to learn of their removal. ``addresses`` covers members that have joined or moved.
+    have yet to learn of their removal. ``addresses`` lists the addresses of members that have
+    joined or moved.
     """
 
     voters: Nodes
@@ -98,7 +99,7 @@ class Membership(Raft):
         """The initial configuration."""
         return Configuration(frozenset(self.quorum.members))
 
-    # Rules: who takes part.
+    # Rules: participants.
 
     def members_of(self, server: Server) -> Configuration:
         """Use the latest configuration in the log, committed or not (RAFT §6)."""
@@ -229,7 +230,7 @@ class Membership(Raft):
         return super().append(server, command)
 
     def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:
-        """Leave joint consensus or step down when due, and record applied configurations."""
+        """Leave joint consensus or step down if necessary, and record any applied configuration."""
         server = step.state
         if isinstance(server.role, Leader):
             if self.may_leave_joint(server):
@@ -252,7 +253,7 @@ class Membership(Raft):
         return replace(server, members=members)
 
 
-@cache  # called for every message
+@cache  # because this is called for every message
 def quorums(members: Configuration) -> QuorumSystem:
     """Return the quorum system of a configuration."""
     voters = majority(tuple(members.voters))

@@ -14,9 +14,9 @@ adopt that term and the leader steps down. With one broken link, this can repeat
 
 None of the three affects safety: the elections themselves are unchanged.
 
-A server counts as having a live leader until its election timeout expires, so no further timer is
-needed. A pre-vote has the sender's current term, which others adopt as usual. Otherwise servers in
-different terms could reject each other forever.
+A server considers its leader alive until its election timeout expires, so no further timer is
+needed. Pre-vote messages carry the sender's current term, which the receiver adopts as usual if it
+is higher. Otherwise servers in different terms could reject each other forever.
 """
 
 from collections.abc import Hashable, Iterable
@@ -61,7 +61,10 @@ class PreCandidate(Follower):
 
 @dataclass(frozen=True)
 class CheckQuorumServer(Server):
-    """One server; ``heard`` holds the peers a leader has heard from since its last quorum check."""
+    """One server.
+
+    For a leader, ``heard`` is the set of peers that it has heard from since its last quorum check.
+    """
 
     heard: frozenset[NodeId] = frozenset()
 
@@ -105,10 +108,11 @@ class PreVoteRaft(Raft):
         return super().fire(state, timer)
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
-        """Ignore disruptive vote requests and their terms; record which peers reach a leader."""
+        """Ignore a disruptive vote request, including its term. As leader, record the sender."""
         if isinstance(message, RequestVote) and self.is_disruptive(state, source, message):
             return None
-        step = super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
+        # The base method reads only the term; ``dispatch`` handles the additional message types.
+        step = super().receive(state, source, message)  # type: ignore[arg-type]
         after = step.state if step else state
         assert isinstance(after, CheckQuorumServer)
         if not isinstance(after.role, Leader) or source in after.heard:
@@ -161,7 +165,7 @@ class PreVoteRaft(Raft):
     # Check-quorum.
 
     def check_quorum(self, server: Server) -> Step[Server]:
-        """Begin another round of heartbeats, or step down (OD §6.2)."""
+        """Step down unless a quorum has been heard from; otherwise send heartbeats (OD §6.2)."""
         assert isinstance(server, CheckQuorumServer)
         if not self.hears_quorum(server):
             return Step(self.step_down(server))

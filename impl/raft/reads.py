@@ -5,15 +5,15 @@ Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Sta
 
 A read must observe every write that completed before it began. A leader may lack such a write,
 because it has been deposed or does not yet know what is committed. So it records a *read index*,
-has a quorum confirm its leadership, and serves the read once it has applied the log up to that
-index. Nothing is written to disk.
+asks a quorum to confirm its leadership (a *round*), and serves the read once it has applied the log
+up to that index. Nothing is written to disk.
 
 Why it is linearizable: a server that confirms a round is still in the leader's term. So no later
 leader could have committed anything when the round began. And an entry that an earlier leader has
 committed is in the current leader's log, before the first entry of the current term.
 
 Departures. A leader that has committed nothing in its term uses its last index as the read index
-instead of waiting. Confirmation rounds have their own messages rather than heartbeats, and are
+instead of waiting. Confirmation rounds use their own messages rather than heartbeats, and are
 numbered so that a late confirmation cannot count for a later read.
 """
 
@@ -120,7 +120,7 @@ class ReadIndexRaft(Raft):
     # Events.
 
     def read(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Leader: begin a round for a read; others ignore it."""
+        """Leader: start a confirmation round for a read. Other servers ignore the read."""
         if not isinstance(state.role, Leader):
             return None
         return self.finish_step(state, self.start_round(state, command, self.read_index(state)))
@@ -131,7 +131,7 @@ class ReadIndexRaft(Raft):
         return Step(server, self.request_confirmations(server))
 
     def fire(self, state: Server, timer: Hashable) -> Step[Server]:
-        """Repeat the last round with each heartbeat if reads still wait."""
+        """Repeat the last round with each heartbeat while reads are pending."""
         step = super().fire(state, timer)
         if timer is not Timer.HEARTBEAT or not as_read_server(state).reads:
             return step
@@ -139,7 +139,8 @@ class ReadIndexRaft(Raft):
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""
-        return super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
+        # The base method reads only the term; ``dispatch`` handles the additional message types.
+        return super().receive(state, source, message)  # type: ignore[arg-type]
 
     def dispatch(self, server: Server, source: NodeId, message: Any) -> Step[Server] | None:
         """Call the handler of a message."""
@@ -237,7 +238,8 @@ class FollowerReadRaft(ReadIndexRaft):
         self, state: Server, source: NodeId, message: Message | ReadIndex | ReadIndexResponse
     ) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""
-        return super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
+        # The base method reads only the term; ``dispatch`` handles the additional message types.
+        return super().receive(state, source, message)  # type: ignore[arg-type]
 
     def dispatch(self, server: Server, source: NodeId, message: Any) -> Step[Server] | None:
         """Call the handler of a message."""

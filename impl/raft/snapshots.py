@@ -12,8 +12,8 @@ with the snapshot.
 Why it is safe: applied entries are committed, so every later leader has them, and any conflicting
 entry in another log will be overwritten.
 
-Departures. A snapshot is sent in *chunks*, and the leader does not keep track of them: it offers
-the snapshot with every heartbeat, and the follower reports how many chunks it has, so an
+Departures. A snapshot is sent in *chunks*, and the leader does not track which chunks it has sent:
+it offers the snapshot with every heartbeat, and the follower reports how many chunks it has, so an
 interrupted transfer resumes. The snapshot is persisted together with the rest of the log. A server
 may keep trailing entries for followers that are slightly behind, and a follower ignores a snapshot
 whose last index does not exceed its own commit index.
@@ -47,7 +47,10 @@ from paxiom.impl.raft.core import (
 
 @dataclass(frozen=True, slots=True)
 class InstallSnapshot:
-    """Leader to follower: a chunk of the snapshot up to ``index``; without a chunk, an offer."""
+    """Leader to follower: a chunk of the snapshot that covers the log up to ``index``.
+
+    A message without a chunk is an *offer*, which asks the follower how many chunks it has.
+    """
 
     term: Round
     index: int
@@ -127,7 +130,8 @@ class CompactedLog:
 class CompactedStable(Stable):
     """The persistent state, including the snapshot."""
 
-    log: CompactedLog = CompactedLog()  # type: ignore[assignment]  # the core uses it like a tuple
+    # CompactedLog supports the tuple operations that core Raft uses.
+    log: CompactedLog = CompactedLog()  # type: ignore[assignment]
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,7 +167,7 @@ def compacted(log: Any) -> CompactedLog:
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class SnapshotRaft(Raft):
-    """Raft with snapshots; one is due every ``snapshot_every`` applied entries.
+    """Raft that takes a snapshot after every ``snapshot_every`` applied entries.
 
     Compaction keeps the last ``trailing_entries`` of the entries that the snapshot covers. ``cut``
     splits the state into chunks, and ``join`` reassembles it.
@@ -244,7 +248,7 @@ class SnapshotRaft(Raft):
         return Step(step.state, (self.machine_after_restart(snapshot),) if snapshot.index else ())
 
     def timers(self, state: Server) -> Iterable[Hashable]:
-        """Take a snapshot whenever there is enough to discard."""
+        """Take a snapshot once enough entries have been applied."""
         due = (
             self.last_compactible_index(state)
             >= compacted(state.log).snapshot.index + self.snapshot_every
@@ -272,7 +276,8 @@ class SnapshotRaft(Raft):
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""
-        return super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
+        # The base method reads only the term; ``dispatch`` handles the additional message types.
+        return super().receive(state, source, message)  # type: ignore[arg-type]
 
     def dispatch(self, server: Server, source: NodeId, message: Any) -> Step[Server] | None:
         """Call the handler of a message."""
@@ -295,7 +300,7 @@ class SnapshotRaft(Raft):
     def on_snapshot_response(
         self, server: Server, source: NodeId, response: InstallSnapshotResponse
     ) -> Step[Server] | None:
-        """Leader: send the next chunk, or the first of a newer snapshot (RAFT Figure 13)."""
+        """Leader: send the next chunk, or start over if the snapshot changed (RAFT Figure 13)."""
         if not isinstance(server.role, Leader) or response.term != server.term:
             return None
         peer = next(each for each in server.role.peers if each.node == source)

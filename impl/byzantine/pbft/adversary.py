@@ -24,7 +24,7 @@ from paxiom.impl.protocol import Step, broadcast
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """The signed messages that a Byzantine replica has collected: votes, certificates, reports."""
+    """The signed votes, certificates and reports that a Byzantine replica has collected."""
 
     checkpoints: frozenset[tuple[NodeId, Checkpoint]] = frozenset()
     prepares: frozenset[tuple[NodeId, Prepare]] = frozenset()
@@ -91,7 +91,7 @@ class Pbft(ViewChanges):
     def _count(
         self, evidence: Evidence, node: NodeId, source: NodeId, prepare: Prepare
     ) -> Evidence:
-        """Count a PREPARE; enough of them, with the node's own, form a certificate."""
+        """Record a PREPARE, and form a certificate if enough match, counting the node's own."""
         proof = Prepared(prepare.view, prepare.slot, prepare.request)
         if proof in evidence.prepared or prepare.view == self.views - 1:
             return evidence
@@ -112,7 +112,7 @@ class Pbft(ViewChanges):
                 yield from self._new_views(node, view, reports, evidence)
 
     def _reports(self, node: NodeId, view: int, evidence: Evidence) -> Iterator[ViewChange]:
-        """Report, for each slot, nothing or any certificate that would be accepted."""
+        """Yield every report that would be accepted, with at most one certificate per slot."""
         claims = [
             [
                 None,
@@ -142,7 +142,7 @@ class Pbft(ViewChanges):
     def _new_views(
         self, node: NodeId, view: int, own_reports: list[ViewChange], evidence: Evidence
     ) -> Iterator[NewView]:
-        """Start a view with any quorum of reports, and any proposals that would be accepted."""
+        """Yield NEW-VIEW messages that would be accepted, for every quorum of reports."""
         received = [each for each in evidence.reports if each[1].view == view]
         proposals = [frozenset(((1, request),)) for request in self.initial_requests]
         for count in range(len(received) + 1):

@@ -4,21 +4,21 @@ Source: Miguel Castro and Barbara Liskov, "Practical Byzantine Fault Tolerance",
 PBFT), the version with signatures.
 
 The *primary* of a view gives each request a *slot* (its sequence number) and proposes it with
-PRE-PREPARE. The *backups* repeat the proposal to each other in PREPARE. Once 2f+1 replicas agree on
-the proposal, it is *prepared*, and no other request can be prepared in that slot and view. Each
-prepared replica broadcasts COMMIT. With 2f+1 COMMITs the request is *committed*; it is executed
-after all earlier slots. Of n = 3f+1 replicas f may be Byzantine; two quorums share f+1 replicas,
-and hence a correct replica.
+PRE-PREPARE. The *backups* echo the proposal to each other in PREPARE messages. Once 2f+1 replicas
+agree on the proposal, it is *prepared*, and no other request can be prepared in that slot and view.
+Each prepared replica broadcasts COMMIT. With 2f+1 COMMITs the request is *committed*; it is
+executed after all earlier slots. Up to f of the n = 3f+1 replicas may be Byzantine. Two quorums
+share f+1 replicas, and hence at least one correct replica.
 
 When they suspect the primary, the replicas move to the next view. Each sends a VIEW-CHANGE message,
 called its *report* here, which lists the requests that it has prepared. The new primary collects
 2f+1 reports, and must propose those requests again.
 
-Departures. A signature is the name of the sender, and a request or a state stands for its digest. A
-certificate records only whether its signatures are ``complete``; signatures cannot be forged. A
-replica does not buffer a message that arrives early, so such a message must be delivered again.
-Clients send their requests to all replicas. Timeouts have no duration: a timer may fire at any
-time.
+Departures. A signature is represented by the sender's name, and messages carry requests and states
+instead of their digests. A certificate records only whether its signatures are ``complete``;
+signatures cannot be forged. A replica does not buffer a message that arrives early, so such a
+message must be delivered again. Clients send their requests to all replicas. Timeouts have no
+duration: a timer may fire at any time.
 
 Left out: message authentication codes, and the optimisations of section 5.
 """
@@ -108,7 +108,7 @@ Reports = frozenset[tuple[NodeId, ViewChange]]
 
 @dataclass(frozen=True, slots=True)
 class NewView:
-    """New primary to all: the view starts with these proposals, which follow from the reports."""
+    """New primary to all: the view starts with these proposals, derived from the reports."""
 
     view: Round
     reports: Reports
@@ -166,7 +166,7 @@ class Replica:
 
 
 def entry_at(replica: Replica, slot: int) -> Entry | None:
-    """Return what the replica has accepted for a slot, if anything."""
+    """Return the entry that the replica has accepted for a slot, if any."""
     return next((entry for entry in replica.log if entry.slot == slot), None)
 
 
@@ -177,9 +177,9 @@ def entry_at(replica: Replica, slot: int) -> Entry | None:
 class NormalCase(ByzantineProtocol[Replica, Message]):
     """The three phases within a view, execution and checkpoints (PBFT 4.1 to 4.3).
 
-    A ``quorum`` has 2f+1 replicas; a ``weak`` quorum has f+1, so one of them is correct. Clients
-    have sent the ``initial_requests`` to all replicas before the start. A checkpoint is taken after
-    every ``interval`` slots.
+    A ``quorum`` has 2f+1 replicas; a ``weak`` quorum has f+1, so at least one of them is correct.
+    Clients have sent the ``initial_requests`` to all replicas before the protocol starts. A
+    checkpoint is taken after every ``interval`` slots.
     """
 
     nodes: tuple[NodeId, ...]
@@ -300,7 +300,7 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         return self.accept(replica, Entry(proposal.view, proposal.slot, proposal.request))
 
     def accept(self, replica: Replica, entry: Entry) -> Step[Replica]:
-        """Log a proposal; backups send PREPARE, the primary never does (PBFT 4.2)."""
+        """Log a proposal; a backup also sends PREPARE, but the primary does not (PBFT 4.2)."""
         if replica.id == self.primary(entry.view):
             return self.advance(replica, entry)
         prepare = Prepare(entry.view, entry.slot, entry.request)
@@ -328,13 +328,13 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         return self.advance(replica, replace(entry, commits=entry.commits | {source}))
 
     def entry_in_current_view(self, replica: Replica, message: Prepare | Commit) -> Entry | None:
-        """Return the log entry of a message, if the replica participates in its view."""
+        """Return the entry for a message's slot and view, if the replica is active in that view."""
         entry = entry_at(replica, message.slot)
         same_view = entry is not None and entry.view == message.view
         return entry if same_view and self.takes_part_in(replica, message.view) else None
 
     def advance(self, replica: Replica, entry: Entry) -> Step[Replica]:
-        """Move an entry past its completed phases, store it, and execute what is committed."""
+        """Advance an entry's phase as far as possible, store it, and execute committed entries."""
         effects: tuple[Effect, ...] = ()
         if entry.phase is Phase.ACCEPTED and self.is_prepared(entry):
             commits = entry.commits | {replica.id}
@@ -351,7 +351,7 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         return Step(step.state, (*effects, *step.effects))
 
     def execute(self, replica: Replica) -> Step[Replica]:
-        """Execute what is committed, in order, and reply to the clients (PBFT 4.2)."""
+        """Execute committed entries in order, and reply to the clients (PBFT 4.2)."""
         effects: list[Effect] = []
         while ready := [each for each in replica.log if self.may_execute(replica, each)]:
             entry = min(ready, key=lambda each: each.slot)
@@ -380,7 +380,7 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
     def on_checkpoint(
         self, replica: Replica, source: NodeId, checkpoint: Checkpoint
     ) -> Step[Replica] | None:
-        """Count matching checkpoints; 2f+1 make one stable (PBFT 4.3).
+        """Count a checkpoint message; with 2f+1 that match, the checkpoint is stable (PBFT 4.3).
 
         A checkpoint is counted only if it matches one that this replica has taken, or lies beyond
         the replica's high water mark.

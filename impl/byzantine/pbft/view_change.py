@@ -19,7 +19,7 @@ from paxiom.impl.byzantine.pbft.core import (
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
 
-Reported = frozenset[tuple[NodeId, Prepared]]  # certificates for a slot, and who reports them
+Reported = frozenset[tuple[NodeId, Prepared]]  # certificates for a slot, with their senders
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -99,7 +99,7 @@ class ViewChanges(NormalCase):
     def on_view_change(
         self, replica: Replica, source: NodeId, report: ViewChange
     ) -> Step[Replica] | None:
-        """Count a report towards starting a view as primary, or joining a later one (PBFT 4.4)."""
+        """Record a report, to start a view as its primary or to join a later view (PBFT 4.4)."""
         if not self.is_valid_report(report):
             return None
         if self.waits_for(replica, report.view) and self.primary(report.view) == replica.id:
@@ -114,7 +114,7 @@ class ViewChanges(NormalCase):
     def count_report(
         self, replica: Replica, source: NodeId, report: ViewChange
     ) -> Step[Replica] | None:
-        """New primary: start the view with enough reports (PBFT 4.4)."""
+        """New primary: start the view once enough reports have arrived (PBFT 4.4)."""
         senders = frozenset(node for node, _ in replica.reports)
         if source in senders:
             return None
@@ -134,7 +134,7 @@ class ViewChanges(NormalCase):
         return Step(step.state, (*self.send_to_others(replica, message), *step.effects))
 
     def proposals(self, reports: Reports) -> frozenset[tuple[int, Proposal]]:
-        """Compute the proposals for all slots from the latest checkpoint on (PBFT 4.4)."""
+        """Compute the proposals for the slots after the latest stable checkpoint (PBFT 4.4)."""
         prepared = frozenset((node, each) for node, report in reports for each in report.prepared)
         first = max(report.stable.slot for _, report in reports) + 1
         last = max((each.slot for _, each in prepared), default=0)
