@@ -1,4 +1,4 @@
-"""The options of a model as text."""
+"""Render the help text of a model and its options."""
 
 import re
 from collections.abc import Iterator
@@ -12,7 +12,7 @@ from paxiom.model_check.targets.models import Target
 from paxiom.model_check.targets.search import find
 from paxiom.model_check.view.text.layout import hang
 
-PARAMETER = re.compile(r"``(.+?)``")  # in the prose of a docstring
+PARAMETER = re.compile(r"``(.+?)``")  # a parameter's name in the prose of a docstring
 SECTION = re.compile(r"^(?:Args|Returns|Raises|Example):$", re.MULTILINE)
 ARGUMENT = re.compile(r"^    (\w+): (.+(?:\n {8}.+)*)", re.MULTILINE)  # an entry under Args
 ENVIRONMENT = (

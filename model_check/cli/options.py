@@ -14,7 +14,7 @@ from paxiom.model_check.view.text.trace import Detail
 
 
 def require_writable(_: object, path: Path | None) -> None:
-    """Raise UserError if a file cannot be written, so that a command fails before its search."""
+    """Raise UserError if ``path`` is not writable, so that a command fails before it searches."""
     if path is None:
         return
     if path.is_dir():
@@ -39,7 +39,7 @@ DetailOption = Annotated[
 ]
 AsJson = Annotated[bool, OUTPUT, Parameter(name="--json", help="Print the result as JSON.")]
 Quiet = Annotated[bool, OUTPUT, Parameter(alias="-q", help="Show no progress.")]
-NoSearch = Annotated[bool, OUTPUT, Parameter(help="Print only the description, without a search.")]
+NoSearch = Annotated[bool, OUTPUT, Parameter(help="Print only the description; skip the search.")]
 
 
 @Parameter(name="*")

@@ -1,4 +1,4 @@
-"""Writing results to the terminal and to files."""
+"""Write results to the terminal and to files."""
 
 import sys
 from collections.abc import Callable, Iterable
@@ -54,7 +54,7 @@ def show_result(result: object, lines: Callable[[int], Iterable[Text]], *, as_js
 
 
 def view_of(detail: Detail) -> View:
-    """Return a trace view that uses only characters that standard output can encode."""
+    """Return the settings for showing a trace; use ASCII unless standard output is Unicode."""
     unicode = (sys.stdout.encoding or "").lower().replace("-", "").startswith("utf")
     return View(detail, glyphs=UNICODE if unicode else ASCII)
 
@@ -64,7 +64,8 @@ def save_trace(
 ) -> None:
     """Save a counterexample to the files given by --trace and --html.
 
-    Call this before printing: writing to a closed pipe, as with ``| head``, ends the command.
+    Call this before printing the result. If the reader of a pipe exits early, as ``head`` does,
+    printing ends the command and the files would never be written.
     """
     formats = {options.trace: dumps, options.html: page}
     for path, content in formats.items():
@@ -84,7 +85,7 @@ def write_out(content: bytes, path: Path | None) -> None:
 
 
 def save(path: Path, content: str | bytes) -> None:
-    """Write a file; report a failure without raising, so that the result is still printed."""
+    """Write a file. A failure is reported but not raised, so that the result is still printed."""
     try:
         path.write_bytes(content if isinstance(content, bytes) else content.encode())
     except OSError as error:

@@ -24,7 +24,8 @@ class Replication:
     protocol: ProtocolName = "raft"
     """The replication protocol."""
     mutant: str | None = None
-    """Run a mutant, given by its number (R18) or the rule it removes (raft.is_of_current_term)."""
+    """Run a mutant, specified by its number (such as R18) or by the rule it removes (such as
+    raft.is_of_current_term)."""
     groups: Annotated[int, within(1, 64)] = 1
     """Shard the keys over this many consensus groups, each with its own log and leader."""
     witness: str = ""
@@ -63,7 +64,7 @@ class Replication:
 
 
 def find_mutant(name: str, protocol: str) -> tuple[str, type]:
-    """Return ``name`` and its mutant class; ``name`` is a mutant's number or a rule."""
+    """Find a mutant by its number or by the rule it removes; return ``name`` and its class."""
     from paxiom.model_check.analyses import rules  # noqa: PLC0415 - slow, and rarely needed
     from paxiom.model_check.protocols import zoo  # noqa: PLC0415 - slow, and rarely needed
 
@@ -76,5 +77,5 @@ def find_mutant(name: str, protocol: str) -> tuple[str, type]:
     if not (issubclass(PROTOCOLS[protocol].protocol, rule.protocol) or rule.protocol is Sessions):
         raise UserError(f"{name} is not a rule of {protocol}, which this cluster runs")
     if not bugs or bugs[0].misconfiguration:
-        raise UserError(f"{protocol} has no mutant for {name}; paxiom bugs lists the mutants")
+        raise UserError(f"{protocol} has no mutant for {name}; `paxiom bugs` lists the mutants")
     return name, bugs[0].protocol

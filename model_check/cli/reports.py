@@ -27,7 +27,7 @@ class ReportOptions:
     junit: Annotated[OutputFile | None, CI] = None
     """Write a JUnit report to this file, with one test case per property."""
     github: Annotated[bool, CI] = False
-    """Annotate the source on GitHub Actions, and add to the job summary."""
+    """In GitHub Actions, annotate the source code and add the results to the job summary."""
 
     def publish(self, suites: Sequence[Suite]) -> None:
         """Write the reports."""
@@ -40,7 +40,7 @@ class ReportOptions:
 
 
 def _append_summary(suites: Sequence[Suite], path: Path) -> None:
-    """Append to the job summary, which earlier commands may have written to."""
+    """Append to the job summary, whose size limit is shared with earlier commands."""
     try:
         remaining = SUMMARY_MAX - (path.stat().st_size if path.exists() else 0)
         with path.open("a", encoding="utf-8") as file:

@@ -16,11 +16,11 @@ from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
 
-MEASURE_EVERY = 1_000  # states between two measurements of memory
+MEASURE_EVERY = 1_000  # the number of new states between two measurements of memory use
 
 
 class BreadthFirstSearch:
-    """A search from ``starts``: the visited states, the frontier and the violations found."""
+    """A search from the states ``starts``, with its visited set, frontier and violations."""
 
     def __init__(self, model: Model, starts: Iterable[GlobalState]) -> None:
         self.model, self.states = model, States(model)
@@ -29,7 +29,8 @@ class BreadthFirstSearch:
         self.frontier, self.next_level = deque[GlobalState](), deque[GlobalState]()
         self.depth = self.transitions = 0
         self.actions, self.pruned = Counter[str](), Counter[str]()
-        # The index of the violated property, the state, and the violating step from it, if any.
+        # Each entry holds the index of the violated property (-1 if a handler raised), a state,
+        # and the violating step from that state, if there is one.
         self.violations: list[tuple[int, GlobalState, Transition | None]] = []
         self.deadlocks: list[GlobalState] = []  # states without a successor
         self.start_time, self.stopped = time.monotonic(), ""

@@ -1,4 +1,4 @@
-"""The entry point of exhaustive model checking: chooses the explorer for a model."""
+"""The entry point of exhaustive model checking, which chooses the explorer for a model."""
 
 import sys
 from collections.abc import Callable
@@ -45,17 +45,17 @@ def check(
         max_states: Stop after about this many distinct states.
         max_seconds: Stop after this many seconds.
         max_memory: A limit on resident memory, in bytes. The engine first spills states to disk,
-            and stops if that is not enough. The engine defaults to 90% of physical memory.
+            and stops if that is not enough. The engine's default limit is 90% of physical memory.
         deadlock: Also return a shortest trace to a deadlock, if there is one. A deadlock is not a
             violation, unless it violates an :func:`~paxiom.at_terminal_states` property.
         checkpoint: A directory in which to save the search periodically.
         checkpoint_seconds: The interval between checkpoints, in seconds.
         resume: The directory of a checkpoint to resume from.
         ray: The address of a Ray cluster to distribute the search over; "" starts a local one.
-        on_progress: Called with a progress report. The engine calls it a few times per second.
+        on_progress: A callback for progress reports. The engine calls it a few times per second.
 
     Returns:
-        The result, which is true only if the verdict is HOLDS. A search that stops at a limit is
+        The result, which is truthy only if the verdict is HOLDS. A search that stops at a limit is
         INCOMPLETE.
 
     Raises:
@@ -104,7 +104,7 @@ def check(
 
 def _check_on_ray(model: Model, address: str, options: dict[str, Any]) -> Result:
     try:
-        from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - an extra
+        from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - Ray is optional
     except ModuleNotFoundError as error:
         if error.name != "ray":
             raise

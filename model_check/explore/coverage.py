@@ -47,7 +47,7 @@ HANDLERS = (
     "byzantine_messages",
     "byzantine_receive",
 )
-RECENT_STATES = 1000  # most recent states, examined for unbounded growth
+RECENT_STATES = 1000  # how many recent local states are examined for unbounded growth
 
 
 def with_coverage(
@@ -60,7 +60,7 @@ def with_coverage(
         coverage = _Coverage(model)
         with requiring_purity(model, coverage.record) as log:
             result = explore(replace(model), *limits, **keywords)  # a copy has empty caches
-            if result.stopped:  # an incomplete search claims nothing, so skip the purity check
+            if result.stopped:  # an incomplete search proves nothing, so skip the purity check
                 log.calls.clear()
         if result and coverage.observed_none == {True}:
             reject_empty_observations(model)
@@ -90,16 +90,17 @@ def too_many_byzantine(model: Model) -> Iterator[str]:
 class _Coverage:
     def __init__(self, model: Model) -> None:
         self.model, self.kind = model, type(model.protocol)
-        self.events: dict[tuple[str, str], bool] = {}  # handler and kind of event -> had effect
+        # Maps (handler, kind of event) to whether such an event ever had an effect.
+        self.events: dict[tuple[str, str], bool] = {}
         # Whether each override ever differed from the original; None if it was never called.
         self.rules: dict[Override, bool | None] = dict.fromkeys(
             rule for layer in layers(model.protocol) for rule in overrides(type(layer))
         )
         self.latest = deque[Any](maxlen=RECENT_STATES)
-        self.called = set[tuple[int, int]]()  # identities of functions
+        self.called = set[tuple[int, int]]()  # the identities of the functions that were called
         defined = (name for name in HANDLERS if hasattr(model.protocol, name))
         self.handlers = {identity(getattr(model.protocol, name)): name for name in defined}
-        self.calls: list[tuple[str, Invocation]] = []  # handler calls, if a rule is overridden
+        self.calls: list[tuple[str, Invocation]] = []  # kept only if a rule is overridden
         self.observed_none = set[bool]()  # the values of "observe(...) is None" seen so far
 
     def record(self, call: Invocation, result: object) -> None:
@@ -142,8 +143,8 @@ class _Coverage:
     def _with_comparison(self, rule: Override) -> Any:
         """Wrap a rule to record whether it ever differs from the rule that it overrides.
 
-        Only paxiom's own rules are known to be safe to call, so if the user wrote the overridden
-        method, it is not called and is assumed to differ.
+        Only paxiom's own rules are known to be safe to call. An overridden method that the user
+        wrote is therefore not called, and the override is assumed to differ from it.
         """
         override, original = (vars(kind)[rule.name] for kind in (rule.owner, rule.original))
         attribute = FUNCTION_ATTRIBUTES.get(type(override), "")
@@ -159,7 +160,7 @@ class _Coverage:
                     self.rules[rule] = bool(inherited(*arguments, **keywords) != result)
                 except KeyboardInterrupt:
                     raise
-                except BaseException:  # noqa: BLE001 - raised by a rule that is overridden
+                except BaseException:  # noqa: BLE001 - an exception counts as a difference
                     self.rules[rule] = True
             return result
 
@@ -212,7 +213,10 @@ def _unused_handlers(model: Model) -> list[str]:
 
 
 def _with_methods(protocol: Any, methods: dict[str, Any]) -> Any:
-    """Copy a protocol, or a layer of one, into a subclass of the same name with ``methods``."""
+    """Copy a protocol, or a layer of one, and override ``methods`` in the copy.
+
+    The copy's class is a subclass that has the same name as the original class.
+    """
     kind: Any = type(protocol)
     clone = copy(protocol)
     metadata = {name: getattr(kind, name) for name in ("__module__", "__qualname__", "__doc__")}
@@ -222,7 +226,7 @@ def _with_methods(protocol: Any, methods: dict[str, Any]) -> Any:
 
 
 def declared(protocol: type) -> list[str]:
-    """Return the message types that a protocol declares: class P(Protocol[State, A | B])."""
+    """Return the names of a protocol's message types: A and B for ``Protocol[State, A | B]``."""
     for base in protocol.__mro__:
         for declared in base.__dict__.get("__orig_bases__", ()):
             if get_origin(declared) in INTERFACES:

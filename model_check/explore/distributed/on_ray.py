@@ -37,7 +37,7 @@ from paxiom.model_check.model.model import Model, ModelError, UserError
 CONNECT_TIMEOUT = 20.0  # seconds
 POLL_SECONDS = 0.3
 MAX_INLINE_BYTES = 100_000  # larger items go through the object store
-MAX_FAILURES = 10  # beyond this, the search itself is probably what crashes the machines
+MAX_FAILURES = 10  # after this many failures, the search itself is the likely cause
 
 
 class Exchange:
@@ -75,7 +75,7 @@ class RayCommunicator(Communicator):
         payloads = [ray.put(each) if len(each) > MAX_INLINE_BYTES else each for each in items]
         received = ray.get(self._exchange.swap.remote(self._sequence, self.rank, payloads))
         return [
-            pickle.loads(each if isinstance(each, bytes) else ray.get(each))  # noqa: S301 - our own
+            pickle.loads(each if isinstance(each, bytes) else ray.get(each))  # noqa: S301 - trusted
             for each in received
         ]
 
@@ -90,7 +90,7 @@ class Partition:
         )
 
     def explore(self, model: bytes, options: dict[str, Any]) -> Result:
-        """Run the search. All partitions return the same result, except for warnings."""
+        """Run the search. The results of all partitions are equal, except for their warnings."""
         if len(set(self.communicator.all_gather(ENGINE))) > 1:
             raise UserError("the machines have different versions of paxiom: install the same one")
 
@@ -105,7 +105,7 @@ class Partition:
         )
 
     def progress(self) -> SearchProgress:
-        """Return the latest progress."""
+        """Return the latest progress report."""
         return self.latest
 
     def interrupt(self) -> None:
@@ -178,7 +178,7 @@ def explore(
 ) -> Result:
     """Check ``model`` exhaustively, on all machines of the Ray cluster at ``address``.
 
-    The result and the other parameters are the same as for
+    The other parameters and the result are the same as for
     :func:`paxiom.model_check.explore.engine.explore`. Without an address, a single-machine cluster
     is started.
     """
@@ -220,7 +220,7 @@ def explore(
 
 
 def _directory(directory: Path | None, rank: int) -> Path | None:
-    """Return the checkpoint directory of a partition."""
+    """Return a partition's checkpoint directory. Partition 0 uses ``directory`` itself."""
     return directory and (directory / f"partition-{rank}" if rank else directory)
 
 
@@ -250,7 +250,7 @@ def _require_reachable(address: str) -> None:
     """Probe the address in a subprocess with a timeout, because Ray would retry for minutes."""
     try:
         probe = [sys.executable, "-c", f"import ray; ray.init({address!r})"]
-        run(probe, timeout=CONNECT_TIMEOUT, check=True, capture_output=True)  # noqa: S603 - our Python
+        run(probe, timeout=CONNECT_TIMEOUT, check=True, capture_output=True)  # noqa: S603 - runs our own interpreter
     except (CalledProcessError, TimeoutExpired):
         raise UserError(
             f"no Ray cluster answers at {address}; on the head node, 'ray start --head' prints "

@@ -1,19 +1,19 @@
 """Checkpoints, from which a killed or interrupted search can be resumed.
 
-States are appended to one file per shard. Each checkpoint writes the native tables and the log of
-handler calls to a new file. The manifest records the length and checksum of each file. The manifest
-is replaced atomically once everything else is on disk, so the last complete checkpoint is always
-intact.
+States are appended to one file per shard. Each checkpoint writes the kernel's tables and the log of
+handler calls to a new file. A manifest records the length and checksum of each file. Because the
+manifest is replaced atomically once everything else is on disk, the last complete checkpoint is
+always intact.
 
 In a distributed search each partition has its own directory, and the manifests are replaced in two
 phases. Every partition first writes its new manifest beside the old one; after a barrier, each
 partition renames the new manifest over the old one. So no matter when the search is killed, all
 partitions have a checkpoint in common.
 
-Python objects are not stored. Resuming replays the handler calls in order and compares the results,
-which rebuilds the objects and detects a changed protocol. The invariants are then checked again on
-all saved states. A checkpoint written by another version of the engine is rejected and left
-untouched.
+Python objects are not stored. A resumed search rebuilds them by replaying the handler calls in
+order, and compares the results with the saved ones to detect a changed protocol. It then checks the
+invariants again on all saved states. A checkpoint written by another version of the engine is
+rejected and left untouched.
 """
 
 import hashlib
@@ -39,10 +39,10 @@ NEW_MANIFEST = "manifest.new"
 
 
 def fingerprint(model: Model, *, symmetric: bool) -> str:
-    """Hash the model's parameters and the names of its bounds, independent of the hash seed.
+    """Return a digest of the model's parameters and bound names that is stable across processes.
 
-    The code of handlers, bounds, the monitor and properties is not included, because resuming
-    evaluates it again.
+    The code of handlers, bounds, the monitor and properties is not included, because a resumed
+    search runs that code again.
     """
     protocol = to_json(model.protocol)
     parts = (
@@ -62,11 +62,11 @@ def _engine_digest() -> str:
     return digest.hexdigest()
 
 
-ENGINE = _engine_digest()  # tables are only valid for the code that built them
+ENGINE = _engine_digest()  # saved tables are valid only for the engine version that built them
 
 
 class Checkpoint:
-    """A directory in which a search is saved at regular intervals; locked until closed."""
+    """A directory in which a search is saved periodically. It is locked until it is closed."""
 
     def __init__(self, directory: Path, seconds: float) -> None:
         """Create and lock the directory."""
@@ -89,9 +89,9 @@ class Checkpoint:
         self._last = time.monotonic()
         self._number = 0
         self._files: dict[str, list[int]] = {}  # name -> [length, checksum]
-        self._packing: tuple[list[int], int] = [], 0  # the packing of the saved states
+        self._packing: tuple[list[int], int] = [], 0  # the bit layout of the saved states
         self._restarts = 0  # the search's restart count when the states were saved
-        self._generation = 0
+        self._generation = 0  # incremented whenever all states must be written to new files
 
     def close(self) -> None:
         """Unlock the directory."""
@@ -114,7 +114,8 @@ class Checkpoint:
         self._number += 1
         self._write_states(search)
         tables = f"tables-{self._number}.npz"
-        initial = search.tables.initial().tolist()  # first, as it may add to the tables
+        # Computing the initial state may add to the tables, so do it before saving them.
+        initial = search.tables.initial().tolist()
         calls = np.array(search.tables.handlers.log, np.uint64)
         with (self.directory / tables).open("wb") as file:
             np.savez(file, calls=calls.reshape(-1, 2), **search.tables.c._asdict())
@@ -229,7 +230,7 @@ class Checkpoint:
                 if manifest.pop("checksum") == _manifest_checksum(manifest):
                     manifests[manifest["number"]] = name, manifest
             except (OSError, ValueError, AttributeError, LookupError, TypeError):
-                pass  # reported below if no manifest is usable
+                pass  # an error is raised below if neither manifest is usable
         common = set.intersection(*search.communicator.all_gather({*manifests}))
         if not common:
             raise ModelError(

@@ -22,7 +22,7 @@ class PartitionError(OSError):
 
 
 class Communicator:
-    """One partition's connection to all partitions. This base class has only one partition."""
+    """One partition's connection to all partitions. In this base class, there is only one."""
 
     def __init__(self, rank: int = 0, count: int = 1) -> None:
         self.rank, self.count = rank, count
@@ -59,8 +59,8 @@ class Communicator:
     ) -> None:
         """Send successors to the partitions that own them, and receive those owned by this one.
 
-        ``out[origin, target]`` is a buffer of ``filled[origin, target]`` states. Both arrays are
-        mutated.
+        ``out[origin, target]`` holds the ``filled[origin, target]`` states that shard ``origin``
+        has generated for shard ``target``. Both arrays are mutated.
         """
         if self.count == 1:
             return

@@ -1,4 +1,4 @@
-"""The engine's entry point: runs a breadth-first search of a model and assembles the result."""
+"""The engine's entry point, which runs a breadth-first search and assembles the result."""
 
 import signal
 import threading
@@ -33,7 +33,8 @@ from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.model_check.semantics.trace import Trace
 
-MAX_MEMORY_FRACTION = 0.9  # of physical memory: stop before the operating system kills us
+# The default limit, as a fraction of physical memory, stops a search before the OOM killer does.
+MAX_MEMORY_FRACTION = 0.9
 
 
 @with_coverage
@@ -60,13 +61,14 @@ def explore(
     model, the engine searches the full state space, and the result gives the reason.
 
     ``workers`` is the number of threads (default: all cores); it does not affect the result. The
-    search ends early, as INCOMPLETE, when it reaches ``max_states`` distinct states,
-    ``max_seconds`` or ``max_memory`` bytes of resident memory (default: 90% of physical memory).
-    Ctrl-C also ends it, and ``stopped`` is then "interrupted". ``on_progress`` is called a few
-    times per second. A resumed search keeps writing checkpoints to the same directory, unless
-    ``checkpoint`` names a different directory. ``deadlock`` requests a shortest trace to a
-    deadlock. In a distributed search, each partition calls this function with its own
-    ``communicator``, and all calls return the same result.
+    search ends early, as INCOMPLETE, when it has found ``max_states`` distinct states, has run for
+    ``max_seconds``, or uses ``max_memory`` bytes of resident memory (default: 90% of physical
+    memory). Ctrl-C also ends the search; the result's ``stopped`` is then "interrupted".
+
+    ``on_progress`` is called a few times per second. A resumed search keeps writing checkpoints to
+    the same directory, unless ``checkpoint`` names a different directory. ``deadlock`` requests a
+    shortest trace to a deadlock. In a distributed search, each partition calls this function with
+    its own ``communicator``, and all calls return the same result.
 
     Raises ModelError if the model is invalid, or its protocol is impure or asymmetric.
     """
@@ -96,7 +98,8 @@ def explore(
         memory = max_memory or int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
         limits = SearchLimits(states=max_states, seconds=max_seconds, memory=memory)
         watchdog = Watchdog(search, limits, on_progress)
-        if search.communicator.count == 1:  # partitions must all stop after the same superstep
+        # A partition may not stop on its own: all of them must stop after the same superstep.
+        if search.communicator.count == 1:
             search.memory_limit = watchdog.over_memory
         with closing(search):
             with interruptible(watchdog):
@@ -128,10 +131,11 @@ def explore(
 
 
 def _check_after_gst(search: Search, result: Result, limits: SearchLimits) -> Result:
-    """Check the properties after GST, which may occur in any reachable state."""
+    """Check the properties that must hold after GST. GST may occur in any reachable state."""
     state_numbers: dict[GlobalState, int] = {}
 
-    def starts() -> Iterator[GlobalState]:  # lazily, so that the limits apply
+    def starts() -> Iterator[GlobalState]:
+        """Yield the start states lazily, so that a limit can stop their enumeration."""
         for start, state in states_at_gst(search):
             state_numbers.setdefault(start, state)
             yield start
@@ -148,7 +152,7 @@ def _check_after_gst(search: Search, result: Result, limits: SearchLimits) -> Re
 def _directories(
     resume: Path | None, checkpoint: Path | None, seconds: float
 ) -> Iterator[tuple[Checkpoint | None, Checkpoint | None]]:
-    """Lock the checkpoint directories to read and to write; by default they are the same."""
+    """Lock and yield the checkpoints to read from and to write to, which may be the same."""
     with ExitStack() as stack:
         reader = stack.enter_context(closing(Checkpoint(resume, seconds))) if resume else None
         writer = reader
@@ -195,7 +199,8 @@ def _run(search: Search, must_stop: Callable[[], str | None], reader: Checkpoint
         search.finish_level(must_stop)
         if search.frontier and not (search.violations or search.stopped):
             search.stopped = must_stop()
-    if search.violations and search.must_restart:  # these violations cannot be traced reliably
+    # Counterexamples cannot be reconstructed reliably while a restart is due, so discard them.
+    if search.violations and search.must_restart:
         search.restart()
 
 
@@ -225,7 +230,7 @@ def interruptible(target: Interruptible) -> Iterator[None]:
         yield
         return
 
-    def interrupt(number: int, frame: object) -> None:  # noqa: ARG001 - a handler's signature
+    def interrupt(number: int, frame: object) -> None:  # noqa: ARG001 - required by signal
         target.interrupted = True
         signal.signal(signal.SIGINT, previous)
 
@@ -244,7 +249,8 @@ def _result(
     violation: Violation | None,
 ) -> Result:
     model, store, tables = search.model, search.store, search.tables
-    components = sum(tables.native.component_counts)  # counted before tracing adds more
+    # Count the components now, because reconstructing a counterexample may add more.
+    components = sum(tables.native.component_counts)
     site = min(search.violations, key=lambda each: _order(search, each), default=None)
     if site and watchdog.on_progress:
         watchdog.on_progress(watchdog.progress("tracing"))
@@ -323,7 +329,10 @@ class _PartitionStats:
 
 
 def _order(search: Search, site: ViolationSite) -> tuple[int, int]:
-    """Order violations by property, then prefer early components, which tend to be simpler."""
+    """Return a violation's sort key: its property's rank, then the sum of its component indices.
+
+    Components with low indices were found early, and tend to be simpler.
+    """
     return site.property_index, int(search.ids(site.state).sum())
 
 

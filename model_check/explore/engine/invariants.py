@@ -18,15 +18,15 @@ from paxiom.model_check.explore.engine.store import Store
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.spec.property import DOWN, Down, Kind, Subject
 
-PASSED_CACHE_SIZE = 1 << 12  # entries; each holds the observations of all slots
+PASSED_CACHE_SIZE = 1 << 12  # entries, each for a combination of observations that passed
 
 
 class Trie:
-    """A native cache keyed by sequences of observations: (node, observation) -> node."""
+    """A trie of observations that the kernel can read. Its edges are stored in a hash table."""
 
     def __init__(self) -> None:
         self.pairs = np.zeros(1 << 10, np.uint64)
-        self.values = np.zeros(1 << 10, np.uint8)  # per trie node
+        self.values = np.zeros(1 << 10, np.uint8)  # the value at each trie node
         self._nodes = 0
 
     def new_root(self) -> int:
@@ -62,7 +62,7 @@ class PropertyGroup:
 
 
 class InvariantChecker:
-    """Checks invariants through a cache, and tracks which reachability properties have examples."""
+    """Checks invariants, caching the verdicts, and tracks which reachability properties are met."""
 
     def __init__(self, tables: Tables) -> None:
         self.tables, self.model = tables, tables.model
@@ -86,7 +86,10 @@ class InvariantChecker:
     def check(
         self, store: Store, states: Iterable[tuple[int, NDArray[np.int64]]]
     ) -> list[tuple[int, int]]:
-        """Return (property rank, state) for each violation among the given states of each shard."""
+        """Return a pair (property rank, state) for each violation among ``states``.
+
+        Each item of ``states`` is a shard's number and the indices of some states in that shard.
+        """
         pending = [
             (shard, indices) for shard, indices in states if len(indices) and self._property_groups
         ]
@@ -120,7 +123,7 @@ class InvariantChecker:
     def _suspects(
         self, store: Store, shard: int, states: NDArray[np.int64]
     ) -> tuple[NDArray[np.int64], NDArray[np.uint32]]:
-        """Return the states with a violating or uncached observation, and their observations."""
+        """Return the states whose verdict is a violation or unknown, and their observations."""
         numbers, radix = np.empty_like(states), len(self.tables.objects.observations)
         observed = np.empty((len(states) + 1, store.slots), np.uint32)
         count = self._look_up(

@@ -1,4 +1,4 @@
-"""Liveness checking: temporal properties on the state graph of a finished search."""
+"""Check temporal properties on the state graph of a finished search."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -57,7 +57,7 @@ def check_liveness(
         has_fair_behaviour = not checker.pruned_count or checker.graph.has_fair_behaviours()
     except StoppedError as error:
         search.stopped = str(error)
-    except (MemoryError, OSError):  # allocating huge pages raises OSError
+    except (MemoryError, OSError):  # a failed allocation of huge pages raises OSError
         search.stopped = "out of memory"
     if search.stopped:
         for prop, result in results.items():
@@ -73,7 +73,8 @@ class _LivenessChecker:
         self.pruned_count = int(search.pruned.sum())
         self.states = States(self.model)
         self.states.begin(initial_state(self.model))
-        self.beyond_bounds: list[GlobalState] = []  # numbered from OUTSIDE + 1
+        # The states outside the bounds in which traces end. They are numbered from OUTSIDE + 1.
+        self.beyond_bounds: list[GlobalState] = []
         self.observation_of = tables.objects.observation_of[tables.c.local]  # per component
         self.pruned = cache(self._pruned_steps)
 
@@ -102,7 +103,7 @@ class _LivenessChecker:
 
     @cached_property
     def terminal(self) -> state_graph.Flags:
-        """The states in which no step makes progress."""
+        """The states in which no enabled step makes progress."""
         return ~self.graph.enabled(
             {self.tables.objects.kinds[each] for each in self.tables.encoder.progress}
         )
@@ -139,7 +140,9 @@ class _LivenessChecker:
             case Kind.EVENTUALLY_ALWAYS:
                 result = state_graph.eventually_always(self.graph, labels)
             case Kind.STAYS_REACHABLE:
-                labels &= state_graph.PRUNED_TO_START  # any step may leave the bounds
+                # Keep this label from the full graph: a step that makes no progress can also
+                # lead to a START outside the bounds.
+                labels &= state_graph.PRUNED_TO_START
                 labels |= self._label(prop, group, self.progress_graph)
                 result = state_graph.stays_reachable(self.progress_graph, labels)
             case _:
@@ -194,7 +197,7 @@ class _LivenessChecker:
     # Counterexamples.
 
     def global_state(self, state: int) -> GlobalState:
-        """Return a state by its number."""
+        """Return the global state that has this number."""
         if state > OUTSIDE:
             return self.beyond_bounds[state - OUTSIDE - 1]
         return global_state_of(self.tables, self.search.store.ids(self.graph.number(state)))
@@ -222,5 +225,5 @@ class _LivenessChecker:
         )
 
     def trace(self, behaviour: Behaviour) -> Trace:
-        """Replay a behaviour through the real handlers."""
+        """Convert a behaviour to a trace by calling the protocol's handlers again."""
         return trace_of(self.states, self.global_state, behaviour)

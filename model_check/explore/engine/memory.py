@@ -1,4 +1,4 @@
-"""Memory management: arrays in huge pages or mapped files, and tuning of the garbage collector.
+"""Memory management: arrays backed by huge pages or files, and garbage collector tuning.
 
 A search accesses memory at random, so with small pages TLB misses would dominate. Pages are
 allocated on first touch, so unused capacity costs nothing.
@@ -18,9 +18,9 @@ import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
 HUGE_PAGE = 1 << 21  # bytes
-SPILL_DIRECTORY = "/var/tmp"  # noqa: S108 - /tmp may be a RAM disk
+SPILL_DIRECTORY = "/var/tmp"  # noqa: S108 - not /tmp, which may be a RAM disk
 GC_THRESHOLD_FACTOR = 30  # multiplies the garbage collector's first threshold
-_ADVICE = getattr(mmap, "MADV_HUGEPAGE", None)  # Linux
+_ADVICE = getattr(mmap, "MADV_HUGEPAGE", None)  # None except on Linux
 
 
 def zeros(count: int, dtype: DTypeLike) -> NDArray[Any]:
@@ -65,7 +65,8 @@ def spill_file() -> IO[bytes]:
 def map_file(file: IO[bytes], count: int, dtype: DTypeLike) -> NDArray[Any]:
     """Extend ``file`` to ``count`` elements, and map it as an array."""
     size = count * np.dtype(dtype).itemsize
-    if hasattr(os, "posix_fallocate"):  # a full disk fails here, not on a later write
+    if hasattr(os, "posix_fallocate"):
+        # Reserve the space, so that a full disk raises an error now and not on a later write.
         os.posix_fallocate(file.fileno(), 0, size)
     elif sys.platform != "win32":  # on Windows, mapping the file extends it
         file.truncate(size)

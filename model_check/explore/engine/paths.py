@@ -8,15 +8,16 @@ from paxiom.model_check.explore.engine.kernel.visited import VISIBLE_BIT
 from paxiom.model_check.explore.engine.search import Search
 
 CHUNK_STATES = 1 << 16  # states filtered at a time
-FILTER_THRESHOLD = 1_000  # up to this many states, expanding is as fast as filtering
+FILTER_THRESHOLD = 1_000  # filter only larger chunks; smaller ones are as fast to expand
 
 Words = NDArray[np.uint64]  # packed states
 
 
 def path_to(search: Search, state: int) -> list[int]:
-    """Return the states on a shortest path from the initial state, after the search.
+    """Return the states on a shortest path from the initial state to ``state``.
 
-    Each predecessor is found by re-expanding candidate states from an earlier level.
+    Call this only after the search has ended. Each predecessor is found by re-expanding candidate
+    states from an earlier level.
     """
     counts = search.actions.copy(), search.pruned.copy()
     path, orbits = [state], search.tables.objects.local_orbits()
@@ -33,10 +34,8 @@ def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
         search.store.depth_of(state),
         _PredecessorFinder(search, state, orbits),
     )
-    predecessors, overflowed_shards = (
-        [-1] * SHARDS,
-        set[int](),
-    )  # the first predecessor in each shard
+    # ``predecessors`` holds the first predecessor in each shard, or -1 if none has been found.
+    predecessors, overflowed_shards = [-1] * SHARDS, set[int]()
 
     def task(shard: int) -> None:
         level = store.shards[shard].level(depth - search.length)
@@ -62,7 +61,8 @@ def _predecessor(search: Search, state: int, orbits: NDArray[np.int64]) -> int:
         search.run(task, [*search.communicator.owned_shards], store.count)
         gathered = search.communicator.all_gather((bool(overflowed_shards), predecessors))
         if any(overflowed for overflowed, _ in gathered):
-            # A state has more successors than were known when it was first expanded.
+            # The buffers are too small, because a state has more successors than were known when
+            # it was first expanded.
             search.grow_buffers()
             return _predecessor(search, state, orbits)
         for shard in range(SHARDS):
@@ -103,7 +103,8 @@ class _PredecessorFinder:
     def first_predecessor(self, shard: int, words: Words) -> int | None:
         """Return the index of the first predecessor among some packed states, by bisection.
 
-        Returns the number of states if there is none, and None if the buffers are too small.
+        Returns the number of states if none of them is a predecessor, and None if the buffers are
+        too small.
         """
         begin, count = 0, len(words) // self._store.width
         while begin < count:
@@ -120,7 +121,10 @@ class _PredecessorFinder:
         return count
 
     def _reaches(self, shard: int, words: Words, begin: int, end: int) -> tuple[bool, int]:
-        """Expand some states; return whether one reaches the target, and where expansion ended."""
+        """Expand the states in ``range(begin, end)``, or as many of them as the buffers allow.
+
+        Returns whether the target is among the successors, and the first state not expanded.
+        """
         search, width = self._search, self._store.width
         search.filled[shard], search.work[shard].io[:] = 0, 0
         end = search.expand_range(shard, words, begin, end)

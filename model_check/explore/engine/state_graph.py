@@ -1,4 +1,4 @@
-"""The state graph of a finished search, and the temporal properties of its fair behaviours."""
+"""The state graph of a finished search, and checks of temporal properties on that graph."""
 
 from collections.abc import Callable, Container, Iterator, Sequence
 from copy import copy
@@ -30,7 +30,8 @@ POLL_STATES = 1 << 17  # states visited between checks for interruption
 GOAL, START, PRUNED_TO_GOAL, PRUNED_TO_NON_GOAL, PRUNED_TO_START = map(
     int, (scc.GOAL, scc.START, scc.PRUNED_TO_GOAL, scc.PRUNED_TO_NON_GOAL, scc.PRUNED_TO_START)
 )
-EXEMPT = 2 * int(scc.REQUEUED)  # staying in such a state is no violation; unused by the kernel
+# A behaviour may stay in EXEMPT states without violating the property. The kernel ignores this bit.
+EXEMPT = 2 * int(scc.REQUEUED)
 OUTSIDE, DONE = int(scc.OUTSIDE), int(scc.DONE)
 TO_GOAL, TO_PRUNED, FAIR = map(int, (scc.TO_GOAL, scc.TO_PRUNED, scc.FAIR))
 STRENGTH = {None: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRONG)}
@@ -46,18 +47,17 @@ class StoppedError(Exception):
 
 
 def graph_size(store: Store) -> int:
-    """Return the bytes allocated up front to turn a visited set into a state graph."""
+    """Return the number of bytes allocated up front to turn a visited set into a state graph."""
     per_state = 8 * store.width + 10  # the packed state, two marks and two bytes of flags
-    return per_state * store.count + (4 << (2 * store.count).bit_length())  # and a hash table
+    return per_state * store.count + (4 << (2 * store.count).bit_length())  # plus the hash table
 
 
 class StateGraph:
     """The implicit graph of all visited states, numbered consecutively, shard by shard.
 
-    ``kinds`` gives the *kind* (fairness class) of each action, and ``fairness`` the fairness
-    constraint on each kind.
-    ``transitions`` is an upper bound on the number of edges. ``interrupted`` returns a reason to
-    stop, or None.
+    ``kinds`` gives the *kind* (fairness class) of each action, and ``fairness`` gives the fairness
+    constraint on each kind. ``transitions`` is an upper bound on the number of edges.
+    ``interrupted`` returns a reason to stop, or None.
     """
 
     def __init__(
@@ -88,10 +88,11 @@ class StateGraph:
         )
         self.explicit = Graph(_Steps(self), fairness)
         self._has_fair_behaviours = False
-        self._continue_full_bfs = self._continue_bfs  # stays bound to self in without()
+        # In a copy made by ``without``, this method stays bound to the full graph.
+        self._continue_full_bfs = self._continue_bfs
 
     def without(self, kinds: Container[Action]) -> "StateGraph":
-        """Return this graph without the steps of ``kinds``; only ``path_to`` still takes them."""
+        """Return this graph without the steps of ``kinds``. Its ``path_to`` may still use them."""
         dropped = np.array([kind in kinds for kind in self.names], np.bool_)[self.steps.kinds]
         if not dropped.any():
             return self
@@ -140,7 +141,7 @@ class StateGraph:
         return self.c, store.slots, store.layout, store.width, self.visited
 
     def nearest(self, wanted: Flags) -> Iterator[NDArray[np.int64]]:
-        """Yield arrays of the ``wanted`` states, in order of depth."""
+        """Yield the ``wanted`` states in order of depth, as one array per level and shard."""
         for level in self.store.levels():
             for first, states in zip(self.first, level, strict=False):
                 begin, end = first + states.start, first + states.stop
@@ -169,7 +170,7 @@ class StateGraph:
         return self._start_bfs(labels)
 
     def path(self, states: list[int]) -> Path:
-        """Return the steps between ``states``."""
+        """Return the steps that connect consecutive ``states``."""
         return tuple(
             next((source, kind) for to, kind in self.explicit.steps[source] if to == target)
             for source, target in pairwise(states)
@@ -178,7 +179,7 @@ class StateGraph:
     # Traversals.
 
     def find_sccs(self, labels: StateLabels, *, all_fair: bool = True) -> "SccResult":
-        """Find the fair SCCs reachable from a START without passing a GOAL.
+        """Find the fair SCCs that are reachable from a START without passing through a GOAL.
 
         Unless ``all_fair`` is set, the search may stop at the first fair SCC.
         """
@@ -226,9 +227,10 @@ class StateGraph:
         return self._has_fair_behaviours
 
     def bfs(self, labels: StateLabels) -> tuple[Marks, Marks]:
-        """Return the states reachable from a START without passing a GOAL, in breadth-first order.
+        """Search breadth first from the START states, avoiding GOAL states.
 
-        Also returns an array that holds, for each state, its parent plus 1, or OUTSIDE for a root.
+        Returns two arrays. The first lists the states in the order of their discovery. The second
+        holds, for each state, the number of its parent plus 1, or OUTSIDE for a root.
         """
         search = self._start_bfs(labels)
         self._run_until_done(lambda: self._continue_bfs(search))
@@ -259,9 +261,9 @@ def _built_components(c: maps.Components) -> NDArray[np.uint32]:
 def _without_actions(c: maps.Components, dropped: NDArray[np.bool_]) -> maps.Components:
     """Copy the tables without the transitions of the ``dropped`` actions."""
     built = _built_components(c)
-    heads = c.transition_at[built]  # a head holds the end of the records that follow it
+    heads = c.transition_at[built]  # the word at each head is the offset where its records end
     record, end = heads + 1, c.transitions[heads]
-    boundaries = np.zeros(len(c.transitions) + 1, np.int8)  # 1 at a dropped record, -1 after it
+    boundaries = np.zeros(len(c.transitions) + 1, np.int8)  # +1 where a gap begins, -1 at its end
     while (has_record := record < end).any():  # advance through all components in parallel
         record, end = record[has_record], end[has_record]
         info = c.transitions[record + 1]
@@ -318,7 +320,7 @@ class SccResult:
     """The marks that the search for fair SCCs left on each state."""
 
     marks: Marks
-    pending: int  # states visited that are not EXEMPT
+    pending: int  # the number of visited states that are not EXEMPT
 
     def marked(self, bits: int) -> Flags:
         """Return which visited states have any of ``bits`` in their mark."""
@@ -426,7 +428,7 @@ def _exit_behaviour(graph: StateGraph, exits: Flags) -> Behaviour:
 
 
 class _Region:
-    """The states reachable from a START without passing a GOAL."""
+    """The states that are reachable from a START without passing through a GOAL."""
 
     def __init__(self, graph: StateGraph, labels: StateLabels) -> None:
         self._graph, self._order, self._parents = graph, None, None
@@ -442,7 +444,7 @@ class _Region:
             yield from self._order[wanted[self._order]].tolist()
 
     def path_to(self, state: int) -> Path:
-        """Return a path from the initial state to ``state``, via a START and then the region."""
+        """Return a path that leads to a START, and from there within the region to ``state``."""
         if self._parents is None:
             return self._graph.path_to(state)
         states = _path_from_root(state, self._parents)
