@@ -17,7 +17,8 @@ from pathlib import Path
 from platformdirs import user_cache_path
 
 CHECKSUM_BYTES = hashlib.sha256().digest_size  # the checksum precedes the code in each file
-SAFE_OPEN = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)  # against symlinks, FIFOs
+# These flags keep ``open`` from following a symbolic link or blocking on a named pipe.
+SAFE_OPEN = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)
 WRITABLE_BY_OTHERS = stat.S_IWGRP | stat.S_IWOTH
 
 
@@ -62,7 +63,7 @@ class CodeCache:
         return code
 
     def write(self, codes: dict[str, bytes]) -> None:
-        """Store code under these names, each file atomically."""
+        """Store code under these names. Each file is written atomically."""
         reason = "there is no home directory"
         try:
             if self.directory:
@@ -78,11 +79,12 @@ class CodeCache:
 
     @contextmanager
     def locked(self) -> Iterator[None]:
-        """Create the directory and lock it, so that concurrent processes compile only once."""
+        """Create the directory and lock it, so that only one process compiles the kernel."""
         from filelock import FileLock  # noqa: PLC0415 - slow to import, and rarely needed
 
         with ExitStack() as stack:
-            with suppress(OSError, NotImplementedError):  # read-only, or no support for locks
+            # Continue without a lock if the file system is read-only or does not support locks.
+            with suppress(OSError, NotImplementedError):
                 if self.directory:
                     self.directory.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
                     self.directory.mkdir(mode=0o700, exist_ok=True)
@@ -91,7 +93,7 @@ class CodeCache:
             yield
 
     def _checksum(self, name: str, code: bytes) -> bytes:
-        """Hash the code, its name and the directory name, which identifies the kernel's sources."""
+        """Hash the code with its name and the directory's name, which identifies the sources."""
         assert self.directory
         return hashlib.sha256(f"{self.directory.name}/{name} ".encode() + code).digest()
 

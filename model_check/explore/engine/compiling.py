@@ -2,11 +2,11 @@
 
 Python calls only a few kernel functions, the *entry points*. Each declares its argument types, so
 it can be compiled, with its callees, before any model is loaded. Compilation runs in parallel
-subprocesses and targets a generic CPU. The user's process only loads the result, and its Numba
-settings are left alone.
+subprocesses and targets a generic CPU. The user's process only loads the compiled code, so its
+Numba settings need not change.
 
-The code is cached under a digest of the sources and library versions, so checkouts and virtual
-environments share it.
+The code is cached under a digest of the sources and library versions, so different checkouts and
+virtual environments can share it.
 """
 
 import hashlib
@@ -35,7 +35,7 @@ from numpy.typing import NDArray
 from paxiom.model_check.explore.engine.code_cache import CodeCache
 
 ENTRIES: dict[str, "Entry"] = {}  # the entry points imported so far, keyed by "module.name"
-MAX_PROCESSES = 4  # more do not help: one entry point accounts for a third of the time
+MAX_PROCESSES = 4  # more would not help: one entry point takes a third of the compilation time
 LARGE_GROUPS, TEMPORAL = "symmetry with many permutations", "temporal properties"
 ANY_CPU = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
 
@@ -66,7 +66,7 @@ def entry(
 def direct(function: Any) -> Callable[..., Any]:
     """Return an entry point that bypasses Numba's dispatch on argument types.
 
-    Inferring the types of all tables would take longer than a small search.
+    Dispatch infers the types of all tables on each call, which would dominate a small search.
     """
     return function.compile(function._cache.arguments)  # type: ignore[no-any-return]
 
@@ -98,7 +98,7 @@ class Entry(NullCache):  # type: ignore[misc]  # Numba is not typed
 
 def _numba_type(hint: Any) -> Any:
     """Return Numba's type for a number, an array or a named tuple of these."""
-    if get_origin(hint) is NDArray:  # since NumPy 2.5 a named type alias
+    if get_origin(hint) is NDArray:  # since NumPy 2.5, NDArray is a named type alias
         return numba.types.Array(_numba_type(*get_args(hint)), 1, "C")
     if get_origin(hint) is np.ndarray:
         shape, dtype = get_args(hint)
@@ -115,7 +115,7 @@ def prepare(
 ) -> None:
     """Load or compile the common entry points, and those that ``features`` need.
 
-    ``on_compile`` is called first if any of them is not cached.
+    If any of them is not cached, ``on_compile`` is called before compilation starts.
     """
     if not _missing(features):
         return
@@ -143,7 +143,7 @@ def _install(codes: dict[str, bytes]) -> None:
 
 @cache
 def _digest() -> str:
-    """Identify the sources and versions that the code is built from."""
+    """Return a digest of the sources and library versions that the code is built from."""
     versions = numba.__version__, llvmlite.__version__, np.__version__
     digest = hashlib.sha256(f"{versions} {sysconfig.get_config_var('SOABI')}".encode())
     directory = Path(__file__).parent

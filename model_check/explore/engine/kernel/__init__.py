@@ -3,9 +3,9 @@
 These terms and parameter names are used throughout:
 
 - A state has ``slots`` *slots*: one per node, then one for the history and one for the budgets.
-- A *component* is the interned value of a slot, a pair (local state, inbox), as in Spin's collapse
-  compression. ``ids`` holds the *index* of each slot's component, and ``g = index * slots + slot``
-  numbers the components of all slots.
+- A *component* is the value of a slot, a pair (local state, inbox). Components are interned, as in
+  Spin's collapse compression. ``ids`` holds the *index* of each slot's component. An index is
+  unique only within its slot; ``g = index * slots + slot`` is the component's global number.
 - ``c`` is :class:`.maps.Components`, the tables that all shards share. ``record`` is the offset of
   a transition in ``c.transitions``; :mod:`.encoding` defines its format.
 - A packed state is ``width`` 64-bit words, with bit fields given by :class:`.states.Layout`.
@@ -13,6 +13,7 @@ These terms and parameter names are used throughout:
   the table entries that were missing.
 
 Docstrings give array parameters as ``name: dtype[shape]``; the arrays in a named tuple are
-described at its definition. All arrays are C-contiguous. A function never allocates, and mutates
-only what its docstring lists as mutated. Boolean options of entry points are passed as integers.
+described where the tuple is defined. All arrays are C-contiguous. A function never allocates
+memory, and it mutates only what its docstring lists as mutated. Boolean options of entry points are
+passed as integers.
 """

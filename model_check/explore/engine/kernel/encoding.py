@@ -7,13 +7,14 @@ both hold such records::
     | target | info | operation 1 | ... | operation n |
     +--------+------+-------------+-----+-------------+
 
-*Target* is the node's next local state in ``outcomes``, and the index of its next component in
-``transitions``. In a PRUNED record the target is instead the number of the exceeded bound, or all
-ones if the network's capacity is exceeded; in a RAISED record the target is unused. An *operation*
-is the transition's effect on one slot: it adds messages to an inbox, extends the history or charges
-the budgets. Operations are sorted by descending slot, so the budgets, which can disable the
-transition, come first. Applying an operation to a component gives a *result*. In ``outcomes``, a
-*header* precedes the records of each event::
+In ``outcomes``, the *target* is the node's next local state. In ``transitions``, it is the index of
+the node's next component. In a PRUNED record, the target is instead the number of the exceeded
+bound, or has all bits set if the network's capacity is exceeded. In a RAISED record, it is unused.
+
+An *operation* is the transition's effect on one slot: it adds messages to an inbox, extends the
+history or charges the budgets. Operations are sorted by descending slot. An operation on the
+budgets, which can disable the transition, therefore comes first. Applying an operation to a
+component gives a *result*. In ``outcomes``, a *header* precedes the records of each event::
 
                 31    28 27    24 23             16 15                              0
                +-----------------+-----------------+---------------------------------+
@@ -62,7 +63,7 @@ PRUNED = uint32(4)  # the successor exceeds a bound
 # Flags of info words only.
 RAISED = uint32(8)  # the handler raised an exception
 LOST = uint32(16)  # the message leaves the inbox, even on a duplicating network
-OVERWRITES_OWN = uint32(32)  # a message to the node itself replaces the contents of its inbox
+OVERWRITES_OWN = uint32(32)  # the node's message to itself replaces the contents of its inbox
 # Flag of results only.
 OVERWRITES = uint32(8)  # the new messages replace the contents of a full inbox
 
@@ -71,8 +72,8 @@ LIVE = uint32(1 << 31)  # the message can still affect the node
 ELIMINATED = uint32(1 << 30)  # the message was dropped from some inbox as dead
 SPECULATIVE = uint32(1 << 28)  # the event may never occur, and no records are stored for it
 
-# In the key of an outcome.
-LOCAL_EVENTS = uint64(_LOW_MASK)  # in place of an envelope: the node's timers, requests and faults
+# Special values in the key of an outcome.
+LOCAL_EVENTS = uint64(_LOW_MASK)  # the event that stands for a node's timers, requests and faults
 SPECULATIVE_MISS = uint64(1 << 63)  # set in a reported cache miss whose event may never occur
 
 

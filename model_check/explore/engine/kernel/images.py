@@ -1,8 +1,9 @@
 """Images and profiles of components under symmetry, computed between supersteps.
 
 A *label* is a value that the symmetry permutes, such as a node's name. The *image* of an object is
-the result of permuting its labels. A *role* is an orbit of pairs (object, label). A component's
-*profile* has, for each label, a hash of the roles that the label plays in the component.
+the result of permuting its labels. The *role* of a label in an object is the orbit of the pair
+(object, label) under the symmetry group. A component's *profile* holds, for each label, a hash of
+the roles that the label plays in the component.
 """
 
 from numpy import int64, uint64
@@ -147,7 +148,7 @@ def make_missing_images(
     """Canonicalize some states, computing each missing image on demand.
 
     local_exchanges: uint32[local states * labels * labels], the images under each transposition.
-    message_exchanges: uint32[envelopes * labels * labels], likewise.
+    message_exchanges: uint32[envelopes * labels * labels], the same for envelopes.
     states: uint32[states, slots], component indices; rows before ``begin`` are skipped.
     best: uint32[slots], receives the representative of the last state.
     scratch: uint32[n], scratch space for one inbox; overwritten.
@@ -206,7 +207,7 @@ def renamed(exchanges, number, renaming, labels):
 
 @inner
 def put_image(images, g, renaming, index):
-    """Store ``index`` as the image of component ``g`` under the masked renaming ``renaming``.
+    """Store ``index`` as the image of component ``g`` under ``renaming``, which is already masked.
 
     images: uint64[2 * capacity], as ``Components.images``; mutated. It must have a free pair.
     """
@@ -235,10 +236,12 @@ def copy_images(images, larger):
 def number_roles(images, moves, roles, stack, count):
     """Number the *roles*, the orbits of pairs (object, label); return the next unused number.
 
-    images: uint32[generators, objects], the image of each object.
-    moves: int64[generators, labels], the image of each label.
-    roles: uint32[objects, labels], mutated: each NONE is replaced by a number from ``count`` up.
+    images: uint32[generators, objects], the image of each object under each generator.
+    moves: int64[generators, labels], the image of each label under each generator.
+    roles: uint32[objects, labels], mutated: each NONE is replaced by its role's number.
     stack: int64[objects * labels, 2], scratch; overwritten.
+
+    New roles are numbered consecutively from ``count``.
     """
     generators, labels = moves.shape
     for root in range(roles.shape[0]):

@@ -2,9 +2,11 @@
 
 A step is invisible if it sends nothing to other nodes and leaves the node's observation, the
 history and the budgets unchanged. For example, votes stay in the inbox until they form a quorum,
-and are then counted in one *macro-step*. docs/explanation/reduction.md has the soundness argument.
+and are then counted in one *macro-step*. For the soundness argument, see
+docs/explanation/reduction.md.
 
-``exact`` is set on FIFO and bounded networks, where an additional message can disable a step.
+The *closure* of a component consists of the components that it can reach by invisible steps. The
+flag ``exact`` is set on FIFO and bounded networks, where an additional message can disable a step.
 """
 
 from numpy import int64
@@ -36,15 +38,16 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 from paxiom.model_check.explore.engine.kernel.tables import has_cost
 
 MAX_INVISIBLE = 6  # this many consecutive invisible steps end a macro-step
-MAX_CLOSURE = 64  # the most components in the invisible-step closure of a component
+MAX_CLOSURE = 64  # the maximum number of components in a closure
 
 
 @inner
 def subsumes(c, exact, one, other):
     """Whether component ``one`` can simulate component ``other``.
 
-    That requires the same local state and a superset of the inbox, since extra messages need never
-    be delivered. With ``exact``, the inboxes must be equal.
+    Both must have the same local state, and the inbox of ``one`` must contain that of ``other``.
+    Extra messages do not matter, because they need never be delivered. If ``exact`` is set, the
+    inboxes must be equal.
     """
     if c.local[one] != c.local[other]:
         return False
@@ -68,7 +71,7 @@ def is_subsumed(c, exact, closure, count, other):
 
     closure: int64[n], components g.
     """
-    for k in range(count):  # noqa: SIM110 - Numba has no generators in any()
+    for k in range(count):  # noqa: SIM110 - Numba cannot compile any() over a generator
         if subsumes(c, exact, closure[k], other):
             return True
     return False
@@ -85,12 +88,12 @@ def invisible_closure(c, slots, exact, g, max_distance, closure, distance, reach
     """List the components within ``max_distance`` invisible steps of ``g``, breadth first.
 
     closure: int64[n], receives the components; n is at least MAX_CLOSURE.
-    distance: int64[n], receives the number of steps to each.
+    distance: int64[n], receives the number of steps from ``g`` to each component.
     missing: int64[1 + m], a count followed by components whose steps are not built; appended to.
 
     Returns the number of components, or 0 if some steps must be built first. ``reachable`` says
-    whether ``g`` is known to be reachable. If it is false, unbuilt components are not reported and
-    the closure may be incomplete.
+    whether ``g`` is known to be reachable. If ``reachable`` is false, components whose steps are
+    not built go unreported, and the closure may be incomplete.
     """
     closure[0], distance[0] = g, 0
     count, at, built = 1, 0, True
@@ -122,7 +125,7 @@ def list_macro_steps(c, slots, exact, closure, distance, count, last, lengths):
 
     A macro-step ends with a visible step, or with an invisible step that leaves the closure.
 
-    closure, distance: int64[n], the closure, of length ``count``.
+    closure, distance: int64[n], the ``count`` components of the closure and their distances.
     last: int64[n], receives the record of each macro-step's last step.
     lengths: int64[n], receives the length of each macro-step.
     """
@@ -133,7 +136,8 @@ def list_macro_steps(c, slots, exact, closure, distance, count, last, lengths):
         while record < end:
             info = c.transitions[record + 1]
             successor = int64(c.transitions[record]) * slots + closure[k] % slots
-            redundant = not exact and flags_of(info) & LOST  # a loss equals non-delivery
+            # Unless ``exact`` is set, losing a message is equivalent to never delivering it.
+            redundant = not exact and flags_of(info) & LOST
             if not redundant and is_invisible(info):
                 redundant = is_subsumed(c, exact, closure, count, successor)
             if not redundant:
@@ -159,10 +163,11 @@ def same_effects(c, one, other):
 
 @inner
 def drop_subsumed(c, slots, exact, slot, last, lengths, total, closure, distance, missing):
-    """Drop each macro-step that another one subsumes; return False if steps are missing.
+    """Drop each macro-step that another one subsumes; return False if some steps are unbuilt.
 
-    A subsumes B if their last steps have the same action and effects, and A followed by invisible
-    steps reaches a component that subsumes B's target, in no more steps than B.
+    Macro-step A subsumes macro-step B if two conditions hold. First, their last steps have the same
+    action and effects. Second, A can be extended with invisible steps, to at most the length of B,
+    so that its target subsumes the target of B.
 
     last: int64[n], the last record of each of the ``total`` macro-steps.
     lengths: int64[n], their lengths; set to 0 for those that are dropped.
@@ -291,7 +296,7 @@ def build_macro_steps(c, slots, exact, requested, begin, missing, closure, dista
         if count == 0:
             continue
         while distance[count - 1] == MAX_INVISIBLE:
-            count -= 1  # a macro-step ends at this component
+            count -= 1  # exclude this component, so that a macro-step ends when it gets there
         total = list_macro_steps(c, slots, exact, closure, distance, count, last, lengths)
         if total < 0:
             return position, FULL_LISTS

@@ -3,8 +3,8 @@
 The kernel cannot allocate. Before it appends to an array, it checks the capacity and returns a
 FULL_* code if the array is too small; Python then enlarges the array and calls again.
 
-Numba converts mixtures of signed and unsigned 64-bit integers to floats, so values are cast to
-unsigned on entry.
+Numba converts mixtures of signed and unsigned 64-bit integers to floats, so functions cast their
+operands to unsigned integers.
 """
 
 from typing import NamedTuple
@@ -34,47 +34,47 @@ ONCE, DUPLICATING, FIFO = 0, 1, 2
 
 
 class Components(NamedTuple):
-    """The interned components and their transitions; not mutated while shards expand states.
+    """The interned components and their transitions. They are read-only during expansion.
 
     G is the capacity of the arrays that are indexed by ``g = index * slots + slot``. Arrays without
     a stated length grow on demand. The capacity of each hash table is a power of two. See
     :mod:`.encoding` for records, headers, results and keys.
     """
 
-    sizes: I64  # [PER_SLOT + slots] used lengths, indexed by SIZE_*; then components per slot
+    sizes: I64  # [PER_SLOT + slots] the SIZE_* counters, then the number of components per slot
     local: U32  # [G] g -> local state
     inbox: U32  # [G] g -> inbox
     step_at: U32  # [G] g -> offset of its single steps in transitions; NONE if not built
     transition_at: U32  # [G] g -> offset of the steps that the search uses (single or macro)
     order: U32  # [G] the components g, in order of creation
-    # Groups of records, each preceded by the offset of its end. Single steps form one group.
-    # Macro-steps form one group per length, followed by 0.
+    # Groups of records. Each group is preceded by the offset of its end. A component's single steps
+    # form one group. Its macro-steps form one group per length, and a 0 follows the last group.
     transitions: U32
     component_map: U64  # hash table: key (local state, inbox) -> index
     inbox_at: U32  # [inboxes + 1] inbox -> offset in pool; an inbox ends where the next begins
     pool: U32  # the envelopes of each inbox: sorted, or grouped by source on a FIFO network
-    inbox_map: U32  # hash set of inbox + 1, hashed by contents
-    block: U64  # [G] g -> offset and size of its hash table in results; 0 if it has none
+    inbox_map: U32  # hash set of inbox numbers plus 1, hashed by the contents of the inbox
+    block: U64  # [G] g -> offset and size of its block (a hash table) in results; 0 if none
     block_fill: U32  # [G] g -> number of entries in its block
-    results: U64  # blocks of entries; an entry is the key (operation + 1, result)
+    results: U64  # blocks of entries; an entry packs (operation + 1, result) like a key
     outcome_map: U64  # hash table: key (local state, event) -> offset in outcomes
     outcomes: U32  # the handler cache: a header and records for each (local state, event)
     operation_at: U32  # [operations + 1] operation -> offset in operation_pool
     operation_pool: U32  # the envelopes that each operation adds
     source: U32  # [envelopes] envelope -> slot of its sender
-    idle_flags: U32  # [local states] history -> flags of a step that leaves it unchanged
+    idle_flags: U32  # [local states] history -> flags of a step that does not extend the history
     profiles: U64  # [G * labels] hash of the roles that a label plays in a component
-    masks: U64  # [G] g -> four set bits for each label that its image depends on
-    images: U64  # hash table of pairs: masked renaming, key (g + 1, index of the image)
+    masks: U64  # [G] g -> bit mask of the labels that its image depends on, 4 bits per label
+    images: U64  # hash table; an entry is a masked renaming and the key (g + 1, image's index)
     element_images: U32  # [G * elements] index of the image under an element of a small group
 
 
-# Indices into ``Components.sizes``. IMAGED counts the components whose images or profiles are
-# computed; LONGEST is the length of the longest macro-step.
+# Indices into ``Components.sizes``. SIZE_IMAGED counts the components whose images or profiles have
+# been computed. SIZE_LONGEST is the length of the longest macro-step.
 SIZE_TRANSITIONS, SIZE_INBOXES, SIZE_POOL, SIZE_COMPONENTS = range(4)
 SIZE_IMAGED, SIZE_RESULTS, SIZE_IMAGES, SIZE_LONGEST = range(4, 8)
 PER_SLOT = 8
-BLOCK_BITS = uint64(5)  # low bits of ``Components.block``, which hold log2 of the size
+BLOCK_BITS = uint64(5)  # this many low bits of a ``Components.block`` entry hold log2 of the size
 
 
 @entry(np.uint64, forceinline=True)
@@ -97,7 +97,7 @@ def home(table, key):
 
 @entry(U64, np.uint64, forceinline=True)
 def find(table, key):
-    """Return the value of ``key``, or all ones if it is absent.
+    """Return the value of ``key``, or 2**64 - 1 if the key is absent.
 
     table: uint64[2 * capacity], pairs (key + 1, value).
     """
@@ -232,8 +232,9 @@ FULL_RESULTS, FULL_SCRATCH, FULL_IMAGES, FULL_LISTS = range(5, 9)
 def full_table(c, slots, slot, components, words, record_words):
     """Return FITS if the tables have room for new entries, or else the code of a full table.
 
-    The caller wants to add ``components`` components to ``slot``. They need up to one new inbox
-    each, with ``words`` envelopes in total. The new transitions need ``record_words`` words.
+    The caller wants to add ``components`` components to ``slot``. Each of them may need a new
+    inbox, and these inboxes hold ``words`` envelopes in total. The new transitions need
+    ``record_words`` words.
     """
     if (c.sizes[PER_SLOT + slot] + components + 1) * slots >= c.local.shape[0]:
         return FULL_COMPONENTS

@@ -1,9 +1,9 @@
-"""Fair cycle detection on the implicit state graph, by strongly connected components (SCCs).
+"""Fair cycle detection on the implicit state graph, using strongly connected components (SCCs).
 
 After a search the tables are complete, so successors are recomputed by lookup instead of stored.
-One depth-first search (Tarjan 1972) generates each state's successors once. The search keeps a
-state's edges only while the state may still lie on a cycle. When an SCC is complete, its states and
-edges are on top of the stacks, so its fairness can be decided there.
+One depth-first search (Tarjan 1972) generates each state's successors once. It keeps a state's
+edges only until the state's SCC is complete. At that point, the SCC's states and edges are on top
+of the stacks, where they are examined to decide whether the SCC contains a fair cycle.
 
 States are numbered consecutively, shard by shard. The *kind* of a step is an action at one node;
 fairness constraints apply to kinds. A liveness property requires every fair behaviour that visits a
@@ -49,7 +49,7 @@ from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS, Layou
 U16 = NDArray[np.uint16]
 
 # The labels of a state.
-GOAL, START = uint8(1), uint8(2)  # it satisfies the goal; an obligation starts here
+GOAL, START = uint8(1), uint8(2)  # GOAL: it satisfies the goal; START: an obligation starts here
 PRUNED_TO_NON_GOAL = uint8(4)  # it has a pruned successor that is not a GOAL
 PRUNED_TO_START = uint8(8)  # it has a pruned successor that is a START and not a GOAL
 PRUNED_TO_GOAL = uint8(16)  # it has a pruned successor that is a GOAL
@@ -58,10 +58,13 @@ REQUEUED = uint8(32)  # it is in ``Tarjan.requeued``
 # A state's mark is 0 while it is unvisited, and 1 + its stack position while it is on the stack.
 # Once the state is popped, its mark consists of the following bits.
 DONE = uint32(1 << 31)
-TO_GOAL, TO_PRUNED = uint32(1), uint32(2)  # it can reach a GOAL; it can reach a pruned non-GOAL
+# TO_GOAL: the state can reach a GOAL. TO_PRUNED: it can reach a pruned state that is not a GOAL.
+TO_GOAL, TO_PRUNED = uint32(1), uint32(2)
 FAIR = uint32(4)  # a fair behaviour can stay in its SCC
-SCC_SHIFT = uint32(3)  # the higher bits number its SCC, if that is fair and has several states
-OUTSIDE = uint32(0xFFFFFFFF)  # as a mark: excluded; as a successor: outside the search
+# If the SCC is fair and has several states, the bits from SCC_SHIFT upwards hold its number.
+SCC_SHIFT = uint32(3)
+# As a mark, OUTSIDE excludes a state from the search. As a successor, it is not to be followed.
+OUTSIDE = uint32(0xFFFFFFFF)
 
 WEAK, STRONG = uint8(1), uint8(2)
 
@@ -75,7 +78,7 @@ class Visited(NamedTuple):
 
 
 class Successors(NamedTuple):
-    """The non-stuttering steps of one state; S bounds their number."""
+    """The non-stuttering steps of one state. S is an upper bound on their number."""
 
     to: U32  # [S] the successor, or OUTSIDE if the step is pruned
     kind: U16  # [S] the step's kind
@@ -100,7 +103,7 @@ class Tarjan(NamedTuple):
     state: U32  # [N] position -> state
     parent: U32  # [N] position -> 1 + the parent's position
     low: U32  # [N] position -> 1 + its lowlink
-    reach: U32  # [N] position -> TO_GOAL | TO_PRUNED, as far as known
+    reach: U32  # [N] position -> the TO_GOAL and TO_PRUNED bits found so far
     begin: U64  # [N] position -> its first edge
     cursor: U64  # [N] position -> its next edge to follow
     to: U32  # [T] the edge stack: successors
@@ -205,7 +208,8 @@ def list_successors(c, slots, layout, width, visited, state, steps):
 def find_states(visited, width, steps, count):
     """Write the number of each packed successor to ``steps.to``.
 
-    Every successor has been visited, so a unique matching tag identifies it without a comparison.
+    Every successor is in the table. If only one entry has a matching tag, that entry must therefore
+    be the successor, and the packed states need not be compared.
     """
     table, hashes = visited.table, steps.hashes
     mask = uint64(table.shape[0] - 1)
@@ -244,7 +248,7 @@ def find_packed(visited, width, steps, k):
 
 @entry(Components, int, Layout, int, Visited, int, Successors, only_for=TEMPORAL)
 def steps_of(c, slots, layout, width, visited, state, steps):
-    """Write the non-stuttering steps of a state to ``steps``; return their number to Python."""
+    """Let Python call :func:`list_successors`, which writes a state's steps to ``steps``."""
     return int64(list_successors(c, slots, layout, width, visited, state, steps))
 
 
@@ -252,10 +256,10 @@ def steps_of(c, slots, layout, width, visited, state, steps):
     Components, int, Layout, int, Visited, Successors, U8, int, U8, only_for=TEMPORAL, nogil=True
 )
 def mark_enabled(c, slots, layout, width, visited, steps, wanted, begin, enabled):
-    """Find the states from ``begin`` that enable a non-stuttering step of a wanted kind.
+    """Mark each state from ``begin`` onwards that enables a non-stuttering step of a wanted kind.
 
     wanted: uint8[kinds], 1 for the wanted kinds.
-    enabled: uint8[n], set to 1 at index k if state ``begin + k`` enables one.
+    enabled: uint8[n], set to 1 at index k if state ``begin + k`` enables such a step.
 
     Overwrites ``steps``.
     """
@@ -268,9 +272,9 @@ def mark_enabled(c, slots, layout, width, visited, steps, wanted, begin, enabled
 
 
 class Predicate(NamedTuple):
-    """A state predicate over P slots, with its values cached in a trie of their observations."""
+    """A state predicate over P slots. Its values are cached in a trie of observations."""
 
-    places: U64  # [P] the slots
+    places: U64  # [P] the slots that the predicate reads
     observation_of: U32  # [G] g -> observation
     pairs: U64  # [2 * capacity] the trie: key (node, observation) -> node
     values: U8  # [trie nodes] leaf -> labels, such as GOAL | START
@@ -288,7 +292,7 @@ class PrunedSteps(NamedTuple):
 def list_pruned(c, limited, next_locals, pruned):
     """Fill ``pruned`` with the transitions that a bound may prune.
 
-    If the network's capacity is ``limited``, that is all of them.
+    If ``limited`` is set, the network has a capacity, so any transition may be pruned.
 
     next_locals: uint64[2 * capacity], a hash table: key (local state, action) -> next local state.
     """
@@ -330,15 +334,17 @@ def list_pruned(c, limited, next_locals, pruned):
 def label_states(
     c, slots, layout, width, words, begin, end, predicate, pruned, observation_of, labels, ids
 ):
-    """Label each state in ``range(begin, end)`` by a predicate on it and on its pruned successors.
+    """Label the states in ``range(begin, end)``, from the predicate's cached values.
+
+    The predicate is looked up for each state and for its pruned successors.
 
     words: uint64[states * width], packed states.
     observation_of: uint32[local states], the observation of each local state.
     labels: uint8[states], receives the labels.
     ids: uint32[slots], scratch; overwritten.
 
-    Returns ``end``, or the first state with a cache miss. The observations that missed are written
-    to ``predicate.miss``.
+    Returns ``end``, or the first state with a cache miss. In that case, the uncached observations
+    are written to ``predicate.miss``.
     """
     for state in range(begin, end):
         node, origin = ZERO, uint64(state) * uint64(width)
@@ -371,7 +377,7 @@ def label_states(
 
 @inner
 def label_pruned(c, slots, slot, predicate, pruned, observation_of, own_labels, ids):
-    """Return the PRUNED_TO_* labels for the steps of one slot, or all ones on a cache miss.
+    """Return the PRUNED_TO_* labels for the steps of one slot, or 2**64 - 1 on a cache miss.
 
     observation_of: uint32[local states], the observation of each local state.
     ids: uint32[slots], component indices.
@@ -577,9 +583,10 @@ def backtrack(kinds, labels, dfs):
 def pop_scc(kinds, labels, dfs, bottom, mark):
     """Pop an SCC from the stacks of ``dfs``, and mark whether a fair behaviour can stay in it.
 
-    If a fair kind is enabled in every state and never taken, no subset of the SCC is fair. If a
-    strongly fair kind is enabled in some states and never taken, a fair behaviour must avoid those
-    states, and the SCC's remaining states are requeued.
+    If a kind with a fairness constraint is enabled in every state of the SCC but never taken, no
+    subset of the SCC is fair. If a kind with strong fairness is enabled in only some states and
+    never taken, a fair behaviour must eventually avoid those states. The SCC's remaining states are
+    then requeued, to be searched again.
 
     labels: uint8[states], in which REQUEUED is set.
 
@@ -631,7 +638,7 @@ def pop_scc(kinds, labels, dfs, bottom, mark):
 
 @inner
 def is_starved(kinds, dfs, position):
-    """Whether a strongly fair kind is enabled in a state but never taken in its SCC."""
+    """Whether the state at ``position`` enables a strongly fair kind that its SCC never takes."""
     for step in range(dfs.begin[position], dfs.begin[position + 1]):
         kind = dfs.kind[step]
         if kinds.fair[kind] == STRONG and not kinds.taken[kind]:

@@ -64,19 +64,19 @@ class Work(NamedTuple):
     """The buffers and counters that one shard mutates while it expands states.
 
     An *item* is three numbers (state, slot, record): one transition of one component. A negative
-    record, -n, stands for all macro-steps of length n. An item is deferred if it needs a table
-    entry that is missing, and retried in the next superstep. B is the number of successors per
-    buffer. A component's global number is g = index * slots + slot.
+    record, -n, stands for all macro-steps of length n. An item that needs a missing table entry is
+    deferred to the next superstep. B is the number of successors per buffer. A component's global
+    number is g = index * slots + slot.
     """
 
-    io: I64  # [8] the cursor, the used lengths of the lists below, and a count; indexed by IO_*
+    io: I64  # [8] the cursor, the lengths of the lists below, and the transition count; see IO_*
     todo: I64  # [12 * B] items to retry
     deferred: I64  # [12 * B] items deferred in this superstep
     missing_operations: U64  # [4 * B] keys (g, operation) without a result
     unbuilt: U32  # [2 * B] components g whose transitions are not built
     violations: I64  # [3 * B] items that violate an action property or raise an exception
     actions: I64  # [actions] how often each action was taken
-    pruned: I64  # [bounds + 1] transitions pruned by each bound; the last is network capacity
+    pruned: I64  # [bounds + 1] transitions pruned by each bound, then by the network's capacity
     out: U64  # [SHARDS * stride] a buffer of packed successors for each target shard
     filled: U64  # [SHARDS] the number of successors in each buffer
     packed: U64  # [width] scratch: the packed successor
@@ -101,13 +101,13 @@ class Selection(NamedTuple):
 
 @entry(Components, int, Group, Layout, int, U64, int, Selection, Work, nogil=True)
 def expand(c, slots, group, layout, width, words, end, selection, work):
-    """Generate one shard's successors: first for ``work.todo``, then for states from the cursor.
+    """Generate one shard's successors: retry ``work.todo``, then expand states from the cursor on.
 
     words: uint64[states * width], packed states.
 
-    ``end`` is the first state not to expand. Mutates only ``work``: appends to ``work.out`` and the
-    lists of missing entries, advances ``work.io[IO_CURSOR]``, and returns early if a buffer could
-    overflow.
+    Expansion stops before state ``end``, or earlier if a buffer could overflow. Mutates only
+    ``work``: appends to ``work.out`` and to the lists of missing entries, and advances
+    ``work.io[IO_CURSOR]``.
     """
     expand_with(
         canonicalize_by_elements, c, slots, group, layout, width, words, end, selection, work
@@ -168,7 +168,8 @@ def expand_with(canonicalize, c, slots, group, layout, width, words, end, select
             break
         if may_overflow(work, max_steps + slots, item, record):
             break
-        # Buffers grow beyond the quota only to hold all successors of a single state.
+        # Stop at the quota even if there is room. A buffer's extra capacity serves only to hold
+        # all successors of a single state.
         if max_filled > SUPERSTEP_QUOTA or (
             item >= io[IO_TODO] and io[IO_DEFERRED] > 6 * SUPERSTEP_QUOTA
         ):
@@ -259,9 +260,9 @@ def step_bound(c, slots, ids, first_slot, last_slot, length):
 def may_overflow(work, max_steps, item, record):
     """Whether a list in ``work`` other than ``out`` could overflow within ``max_steps`` steps.
 
-    An item for a single record needs no extra space if it is deferred again. New states may fill
-    only half of the deferred list, because an item that stands for many records can later split
-    into several.
+    An item for a single record needs no extra space if it is deferred again. The items of newly
+    expanded states may fill only half of the deferred list, because an item that stands for many
+    records can later split into several items.
     """
     io = work.io
     pending = io[IO_TODO] - item
@@ -296,8 +297,9 @@ def take_steps(
 
     words: uint64[states * width], packed states.
 
-    ``only_record`` selects the transitions as in an item, and ``base`` is the state's weighted sum.
-    Mutates only ``work``. Indices are unsigned so that Numba omits its negative-index check.
+    ``only_record`` is either one record or -n for all macro-steps of length n, as in an item of
+    :class:`Work`. ``base`` is the state's weighted sum. Mutates only ``work``. Indices are unsigned
+    so that Numba omits its negative-index check.
     """
     ids, packed, slot = work.ids, work.packed, uint64(slot)
     before = uint64(ids[slot])
@@ -328,11 +330,11 @@ def take_steps(
                 record, over_budget = stop, cost
                 continue
         losses_left = uint64(selection.losses) - uint64(flags & uint64(OVERWRITES_OWN) != ZERO)
-        if losses_left > stop - record:  # wrong number of overwritten messages
+        if losses_left > stop - record:  # the step cannot overwrite the selected number of messages
             record = stop
             continue
         if flags & uint64(PRUNED | RAISED):
-            after = before  # no successor: the record holds a bound's number, or nothing
+            after = before  # the record's target is not a component index in this case
         hashed = base + (after - before) * layout.weight[slot]
         for k in range(width):
             packed[k] = words[origin + uint64(k)]
@@ -357,7 +359,7 @@ def take_steps(
                 work.io[IO_OPERATIONS] += 1
                 missing = True
                 if target == budgets:
-                    break  # the budgets may disable the step, so do not request the rest yet
+                    break  # the budgets may disable the step, so its other results can wait
             else:
                 index = result_index(value)
                 changed |= index != target_index and not (
@@ -388,7 +390,7 @@ def take_steps(
             continue
         taken_count += 1
         if selection.losses:
-            work.pruned[-1] += 1  # without the losses, the step exceeds the capacity
+            work.pruned[-1] += 1  # count the same step without losses, which exceeds the capacity
         work.actions[action_of(info)] += 1
         while merged_actions < stop:
             work.actions[action_of(c.transitions[merged_actions])] += 1
@@ -438,7 +440,7 @@ def report(c, work, state, slot, record, flags):
 
 
 @inner
-def canonicalize_by_elements(c, slots, group, work):  # noqa: ARG001 - a shared signature
+def canonicalize_by_elements(c, slots, group, work):  # noqa: ARG001 - used interchangeably
     """Write the representative of ``work.successor`` to ``work.canonical``; return True."""
     least_image(c, group.origins, work.successor, work.canonical)
     return True

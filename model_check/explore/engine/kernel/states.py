@@ -43,7 +43,7 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 SHARD_BITS = 6
 SHARDS = 1 << SHARD_BITS
 SHARD_MASK = uint64(SHARDS - 1)
-BATCH = 64  # states whose buckets are prefetched before they are inserted
+BATCH = 64  # the number of states whose buckets are prefetched together, before insertion
 
 
 class Layout(NamedTuple):
@@ -52,11 +52,11 @@ class Layout(NamedTuple):
     word: U64  # [slots] the word that holds the field
     shift: U64  # [slots] the position of its lowest bit
     mask: U64  # [slots] its largest value
-    weight: U64  # [slots] the index's factor in the weighted sum; the same in every layout
+    weight: U64  # [slots] the index's factor in the weighted sum, which is the same in every layout
 
 
 @intrinsic
-def prefetch(typing_context: Any, array: Any, index: Any) -> Any:  # noqa: ARG001 - Numba's protocol
+def prefetch(typing_context: Any, array: Any, index: Any) -> Any:  # noqa: ARG001 - required by Numba
     """Prefetch ``array[index]`` into the CPU cache; the index may be out of bounds.
 
     array: any dtype[n].
@@ -95,8 +95,8 @@ def shard_of(total, word, weight):
     """Return a state's shard, given its weighted sum, its first word and the first slot's weight.
 
     The lowest SHARD_BITS bits of the first word belong to the first slot, and are added after
-    hashing. They can therefore be recovered from the shard and the other bits, so the visited set
-    omits them.
+    hashing. These bits can therefore be recovered from the shard and the other bits, so the visited
+    set omits them.
     """
     lowest = word & SHARD_MASK
     return (mix(total - lowest * weight) + lowest) & SHARD_MASK
@@ -225,7 +225,7 @@ def trie_insert(pairs, values, count, paths, new_values):
 
 @entry(Components, int, Layout, int, U64, int, NDArray[np.bool_], U32, nogil=True)
 def deadlocks(c, slots, layout, width, words, count, unconditional, ids):
-    """Return the number of deadlocks among the first ``count`` states, and the first one or -1.
+    """Count the deadlocks among the first ``count`` states; also return the first deadlock, or -1.
 
     words: uint64[states * width], packed states.
     unconditional: bool[G], caches which components always have a successor; mutated.
@@ -251,10 +251,11 @@ def deadlocks(c, slots, layout, width, words, count, unconditional, ids):
 
 @inner
 def has_successor(c, slots, slot, ids):
-    """Return whether a slot has a non-stuttering step, and whether that step is always enabled.
+    """Return whether a slot has a non-stuttering step, and whether it has an unconditional one.
 
-    A step is always enabled if it is enabled whatever the other slots contain. Pruned steps count
-    as non-stuttering. The results of all operations must be known, as they are after a search.
+    A step is *unconditional* if it is enabled and non-stuttering whatever the other slots contain.
+    Pruned steps count as non-stuttering. The results of all operations must be known, as they are
+    after a search.
 
     ids: uint32[slots], component indices.
     """

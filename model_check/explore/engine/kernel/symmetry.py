@@ -9,10 +9,12 @@ individualized in turn, and the least resulting state is the representative.
 A component's *profile* is its contribution to the colour of each label. A *cell* is a set of labels
 with the same colour.
 
-A *renaming* is a permutation packed into four bits per label. The image of a component is cached.
-The cache key uses the renaming, restricted to the labels that the image depends on. A cache miss is
-reported in ``Scratch.missing``. ``at`` is the offset of one depth's colouring in
-``Scratch.colours``.
+A *renaming* is a permutation packed into four bits per label. The images of components are cached.
+The cache key contains the *masked* renaming, which is restricted to the labels that the image
+depends on. A cache miss is reported in ``Scratch.missing``.
+
+``Scratch.colours`` holds one colouring for each depth of the search tree. The parameter ``at`` is
+the offset of the current colouring.
 """
 
 from typing import NamedTuple
@@ -45,14 +47,14 @@ NO_LABEL, IMAGE_MISSING = int64(-1), int64(-2)
 
 
 class Group(NamedTuple):
-    """A symmetry group: small groups list their elements, large ones their sets of labels."""
+    """A symmetry group, given by its elements if it is small, or else by its symmetry sets."""
 
     slot_label: I64  # [slots] the label that names a slot, or -1
     label_slot: I64  # [labels] the slot that a label names, or -1
-    first: I64  # [labels] the first label of the same set
-    end: I64  # [labels] one past the last label of the same set
+    first: I64  # [labels] the first label of the same symmetry set
+    end: I64  # [labels] one past the last label of the same symmetry set
     origins: I64Matrix  # [elements, slots] the slot that an element maps to this slot
-    products: I64Matrix  # [elements, elements] the composition: first the row, then the column
+    products: I64Matrix  # [elements, elements] the row's element followed by the column's element
 
 
 class Scratch(NamedTuple):
@@ -62,7 +64,7 @@ class Scratch(NamedTuple):
     colours: U64  # [(labels + 1) * labels] the colours at each depth of individualization
     refined: U64  # [labels] the colours after one refinement pass
     swappable: I64  # [labels * labels] UNKNOWN, SWAPPABLE or DIFFERENT
-    cell: I64  # [labels + 1] depth -> a label of the colour that is split
+    cell: I64  # [labels + 1] depth -> a label of the cell that is being split
     next: I64  # [labels + 1] depth -> the next label to individualize
     image: U32  # [slots] a candidate for the representative
     position: I64  # [labels] each label's position in the order of colours
@@ -88,7 +90,8 @@ def new_scratch(slots: int, labels: int) -> Scratch:
 def least_image(c, origins, ids, best):
     """Find the lexicographically least image of a state under a small group.
 
-    Images are compared as they are computed, because most differ in the first slot.
+    Each image is compared with the best one while it is being computed, because most images can be
+    rejected at the first slot.
 
     origins: int64[elements, slots], as in :class:`Group`.
     ids: uint32[slots], component indices.
@@ -237,11 +240,11 @@ def find_image(c, g, index, renaming):
 
 @inner
 def are_swappable(c, group, ids, work, one, other):
-    """Return SWAPPABLE if swapping two labels fixes the state, else DIFFERENT or UNKNOWN.
+    """Return SWAPPABLE if the state is invariant under swapping two labels, or else DIFFERENT.
 
     ids: uint32[slots], component indices.
 
-    UNKNOWN means that an image is missing. Mutates ``work.swappable`` and ``work.missing``.
+    Returns UNKNOWN if an image is missing. Mutates ``work.swappable`` and ``work.missing``.
     """
     labels, slots = group.label_slot.shape[0], ids.shape[0]
     known = work.swappable[one * labels + other]
@@ -271,13 +274,13 @@ def are_swappable(c, group, ids, work, one, other):
 
 @inner
 def target_cell(c, group, ids, work, at):
-    """Return a label of the least colour whose labels are not all swappable.
+    """Among the cells whose labels are not all swappable, choose the one with the least colour.
 
     ids: uint32[slots], component indices.
 
-    Returns NO_LABEL if there is none, or IMAGE_MISSING. Swappability is transitive, so each label
-    is compared only with the first label of its colour. Mutates ``work.swappable`` and
-    ``work.missing``.
+    Returns a label of that cell, NO_LABEL if there is no such cell, or IMAGE_MISSING on a cache
+    miss. Swappability is transitive, so each label is compared only with the first label of its
+    cell. Mutates ``work.swappable`` and ``work.missing``.
     """
     colours, best_label = work.colours, NO_LABEL
     for label in range(group.label_slot.shape[0]):
@@ -298,7 +301,7 @@ def target_cell(c, group, ids, work, at):
 
 @inner
 def refine(c, group, ids, work, at):
-    """Refine each label's colour by the colours of its neighbours, until no colour splits.
+    """Refine each label's colour by the colours of its neighbours, until no cell splits.
 
     ids: uint32[slots], component indices.
 
@@ -381,11 +384,12 @@ def individualize(c, group, ids, best, work, cell):
 
 @inner
 def next_to_individualize(c, group, ids, work, at, cell, first):
-    """Return the cell's next label from ``first`` on that is not swappable with an earlier label.
+    """Return the next label of the cell to individualize, starting at label ``first``.
 
     ids: uint32[slots], component indices.
 
-    Returns NO_LABEL if there is none, or IMAGE_MISSING. Mutates ``work.swappable`` and
+    A label is skipped if it is swappable with an earlier label of the cell. Returns NO_LABEL if no
+    label is left, or IMAGE_MISSING on a cache miss. Mutates ``work.swappable`` and
     ``work.missing``.
     """
     colours = work.colours

@@ -1,7 +1,7 @@
 """The visited set of one shard: an exact hash table with a few bytes per state.
 
 It uses compact hashing (Cleary, "Compact Hash Tables Using Bidirectional Linear Probing", IEEE
-Transactions on Computers 33(9), 1984). A bijection permutes the first word of a state into a *key*.
+Transactions on Computers 33(9), 1984). A bijection maps the first word of a state to a *key*.
 The key's high bits select the home *bucket*, so only the *remainder* is stored, together with the
 entry's distance from its home bucket. The state's other words are stored verbatim.
 
@@ -32,17 +32,18 @@ from paxiom.model_check.explore.engine.kernel.maps import (
 )
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARD_BITS, SHARDS, prefetch
 
-VISIBLE_BIT = uint64(1 << 63)  # in a successor's first word: its observation may be new
+VISIBLE_BIT = uint64(1 << 63)  # set in a successor's first word if its observation may be new
 BYTE_SHIFT, BIT_MASK = uint64(3), uint64(7)  # split a bit offset into byte and bit
 MULTIPLIER_1, MULTIPLIER_2 = uint64(0x9E3779B97F4A7C15), uint64(0xC4CEB9FE1A85EC53)
-DISTANCE_BITS, DISTANCE_MASK = uint64(4), uint64(15)  # holds 1 + distance; 0 if empty
+DISTANCE_BITS, DISTANCE_MASK = uint64(4), uint64(15)  # this field is 1 + distance, or 0 if empty
 
 # A bucket holds the low halves of its remainders side by side, for one SIMD comparison. They are
-# followed by the *tail* of each entry: the used bits of the high half, and the further words.
+# followed by the *tail* of each entry, which consists of the used bits of the remainder's high half
+# and the state's *further words* (all its words except the first).
 #
 # A table's geometry holds, at these indices: the bits per key; the number of buckets; the log2 of
 # that number, rounded down; the bytes per bucket; the entries per bucket; the bits per tail; and
-# the bits in a remainder's high half. Then comes the number of bits in each further word.
+# the bits in a remainder's high half. The remaining items are the bits in each further word.
 BITS, BUCKETS, LEVEL, STRIDE, PER_BUCKET, TAIL, UPPER = range(7)
 LANES, HALF = 16, 4  # remainders per SIMD comparison; bytes in half a remainder
 MAX_FIELD_BITS = 57  # so that one 64-bit load covers a field at any bit offset
@@ -56,7 +57,7 @@ def _pointer(context: Any, builder: Any, signature: Any, arguments: Any, kind: A
 
 
 @intrinsic
-def load(typing_context: Any, array: Any, index: Any) -> Any:  # noqa: ARG001 - Numba's protocol
+def load(typing_context: Any, array: Any, index: Any) -> Any:  # noqa: ARG001 - required by Numba
     """Return the unaligned 64-bit word at a byte offset.
 
     array: uint8[n].
@@ -149,7 +150,7 @@ def tail_at(geometry, bucket, position):
 
 @inner
 def permuted_key(words, at, width, bits):
-    """Return the key of a state: a bijective hash of ``bits`` bits of its first word.
+    """Return a state's key, which has ``bits`` bits and is a bijective hash of its first word.
 
     words: uint64[n], with the state in ``words[at : at + width]``.
     """
@@ -167,7 +168,9 @@ def permuted_key(words, at, width, bits):
 
 @inlined
 def key_split(geometry):
-    """Return how many bits of a key lie below its top 32, and how many zeros pad it to 32 bits.
+    """Return by how many bits a key is longer than 32 bits, and by how many it is shorter.
+
+    At least one of the two numbers is 0.
 
     geometry: uint64[6 + width], the table's dimensions.
     """
@@ -363,7 +366,7 @@ def insert(
     """Insert the successors that all shards generated for shard ``target``.
 
     out: uint64[SHARDS * SHARDS * stride], a buffer of packed states per (origin, target).
-    filled: uint64[SHARDS, SHARDS], the states in each buffer; column ``target`` is reset when done.
+    filled: uint64[SHARDS, SHARDS], the number of states in each buffer; mutated.
     words: uint64[max_states * width], the shard's states; appended to from state ``count``.
     table: uint8[bytes], the hash table; mutated.
     geometry: uint64[6 + width], its dimensions.
@@ -371,8 +374,8 @@ def insert(
     visible: int64[n], the new states that have VISIBLE_BIT; appended to from ``visible_count``.
 
     Returns the new ``count`` and ``visible_count``, and whether all successors were inserted.
-    Insertion stops early at ``max_states`` or when the table overflows; the caller must then
-    enlarge ``words`` or the table, and call again.
+    If so, column ``target`` of ``filled`` is reset to 0. Insertion stops early at ``max_states`` or
+    when the table overflows; the caller must then enlarge ``words`` or the table, and call again.
     """
     unsigned_width = uint64(width)
     stride = uint64(out.shape[0]) // uint64(SHARDS * SHARDS)

@@ -1,15 +1,15 @@
 """Random walks: advance many walkers, each until it needs a result from Python.
 
-Walkers use the same caches as the search: the handler cache, and the cached results of operations
-on histories and budgets. Each walker stores its own inboxes: a walk sees most inboxes only once, so
-interning them would dominate the running time.
+A *walker* is one random walk in progress. Walkers use the same caches as the exhaustive search: the
+handler cache, and the cached results of operations on histories and budgets. Each walker stores its
+own inboxes: a walk sees most inboxes only once, so interning them would dominate the running time.
 
 A walker chooses among the transitions that the search would take. There is one transition per
-outcome of each event at each node, including crashes within a step. Transitions that a budget or a
-bound disables are excluded. The choice is weighted by action, and a stuttering step has the same
-low weight as a fault. Random numbers depend only on the walker's key and step count, so waiting for
-Python does not change a walk. Scaling a 32-bit random number to the total weight w changes each
-step's probability by a relative error of at most w / 2**32.
+outcome of each event at each node, including crashes within a step. A transition is excluded if a
+budget or a bound disables it. The choice is weighted by action, and a stuttering step has the same
+low weight as a fault. Random numbers depend only on the walker's seed and step count, so waiting
+for Python does not change a walk. A 32-bit random number is scaled to the total weight w, so each
+step's probability has a relative error of at most w / 2**32.
 
 ``begin`` and ``end`` delimit the operation words of a record in ``c.outcomes``. ``inbox_index`` is
 the position of the delivered message in its inbox, or -1 for a local event.
@@ -79,7 +79,7 @@ from paxiom.model_check.explore.engine.kernel.walkers import (
 def result_of(c, config, walkers, walker, word, stats):
     """Return the result of an operation on the history or the budgets, or UNKNOWN.
 
-    Appends a miss to ``stats.missing_operations``.
+    A cache miss is appended to ``stats.missing_operations``.
     """
     target = operation_slot(word)
     g = uint64(walkers.ids[walker, target]) * uint64(config.slots) + target
@@ -95,8 +95,8 @@ def result_of(c, config, walkers, walker, word, stats):
 def is_over_budget(c, config, walkers, walker, begin, end, stats):
     """Return ONE if the budgets disable these operations, ZERO if not, or UNKNOWN.
 
-    Only budget operations can disable a step, so only they are looked up. Reports a miss in
-    ``stats``.
+    Only budget operations can disable a step, so the others are not looked up. Reports a cache miss
+    in ``stats``.
     """
     for at in range(begin, end):
         if int64(operation_slot(c.outcomes[at])) == config.slots - 1:
@@ -135,7 +135,7 @@ def overflows(c, config, walkers, walker, slot, inbox_index, begin, end):
 def is_stuttering(c, config, walkers, walker, begin, end, stats):
     """Return ONE if these operations change nothing, ZERO if they change the state, or UNKNOWN.
 
-    Reports a miss in ``stats``.
+    Reports a cache miss in ``stats``.
     """
     for at in range(begin, end):
         word = c.outcomes[at]
@@ -158,7 +158,7 @@ def is_stuttering(c, config, walkers, walker, begin, end, stats):
 
 @inlined
 def is_deliverable(c, config, inbox, at):
-    """Whether the message at ``at`` heads its FIFO queue, or is the first of equal messages.
+    """Whether the message at ``at`` is first in its FIFO queue, or first among its copies.
 
     inbox: uint32[capacity], a walker's inbox.
     """
@@ -269,7 +269,7 @@ def choose(stats, slot, inbox_index, outcome):
 def is_ready(c, config, walkers, walker, begin, end, stats):
     """Whether the inbox arrays can hold the new messages and all results are known.
 
-    Reports misses and full inboxes in ``stats``.
+    Reports cache misses and full inboxes in ``stats``.
     """
     ready = True
     for at in range(begin, end):
@@ -295,8 +295,9 @@ def remove_message(walkers, walker, slot, inbox_index):
 
 @inner
 def apply_operation(c, config, walkers, walker, word, stats):
-    """Apply an operation to a walker; return the flags of its result, which must be cached.
+    """Apply an operation to a walker; return the flags of its result.
 
+    The result of an operation on the history or the budgets must already be cached.
     Mutates ``walkers.ids``, or ``walkers.inboxes`` and ``walkers.inbox_size``.
     """
     target, operation = int64(operation_slot(word)), operation_number(word)
@@ -348,7 +349,7 @@ def take(c, config, walkers, walker, stats):
 
 @inner
 def save_for_checking(c, config, layout, walkers, walker):
-    """Save a walker's state for invariant checking, without the inboxes, which no property reads.
+    """Save a walker's state for invariant checking. Omit the inboxes, which no property reads.
 
     Mutates ``walkers.words``, ``walkers.unchecked`` and ``walkers.unchecked_at``.
     """
@@ -359,7 +360,7 @@ def save_for_checking(c, config, layout, walkers, walker):
     for slot in range(config.slots):
         index = uint64(walkers.ids[walker, slot])
         if slot < config.slots - 2:
-            index = find(c.component_map, make_key(index, 0))  # with the empty inbox, number 0
+            index = find(c.component_map, make_key(index, 0))  # inbox 0 is the empty inbox
         walkers.words[origin + layout.word[slot]] |= index << layout.shift[slot]
     walkers.unchecked_at[walker, position] = walkers.length[walker]
     walkers.unchecked[walker] += 1

@@ -19,9 +19,10 @@ from paxiom.model_check.explore.engine.kernel.maps import (
     mix,
 )
 
-WALKING, ENDED, STUCK, FAILED = range(4)  # running, at the depth limit, deadlocked, violating
-MAX_UNCHECKED = 16  # saved states after which a walker waits for invariant checking
-MAX_MISSES = 32  # handler-cache misses that a walker reports at a time
+# A walk is still running, has reached the depth limit, is deadlocked, or has found a violation.
+WALKING, ENDED, STUCK, FAILED = range(4)
+MAX_UNCHECKED = 16  # after saving this many states, a walker waits until they have been checked
+MAX_MISSES = 32  # a walker reports at most this many handler-cache misses at a time
 UNKNOWN, TWO = ~ZERO, uint64(2)
 ALL_STEPS = int64(1 << 62)  # exceeds every total weight, so that weigh_steps() chooses no step
 
@@ -31,7 +32,7 @@ class WalkConfig(NamedTuple):
 
     slots: int
     delivery: int
-    capacity: int  # of an inbox
+    capacity: int  # the maximum number of messages in an inbox
     width: int
 
 
@@ -70,9 +71,9 @@ class WalkStats(NamedTuple):
     missing_operations: U64  # [W * 4] keys (g, operation)
     actions: I64  # [actions] how often each action was taken
     pruned: I64  # [bounds + 1] steps pruned by each bound, summed over the visited states
-    sample: U64Matrix  # [2, capacity] a hash set of fingerprints, and scratch space
+    sample: U64Matrix  # [2, capacity] row 0 is a hash set of fingerprints; row 1 is scratch space
     pruned_here: I64  # [bounds + 1] scratch: steps pruned in the current state
-    options: I64Matrix  # [n, 4] scratch: enabled steps as in ``chosen``, with cumulative weight
+    options: I64Matrix  # [n, 4] scratch: each enabled step as in ``chosen``, then the weight so far
     chosen: I64  # [3] scratch: slot, position in the inbox or -1, offset in ``outcomes``
 
 
@@ -82,9 +83,10 @@ IO_COUNT = 7
 
 @inner
 def sample_state(stats, fingerprint):
-    """Sample a fingerprint at the current level; raise the level if the sample is over half full.
+    """Add a fingerprint to the sample if it qualifies at the sample's current level.
 
-    Mutates ``stats.sample`` and ``stats.io``.
+    If the sample is then more than half full, its level is raised. Mutates ``stats.sample`` and
+    ``stats.io``.
     """
     level, capacity = uint64(stats.io[IO_LEVEL]), stats.sample.shape[1]
     fingerprint = max(fingerprint, ONE)  # zero marks an empty entry
@@ -123,7 +125,7 @@ def insert_sample(sample, fingerprint):
 
 @inner
 def fingerprint_of(c, config, data, walkers, walker):
-    """Return the fingerprint of a walker's state, independent of how the tables number it."""
+    """Return the fingerprint of a walker's state. It does not depend on the order of interning."""
     total, ids, slots = ZERO, walkers.ids[walker], uint64(config.slots)
     for slot in range(slots - TWO):
         part, inbox = data.local_fingerprints[ids[slot]], walkers.inboxes[walker, slot]
