@@ -4,5 +4,5 @@ from paxiom.model_check.model.model import Bound
 
 
 def of_server(bound: Bound) -> Bound:
-    """Lift a bound on a server to the replica that contains it."""
+    """Convert a bound on a server's state into a bound on the replica that contains the server."""
     return Bound(bound.name, lambda node: bound.within(node.server))

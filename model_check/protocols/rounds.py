@@ -2,10 +2,11 @@
 
 - ``prepared``: a phase 1a message was sent.
 - ``promised``, ``left``: a promise was sent, so its sender has left all lower rounds. If a node
-  persists a promise but crashes before sending it, nothing is recorded: the spec does not need it.
+  persists a promise but crashes before sending it, nothing is recorded, because no proposer can
+  rely on that promise.
 
-The spec's rounds are ballots, numbered from 1, with 0 for ``none``. Its quorums are all the quorums
-of the model, not only the minimal ones.
+The spec's rounds are the ballots, numbered from 1, and round 0 stands for ``none``. The spec's
+quorums are all the quorums of the model, not only the minimal ones.
 """
 
 from collections.abc import Callable, Hashable, Mapping

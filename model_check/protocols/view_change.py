@@ -11,7 +11,7 @@ from paxiom.spec.abstract.view_change import Index, Node, Quorum, Value, View, V
 
 
 def initial_facts(nodes: tuple[NodeId, ...]) -> Facts:
-    """Return the initial facts: all nodes are normal in view 0, whose log is empty."""
+    """Return the initial facts: view 0 has an empty log, and all nodes have joined it."""
     return started(0, {}) | {Fact("normal", (node, 0)) for node in nodes}
 
 
@@ -63,7 +63,7 @@ def refinement(
     commands: tuple[Hashable, ...],
     indexes: int,
 ) -> Refinement:
-    """Return the refinement of ViewChange; the n-th of ``primaries`` leads view n."""
+    """Return the refinement of ViewChange; ``primaries[n]`` is the primary of view n."""
     all_quorums = quorums(nodes, quorum)
     return Refinement(
         ViewChange().system,
@@ -79,5 +79,7 @@ def refinement(
             "first": {(): 0},
             "primary": {(view,): nodes.index(node) for view, node in enumerate(primaries)},
         },
-        steps=3 + 2 * indexes,  # leave, start, join; then one store and one commit per index
+        # Three actions leave a view, start the next view and join it. Each index then needs one
+        # action to store its entry and one to commit it.
+        steps=3 + 2 * indexes,
     )

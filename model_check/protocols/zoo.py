@@ -32,5 +32,5 @@ def bug(number: str) -> Bug:
     if wanted in OMITTED:
         raise UnknownNameError(f"{wanted} is omitted: {OMITTED[wanted]}")
     matches = get_close_matches(wanted, [each.number for each in BUGS], n=3, cutoff=0.5)
-    hint = f"did you mean {', '.join(matches)}?" if matches else "paxiom bugs lists them"
+    hint = f"did you mean {', '.join(matches)}?" if matches else "`paxiom bugs` lists them"
     raise UnknownNameError(f"there is no bug {number!r}; {hint}")

@@ -56,7 +56,8 @@ def raft_partition(
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
         nodes: Number of nodes.
-        partition_size: Number of servers on the leader's side, at most half.
+        partition_size: Number of servers on the leader's side of the partition. It must be at most
+            half of the nodes.
         witnesses: Number of nodes that are witnesses: they vote, but store no commands and never
             lead.
         terms: Maximum number of terms.

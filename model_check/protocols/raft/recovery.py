@@ -1,4 +1,4 @@
-"""Raft after the loss of quorum: a surviving server forces a new cluster."""
+"""Raft after the loss of quorum: a surviving server restarts as a single-member cluster."""
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
@@ -32,7 +32,7 @@ class ForceNewCluster:
 
 @dataclass(frozen=True, kw_only=True)
 class RecoveringRaft(Membership):
-    """Raft in which the ``lost`` servers never act, and the others accept ForceNewCluster."""
+    """Raft in which the ``lost`` servers take no steps, and the others accept ForceNewCluster."""
 
     lost: frozenset[NodeId]
 
@@ -53,7 +53,7 @@ class RecoveringRaft(Membership):
         return None if state.id in self.lost else super().receive(state, source, message)
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Restart as the only member, or handle another request."""
+        """On ForceNewCluster, restart as the only member. Handle other requests as usual."""
         if not isinstance(command, ForceNewCluster):
             return super().request(state, command)
         if state.id in self.lost or not self.may_force_new_cluster(state):
@@ -74,8 +74,8 @@ def raft_recovery(
     """Raft after the loss of quorum: forcing a new cluster.
 
     An operator asks the first server to restart as a single-member cluster, like etcd's
-    force-new-cluster. Entries that only the lost servers stored may be lost, but state machines
-    must not diverge.
+    force-new-cluster. An entry may disappear if it was stored only on the lost servers, but state
+    machines must not diverge.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.

@@ -1,25 +1,27 @@
 """The refinement mapping from Raft to its spec.
 
-- ``seen``, ``left``, ``vote``, ``log``: the persisted state. A vote or acknowledgement that is sent
-  before it is persisted also counts.
-- ``campaigned``: a candidate persists a new vote for itself. The fact includes the end of its log.
+- ``seen``, ``left``, ``vote``, ``log``: a node persists its state. A vote or acknowledgement that
+  is sent before it is persisted also counts.
+- ``campaigned``: a candidate persists a new vote for itself. The fact includes the last index and
+  last term of the candidate's log.
 - ``leader``, ``term_log``, ``filled``: a node becomes leader, or persists an entry that is not yet
-  in the log of the entry's term. Only the leader can have created that entry, even if it crashes
-  before it announces itself.
-- ``acked``: a follower acknowledges a prefix of the term's log, or a leader persists its own entry.
+  in ``term_log``, the log of the leader of the entry's term. Only that leader can have created the
+  entry, so the node is recorded as the leader, even if it crashes before it emits ``Lead``.
+- ``acked``: a follower acknowledges a prefix of the leader's log, or a leader persists its own
+  entry.
 - ``commit_index``: a node applies an entry that is not yet recorded as committed in the node's term
-  or a lower one. The commit index of the node's term then advances to the first entry of that term,
-  at or after the applied entry, that a quorum has acknowledged. If there is none, it advances to
-  the applied entry.
-- ``applied``: a node applies an entry. The fact names the highest term, up to the node's own, whose
-  commit index covers the entry.
+  or a lower one. The mapping then considers the entries of the node's term that a quorum has
+  acknowledged. The commit index of that term advances to the first of them that does not precede
+  the applied entry. If there is no such entry, the commit index advances to the applied entry.
+- ``applied``: a node applies an entry. The fact includes the term in which the entry was committed.
+  That is the highest term whose commit index covers the entry, ignoring terms above the node's own.
 
 RequestVote and AppendEntries are not recorded. They only repeat persisted state, and an incorrect
-message leads to a step that the spec does not allow. Recording them would also break node symmetry,
-because a leader sends to its peers in a fixed order.
+message is still detected when its receiver takes a step that the spec does not allow. Recording
+these messages would also break node symmetry, because a leader sends to its peers in a fixed order.
 
-The spec's terms and indexes are Raft's, with 0 for ``term_0`` and ``index_0``. Its values are
-commands, with None for a no-op.
+The spec uses the same terms and indexes as the implementation; its constants ``term_0`` and
+``index_0`` are both 0. The spec's values are the commands, and None stands for a no-op.
 """
 
 from collections.abc import Hashable, Iterator
@@ -91,7 +93,10 @@ class RaftMapping(RaftMappingBase):
                 return facts
 
     def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
-        """Record the persisted term, vote and log. A new entry comes from its term's leader."""
+        """Record the persisted vote and log.
+
+        A node that persists a new entry is recorded as the leader of the entry's term.
+        """
         vote, before = Fact("vote", (node, stable.term, stable.vote)), log_of(facts, node)
         if stable.vote == node and vote not in facts:
             facts |= {candidate_fact(node, stable.term, before)}
@@ -110,7 +115,10 @@ class RaftMapping(RaftMappingBase):
         }
 
     def record_commit(self, facts: Facts, term: int, index: int) -> Facts:
-        """Advance the commit index of ``term`` to cover ``index``, if not yet committed."""
+        """Advance the commit index of ``term`` to cover ``index``.
+
+        Nothing changes if ``index`` is already committed in ``term`` or in an earlier term.
+        """
         if self.commit_term(facts, term, index) is not None:
             return facts
         indexes = [at for at, entry in log_of_term(facts, term).items() if entry.term == term]
@@ -124,7 +132,7 @@ class RaftMapping(RaftMappingBase):
         return max(terms, default=None)
 
     def is_stored(self, facts: Facts, term: int, index: int) -> bool:
-        """Return whether a quorum has acknowledged the entry in ``term``."""
+        """Return whether a quorum has acknowledged the entry at ``index`` during ``term``."""
         return self.quorum.is_quorum(
             {node for node in self.nodes if Fact("acked", (node, term, index)) in facts}
         )
@@ -197,7 +205,7 @@ def commit_indexes(facts: Facts) -> Iterator[tuple[int, int]]:
 
 
 def entry_arguments(entry: Entry) -> tuple[int, Hashable]:
-    """Return an entry as arguments of a relation."""
+    """Return the term and command of an entry, as they appear in the arguments of a fact."""
     return entry.term, entry.command
 
 
@@ -215,5 +223,7 @@ def refinement(protocol: Raft, commands: tuple[Command, ...], terms: int, log: i
         },
         rigid={"member": members(protocol.nodes, all_quorums)},
         functions={"term_0": {(): 0}, "index_0": {(): 0}},
-        steps=4 + log,  # elect, append, store or acknowledge, commit, and one apply per entry
+        # One step may win an election, append an entry, store or acknowledge it, and commit it. It
+        # may then apply every entry of the log.
+        steps=4 + log,
     )

@@ -17,7 +17,7 @@ from paxiom.spec.property import Property
 
 
 def state_of(node: Replica) -> Any:
-    """Return the state of the service, which the user's properties observe."""
+    """Return the state of the replica's service. This is what the user's properties observe."""
     return node.machine.machine
 
 

@@ -31,7 +31,7 @@ from paxiom.spec.property import DOWN, Down
 
 @dataclass(frozen=True, slots=True)
 class Preloaded:
-    """A service whose initial state already has ``operations`` applied."""
+    """Wraps ``service`` so that it starts in the state that results from ``operations``."""
 
     service: Service
     operations: tuple[Hashable, ...]
@@ -43,7 +43,7 @@ class Preloaded:
         return reduce(lambda state, each: self.apply(state, each)[0], self.operations, first)
 
     def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
-        """Apply an operation."""
+        """Apply an operation to the wrapped service."""
         return self.service.apply(state, operation)
 
 

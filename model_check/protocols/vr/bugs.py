@@ -35,17 +35,19 @@ CAPACITY_SIX = {"views": 2, "network": Network(delivery=Delivery.DUPLICATING, ca
 TWO_COMMANDS = {"clients": 2, "requests": 2}
 COMPLETENESS, DURABILITY = "leader completeness", "durability"
 VANLIGHTLY = "VRR 5.2; Vanlightly, VR Revisited, part 3 (2022), and vsr-tlaplus"
-SIMILAR_REPORT = "VRR 4.2, step 3; kimberlite.dev describes a similar one"
+SIMILAR_REPORT = "VRR 4.2, step 3; kimberlite.dev describes a similar bug"
 DISC17 = "VRR 4.3; Michael, Ports, Sharma, Szekeres, DISC 2017"
 TWO_RECOVERIES = (
-    "A replica starts a view change, crashes and recovers into the old view. A second one does the "
-    "same, recovering from the first. Their view change messages from before the crashes count."
+    "A replica starts a view change, crashes, and recovers into the old view. A second replica "
+    "does the same, and recovers with the help of the first. The view change messages that they "
+    "sent before they crashed are still counted."
 )
 
 bugs = Bugs(
     vr,
     omitted={
-        "VR5": "Affects only liveness: if all replicas crash, none has a log to recover from."
+        "VR5": "The bug affects only liveness: if all replicas crash, none has a log to recover "
+        "from."
     },
 )
 
@@ -57,9 +59,9 @@ bugs = Bugs(
     found_at={"views": 3},
     missed_at={"views": 2},
     source=VANLIGHTLY,
-    note="A request is committed, but one of the two replicas that store it does not know that. "
-    "It learns of the next view and truncates its log, which now counts as a log of the latest "
-    "view.",
+    note="A request is committed, but one of the two replicas that store it does not know that it "
+    "is committed. That replica learns of the next view and truncates its log. The truncated log "
+    "now counts as a log of the latest view.",
 )
 class TruncatesWhileCatchingUp(ViewstampedReplication):
     """A replica that learns of a later view removes requests not known to be committed."""
@@ -108,7 +110,8 @@ class RecoversIntoEarlierView(ViewstampedReplication):
     found_at={"views": 3, **TWO_COMMANDS, "nodes": 3},
     missed_at={"nodes": 2},
     source=SIMILAR_REPORT,
-    note="An isolated primary has two requests; the next view commits another one.",
+    note="An isolated primary has two requests in its log, while the next view commits a different "
+    "request.",
 )
 class StartsWithLongestLog(ViewstampedReplication):
     """A view starts with the longest log, regardless of its last normal view."""
@@ -158,7 +161,8 @@ class RecoversFromAnyPrimary(ViewstampedReplication):
     found_at={"views": 1, "faults": TWO_CRASHES},
     missed_at={"faults": CRASH},
     source="VRR 4.3, step 3",
-    note="The log was empty at the first recovery, whose responses are delivered again.",
+    note="The responses to the first recovery carry an empty log. They are delivered again during "
+    "the second recovery.",
 )
 class CountsOldResponses(ViewstampedReplication):
     """A recovering replica ignores nonces, and counts responses to earlier recoveries."""
@@ -297,7 +301,7 @@ class KeepsUncommittedLog(ViewstampedReplication):
     length=4,
     found_at={"views": 1, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
-    source="VRR 4.3 warns of it",
+    source="VRR 4.3 warns of this bug",
 )
 class RestartsWithEmptyLog(ViewstampedReplication):
     """A replica that has crashed continues in its view with an empty log."""
@@ -341,7 +345,7 @@ class RecoversWithoutDisk(ViewstampedReplication):
     length=7,
     found_at={"views": 2},
     missed_at={"views": 1},
-    source="VRR 8.1 warns of it",
+    source="VRR 8.1 warns of this bug",
 )
 class PreparesInOldViews(ViewstampedReplication):
     """A backup prepares requests of a view that it has left."""
@@ -367,8 +371,9 @@ class SkipsViewChangeQuorum(ViewstampedReplication):
     "VRC2",
     found_at={"views": 4, "nodes": 2},
     source="ours",
-    note="With three replicas, two that stored a request in one view are a quorum, so it is not "
-    "lost. With five it may be, once the first primary leads again in the sixth view.",
+    note="With three replicas, the primary and one backup that stored a request in the same view "
+    "form a quorum, so the request is not lost. With five replicas, a request may be lost when the "
+    "first primary leads again, in the sixth view.",
 )
 class CountsOldAcks(ViewstampedReplication):
     """A primary counts PrepareOk messages of an earlier view that it led."""

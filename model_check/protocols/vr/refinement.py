@@ -1,13 +1,14 @@
 """The refinement mapping from Viewstamped Replication to the ViewChange spec.
 
-- ``seen``, ``left``: a later view is persisted.
+- ``seen``, ``left``: a replica persists a higher view number.
 - ``started``, ``inherited``: StartView is sent, with the initial log of the view.
 - ``normal``: the primary sends StartView, or a backup receives StartView or NewState.
 - ``entry``, ``filled``: Prepare is sent.
-- ``acked``: the prefix of the view's log that a replica stores. The prefix grows when the primary
-  sends Prepare, and when a backup sends PrepareOk or receives NewState.
+- ``acked``: a replica stores a prefix of the view's log. The prefix grows when the primary sends
+  Prepare, and when a backup sends PrepareOk or receives NewState.
 - ``committed``: a replica executes a request that is not yet recorded as committed in its view or
-  an earlier one. The request must be an ``entry``, and only committed requests may get a reply.
+  an earlier one. The request must already be an ``entry`` of the view's log. A replica may reply
+  only to a committed request.
 
 Replicas in the spec never lose state, so the mapping holds only in models without crash recovery.
 """
@@ -46,7 +47,7 @@ class VrMapping(Monitor):
         self.nodes = protocol.nodes
 
     def initial(self) -> Facts:
-        """Return the initial facts: all replicas are normal in view 0."""
+        """Return the initial facts: all replicas are in view 0, with status normal."""
         return initial_facts(self.nodes)
 
     def watches(self, event: MonitorEvent) -> bool:

@@ -1,4 +1,8 @@
-"""Mutants of Zab. Z01 to Z10 reproduce ZooKeeper bugs and gaps in the paper; ZB* remove rules."""
+"""Mutants of Zab.
+
+Mutants Z01 to Z10 reproduce bugs in ZooKeeper and omissions in the Zab paper. Each mutant whose
+number starts with ZB removes or weakens one rule of the protocol.
+"""
 
 from dataclasses import replace
 from typing import Any
@@ -28,7 +32,7 @@ TWO_LEADERS = {"leaders": 2, "epochs": 1, "elections": 2}
 TWO_EPOCHS = {"leaders": 1, "epochs": 2, "elections": 2}
 THREE_EPOCHS = {"leaders": 2, "epochs": 3, "elections": 2}
 CRASH, DISK_LOSS, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
-# One election after each start of a node.
+# These bounds allow one election each time that a node starts.
 ONE_ELECTION: dict[str, Any] = {"leaders": 2, "epochs": 2, "elections": 1, "faults": CRASH}
 ISSUES = "Disalg-ICS-NJU/zookeeper-tla-spec, protocol-spec/issues.md"
 SAFETY, COMPLETENESS = "election safety", "leader completeness"
@@ -40,7 +44,8 @@ bugs = Bugs(
         "Z06": "ZOOKEEPER-4925 needs leaders that send a DIFF; here they send full histories.",
         "Z07": "ZOOKEEPER-3642 needs leaders that send a SNAP; here they send full histories.",
         "Z08": "ZOOKEEPER-5094 needs leaders that send a TRUNC; here they send full histories.",
-        "Z11": "Needs fast leader election, which is left out here (SandTable, ZooKeeper#1).",
+        "Z11": "The bug needs fast leader election, which is not modelled here (SandTable, "
+        "ZooKeeper#1).",
     },
 )
 

@@ -1,20 +1,23 @@
 """The refinement mapping from Zab to the ViewChange spec.
 
-A view is a pair of an epoch and one of its possible leaders, and at most one view of each epoch
-starts. All nodes begin in epoch 0, which is view 0. The spec's values are transactions.
+In the spec, each view has a fixed primary, whereas in Zab any of several nodes may lead an epoch.
+Each pair of an epoch and a possible leader is therefore a separate view. At most one view of each
+epoch ever starts. All nodes begin in epoch 0, which is view 0. The spec's values are transactions.
 
-- ``seen``, ``left``: an epoch is promised. Until a view of that epoch starts, the promise counts
-  for the epoch's first view.
-- ``started``, ``inherited``: the first node to persist an epoch as current is the epoch's leader,
-  and the view starts with that node's history. Nodes that promised the epoch then count as having
-  seen this view.
-- ``normal``: a node persists an epoch as current.
-- ``entry``, ``filled``, ``acked``: the persisted history of a node that has joined the epoch. Only
-  the leader extends the history and followers must match it, so it is also the log of the view.
+- ``seen``, ``left``: a node promises an epoch. Until a view of that epoch starts, the promise is
+  treated as a promise for the epoch's first view.
+- ``started``, ``inherited``: the first node to persist an epoch as its current epoch is that
+  epoch's leader, and the view starts with that node's history. Nodes that promised the epoch then
+  count as having seen this view.
+- ``normal``: a node persists an epoch as its current epoch.
+- ``entry``, ``filled``, ``acked``: a node that has joined the epoch persists its history. Only the
+  leader extends the history, and each follower's history must match the leader's, so every such
+  history is a prefix of the view's log.
 - ``committed``: a node delivers a transaction. That transaction and all earlier ones are then
   committed in the node's epoch.
 
-If persisted state is lost, its facts are retracted. No action of the spec allows such a step.
+If a node loses persisted state, the facts about that state are retracted. No action of the spec
+allows such a step.
 """
 
 from collections.abc import Hashable, Mapping
@@ -72,16 +75,16 @@ class ZabMapping(Monitor):
                 return facts
 
     def first_view(self, epoch: int) -> int:
-        """Return the view of an epoch under its first possible leader."""
+        """Return the view in which the first of the possible leaders leads ``epoch``."""
         return (epoch - 1) * len(self.leaders) + 1 if epoch else 0
 
     def started_view(self, facts: Facts, epoch: int) -> int | None:
-        """Return the started view of an epoch, or None."""
+        """Return the view of ``epoch`` that has started, or None if there is no such view."""
         views = range(self.first_view(epoch), self.first_view(epoch + 1))
         return next((view for view in views if Fact("started", (view,)) in facts), None)
 
     def view(self, facts: Facts, epoch: int) -> int:
-        """Return the started view of an epoch, or else its first view."""
+        """Return the view of ``epoch`` that has started, or its first view if none has."""
         view = self.started_view(facts, epoch)
         return self.first_view(epoch) if view is None else view
 
@@ -103,7 +106,10 @@ class ZabMapping(Monitor):
     def start_epoch(
         self, facts: Facts, node: NodeId, epoch: int, log: Mapping[int, Hashable]
     ) -> Facts:
-        """Start an epoch led by ``node``; nodes that promised the epoch have seen its view."""
+        """Return the facts that hold once ``node`` has started ``epoch`` as its leader.
+
+        Every node that has promised the epoch counts as having seen the view that starts.
+        """
         first = self.first_view(epoch)
         view = first + self.leaders.index(node)
         promised = (each for each in self.nodes if Fact("seen", (each, first)) in facts)
@@ -130,8 +136,8 @@ def refinement(
 ) -> Refinement:
     """Return the refinement of ViewChange for epochs 0 to ``epochs``.
 
-    The log has one more index than there are requests, because steps beyond the bounds are
-    checked too.
+    The spec's log has room for one more transaction than clients can request, because a step that
+    exceeds the bounds is checked before it is pruned.
     """
     leaders = protocol.leaders or protocol.nodes
     indexes = requests * len(leaders) + 1

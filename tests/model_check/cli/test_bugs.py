@@ -218,7 +218,7 @@ def test_an_interrupted_search_exits_with_130(tmp_path: Path, words: list[str], 
     ("number", "reasons"),
     [
         ("P3", ["no bug 'P3'", "P03", "P13"]),
-        ("zzz", ["no bug 'zzz'", "paxiom bugs lists them"]),
+        ("zzz", ["no bug 'zzz'", "`paxiom bugs` lists them"]),
         ("r09B", ["R09b is a surviving mutant", "its term, then its vote"]),
         ("P18", ["P18 is omitted", "EPaxos"]),
         ("\x1b[2J", ["\\x1b"]),

@@ -33,8 +33,8 @@ def raft_transfer(
 ) -> Model:
     """Raft with leadership transfer.
 
-    Checks the properties of raft, and that the transferee has the leader's log. Source: Ongaro's
-    thesis, section 3.10.
+    Checks the properties of the raft model, and that the transferee has the leader's log. Source:
+    Ongaro's thesis, section 3.10.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
@@ -46,8 +46,8 @@ def raft_transfer(
         noop: A new leader appends a no-op, so logs grow even without clients.
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
-        liveness: Also check that a transfer after GST completes without an election timeout. Before
-            GST, only the first server campaigns and no transfer begins.
+        liveness: Also check that a transfer that begins after GST completes without an election
+            timeout. Before GST, only the first server campaigns and no transfer begins.
         refinement: Check refinement instead: that the protocol implements its abstract spec, which
             is proved for any number of nodes.
 

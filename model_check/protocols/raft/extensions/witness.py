@@ -40,7 +40,8 @@ def raft_witness(
 ) -> Model:
     """Raft with witnesses, which vote but store no commands.
 
-    Checks the properties of raft on the non-witness servers. The witnesses are the last nodes.
+    Checks the properties of the raft model on the servers that are not witnesses. The witnesses are
+    the last nodes.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
