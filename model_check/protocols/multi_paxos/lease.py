@@ -59,8 +59,8 @@ def multi_paxos_lease(
         phase2: Size of a phase 2 quorum (default: a majority).
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
-        refinement: Check refinement instead: that the protocol implements its abstract spec, which
-            is proved for any number of nodes.
+        refinement: Instead of the usual properties, check that the protocol refines its abstract
+            spec. The spec is proved safe for any number of nodes.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.

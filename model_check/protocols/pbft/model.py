@@ -93,8 +93,8 @@ def pbft(
             which can misreport every view.
         liveness: Also check that a client receives its result after GST. No replica is Byzantine
             then.
-        refinement: Check refinement instead: that the protocol implements its abstract spec, which
-            is proved for any number of nodes.
+        refinement: Instead of the usual properties, check that the protocol refines its abstract
+            spec. The spec is proved safe for any number of nodes.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.

@@ -91,8 +91,8 @@ def raft(
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
         liveness: Also check that, after GST, a leader commits its log and is not deposed.
-        refinement: Check refinement instead: that the protocol implements its abstract spec, which
-            is proved for any number of nodes.
+        refinement: Instead of the usual properties, check that the protocol refines its abstract
+            spec. The spec is proved safe for any number of nodes.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.

@@ -59,8 +59,9 @@ def vr(
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
         liveness: Also check that, after GST, a primary commits its log.
-        refinement: Check refinement instead: that the protocol implements its abstract spec, which
-            is proved for any number of nodes. The spec has no recovery, so crashes are rejected.
+        refinement: Instead of the usual properties, check that the protocol refines its abstract
+            spec. The spec is proved safe for any number of nodes. The spec has no recovery, so
+            crashes are rejected.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.

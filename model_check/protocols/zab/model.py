@@ -77,8 +77,8 @@ def zab(
         faults: Maximum number of faults of each kind.
         liveness: Also check that an epoch begins after GST, when the oracle always names the first
             node.
-        refinement: Check refinement instead: that the protocol implements its abstract spec, which
-            is proved for any number of nodes.
+        refinement: Instead of the usual properties, check that the protocol refines its abstract
+            spec. The spec is proved safe for any number of nodes.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.

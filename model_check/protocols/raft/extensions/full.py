@@ -88,8 +88,8 @@ def raft_full(
         requests: Maximum number of client requests per node.
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
-        refinement: Check refinement instead: that the protocol implements its abstract spec, which
-            is proved for any number of nodes.
+        refinement: Instead of the usual properties, check that the protocol refines its abstract
+            spec. The spec is proved safe for any number of nodes.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.

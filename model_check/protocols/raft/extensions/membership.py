@@ -99,8 +99,8 @@ def raft_membership(
         faults: Maximum number of faults of each kind.
         liveness: Also check that, after GST, a configuration change completes and no removed server
             disrupts the leader.
-        refinement: Check refinement instead: that the protocol implements its abstract spec, which
-            is proved for any number of nodes.
+        refinement: Instead of the usual properties, check that the protocol refines its abstract
+            spec. The spec is proved safe for any number of nodes.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.

@@ -44,8 +44,8 @@ def raft_pre_vote(
         network: Delivery guarantees, message loss and capacity.
         faults: Maximum number of faults of each kind.
         liveness: Also check that, after GST, a stable leader emerges and commits its log.
-        refinement: Check refinement instead: that the protocol implements its abstract spec, which
-            is proved for any number of nodes.
+        refinement: Instead of the usual properties, check that the protocol refines its abstract
+            spec. The spec is proved safe for any number of nodes.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.

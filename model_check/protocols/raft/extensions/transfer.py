@@ -48,8 +48,8 @@ def raft_transfer(
         faults: Maximum number of faults of each kind.
         liveness: Also check that a transfer that begins after GST completes without an election
             timeout. Before GST, only the first server campaigns and no transfer begins.
-        refinement: Check refinement instead: that the protocol implements its abstract spec, which
-            is proved for any number of nodes.
+        refinement: Instead of the usual properties, check that the protocol refines its abstract
+            spec. The spec is proved safe for any number of nodes.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.
