@@ -6,6 +6,7 @@ from msgspec import Struct, convert, field
 
 from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult
+from paxiom.model_check.explore.sweep.result import SweepResult, SweepSummary
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.traces.files import RESULT_FORMAT
 from paxiom.model_check.traces.format import VERSION, ModelSummary, TraceDocument, paxiom_version
@@ -79,6 +80,7 @@ class ResultRecord(SearchCounts, frozen=True, kw_only=True):
     properties: list[PropertyRecord]
     trace: TraceDocument | None  # the counterexample, or a trace to a deadlock
     simulation: Walks | None = None
+    sweep: SweepSummary | None = None
 
 
 def record_of(model: Model, result: Result) -> ResultRecord:
@@ -98,12 +100,16 @@ def record_of(model: Model, result: Result) -> ResultRecord:
         properties=_properties(model, result),
         trace=_trace(model, result),
         simulation=walks,
+        sweep=result.sweep if isinstance(result, SweepResult) else None,
     )
 
 
 def _trace(model: Model, result: Result) -> TraceDocument | None:
     if result.violation:
-        return trace_document(model, result.violation)
+        is_shortest = not isinstance(result, RandomWalkResult)
+        if isinstance(result, SweepResult):
+            is_shortest = result.sweep.is_reproduced
+        return trace_document(model, result.violation, shortest=is_shortest)
     if result.deadlock:
         return behaviour_document(model, result.deadlock)
     if result.liveness and result.liveness.exit:
@@ -129,22 +135,24 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
         for each in final_model.temporal_properties
     )
     temporal = result.liveness.properties if result.liveness else {}
-    properties = [(each.name, each.description, each.kind) for each in model.all_properties]
+    checked = result.checked if isinstance(result, SweepResult) else model.all_properties
+    properties = [(each.name, each.description, each.kind) for each in checked]
     properties.append((RAISED, "No handler raises an exception.", Kind.STEP))
+    is_passed = result.verdict in (Verdict.PASSED, Verdict.UNREACHED)
     records = []
     for name, description, kind in properties:
         verdict = "holds" if complete else "holds so far"
-        if isinstance(result, RandomWalkResult):
-            verdict = "passed" if result.verdict is Verdict.PASSED else "passed so far"
+        if isinstance(result, RandomWalkResult | SweepResult):
+            verdict = "passed" if is_passed else "passed so far"
         if kind is Kind.REACHABLE:
             verdict = "never reached" if complete else "not reached yet"
             verdict = "reached" if result.examples.get(name) else verdict
         pending = None
-        if kind.is_temporal:
+        if kind.is_temporal and verdict != "passed":
             verdict = "not checked yet"
-            if checked := temporal.get(name):
-                verdict = checked.verdict.value.lower()
-                pending = None if checked.verdict is Verdict.INCOMPLETE else checked.pending
+            if outcome := temporal.get(name):
+                verdict = outcome.verdict.value.lower()
+                pending = None if outcome.verdict is Verdict.INCOMPLETE else outcome.pending
         verdict = "violated" if name == violated else verdict
         records.append(PropertyRecord(name, description, kind.value, verdict, pending))
     return records
@@ -173,6 +181,8 @@ def warnings(model: Model, result: Result) -> list[str]:
     messages = [] if __debug__ else ["Python ignores every assert of the model: run it without -O"]
     if all(prop.kind is Kind.REACHABLE for prop in model.all_properties):
         messages.append("there is no property to check: only exceptions in handlers were checked")
+    if isinstance(result, SweepResult):
+        return [*messages, *result.warnings]
     kinds = {part for action in result.actions for part in action.split(", ")}
     messages += [
         f"{fault.plural.replace('_', ' ')} are allowed, but none ever happened"

@@ -1,20 +1,23 @@
 """The entry point of exhaustive model checking, which chooses the explorer for a model."""
 
-import sys
 from collections.abc import Callable
+from functools import partial
 from numbers import Real
 from pathlib import Path
 from typing import Any
 
 from paxiom.model_check.explore import reference as reference_explorer
+from paxiom.model_check.explore.distributed.loading import require_ray
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.ranges import ModelFunction, Space
 
 
 def check(
-    model: Model,
+    model: Model | ModelFunction,
     *,
+    sweep: bool = False,
     symmetry: bool = True,
     reduce: bool = True,
     reference: bool = False,
@@ -36,7 +39,11 @@ def check(
     engine.
 
     Args:
-        model: The model to check.
+        model: The model to check. For a sweep, a model function whose parameters have ranges: see
+            :class:`~paxiom.Vary`.
+        sweep: Spend ``max_seconds`` (by default 60) on many configurations of the model function,
+            with exhaustive searches and random walks, in ``workers`` processes. The result is a
+            :class:`~paxiom.SweepResult`, whose best verdict is PASSED.
         symmetry: Use symmetry reduction, if the model declares a symmetry.
         reduce: Use partial-order reduction where it is sound. The verdict and the length of a
             counterexample stay the same.
@@ -78,6 +85,22 @@ def check(
     for name in ("max_states", "max_seconds", "max_memory"):
         if not isinstance(options[name], Real | None):
             raise UserError(f"{name} must be a number or None, not {options[name]!r}")
+    if sweep:
+        from paxiom.model_check.explore.sweep.sweep import Sweep  # noqa: PLC0415 - imports Numba
+
+        reject_in_sweep(deadlock=deadlock, checkpoint=checkpoint, resume=resume)
+        search = partial(
+            check, symmetry=symmetry, reduce=reduce, reference=reference, max_states=max_states
+        )
+        return Sweep(
+            Space(model),
+            search,
+            max_seconds=max_seconds,
+            max_memory=max_memory,
+            on_progress=on_progress,
+        ).run(workers=workers, ray=ray)
+    if not isinstance(model, Model):
+        raise UserError(f"check takes a Model, or a model function with sweep=True, not {model!r}")
     if reference or model.rounds:
         if checkpoint or resume:
             raise UserError(f"{model.name} uses the reference explorer, which has no checkpoints")
@@ -96,17 +119,16 @@ def check(
         "on_progress": on_progress,
     }
     if ray is not None:
-        return _check_on_ray(model, ray, options)
+        require_ray()
+        from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - an extra
+
+        return on_ray.explore(model, ray or None, **options)
     from paxiom.model_check.explore import engine  # noqa: PLC0415 - Numba takes a second to import
 
     return engine.explore(model, **options)
 
 
-def _check_on_ray(model: Model, address: str, options: dict[str, Any]) -> Result:
-    try:
-        from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - Ray is optional
-    except ModuleNotFoundError as error:
-        if error.name != "ray":
-            raise
-        raise UserError(f"--ray needs Ray: {sys.executable} -m pip install ray") from None
-    return on_ray.explore(model, address or None, **options)
+def reject_in_sweep(**options: object) -> None:
+    """Raise UserError if any of these options, which concern a single search, is set."""
+    for name in filter(options.get, options):
+        raise UserError(f"a sweep runs many searches, so it does not support --{name}")

@@ -8,13 +8,15 @@ from dataclasses import dataclass
 class SearchProgress:
     """A progress report. A search counts states; a simulation counts walks and steps."""
 
-    phase: str  # starting, reference, compiling, exploring, liveness, walking or tracing
+    phase: str  # such as "compiling", "exploring", "walking" or "sweeping"
     states: int = 0
     depth: int = 0
     frontier: int = 0  # the number of states on the level being explored
     walks: int = 0
     steps: int = 0
     memory: int = 0  # resident memory, in bytes
+    exhausted: int = 0  # the configurations that a sweep has exhausted
+    sampled: int = 0  # the configurations that a sweep has only sampled
 
 
 ProgressCallback = Callable[[SearchProgress], None]

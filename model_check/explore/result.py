@@ -19,7 +19,8 @@ class Verdict(Enum):
     Attributes:
         HOLDS: Every property holds in every reachable state within the bounds. Only an exhaustive
             search returns this.
-        PASSED: Random walks found no violation. This proves nothing.
+        PASSED: Random walks or a sweep found no violation. This proves nothing about the states
+            and configurations that they did not visit.
         INCONCLUSIVE: A behaviour leaves the bounds while a temporal property is pending.
         UNREACHED: No property is violated, but some ``@reachable`` property holds in no state.
         VIOLATED: A property is violated, or a handler raised an exception.

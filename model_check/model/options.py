@@ -5,11 +5,13 @@ dataclass with fields of these types, such as Network or Faults, becomes one opt
 """
 
 import inspect
+import shlex
 import typing
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, is_dataclass, replace
 from difflib import get_close_matches
 from enum import Enum
+from functools import partial
 from types import NoneType, UnionType
 from typing import Any, Union, get_args, get_origin
 
@@ -96,11 +98,7 @@ class Option:
 
 def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
     """List the options of ``factory``."""
-    try:
-        hints = typing.get_type_hints(factory)
-    except (NameError, TypeError, AttributeError):  # annotations that cannot be evaluated
-        hints = {}
-    options: list[Option] = []
+    hints, options = type_hints(factory), list[Option]()
     for parameter in inspect.signature(factory).parameters.values():
         if parameter.kind not in (parameter.KEYWORD_ONLY, parameter.POSITIONAL_OR_KEYWORD):
             continue
@@ -116,6 +114,16 @@ def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
                 "command line: give it a default, or make it an int, float, bool, str or Enum"
             )
     return tuple(options)
+
+
+def type_hints(factory: Callable[..., Any], *, include_extras: bool = False) -> dict[str, Any]:
+    """Return the annotations of a function, or of the function inside a ``functools.partial``."""
+    while isinstance(factory, partial):
+        factory = factory.func
+    try:
+        return typing.get_type_hints(factory, include_extras=include_extras)
+    except (NameError, TypeError, AttributeError):  # annotations that cannot be evaluated
+        return {}
 
 
 def _field_options(parameter: str, record: Any) -> list[Option]:
@@ -223,3 +231,15 @@ def option_args(options: Mapping[str, object]) -> list[str]:
         f"--{name}={str(value).lower() if value is None or isinstance(value, bool) else value}"
         for name, value in options.items()
     ]
+
+
+def flags(values: Mapping[Option, object]) -> str:
+    """Return options as a user would type them in a shell."""
+    words = []
+    for name, value in option_values(values).items():
+        if isinstance(value, bool):
+            words.append(f"--{name}" if value else f"--no-{name}")
+        else:
+            text = "none" if value is None else str(value)
+            words += [f"--{name}={text}"] if text.startswith("-") else [f"--{name}", text]
+    return shlex.join(words)

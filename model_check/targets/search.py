@@ -8,16 +8,20 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, nullcontext, redirect_stdout
 from dataclasses import dataclass, fields
+from functools import partial
 from typing import Annotated, Any
 
 from cyclopts import Group, Parameter
 from cyclopts.types import Directory, ExistingDirectory
 from cyclopts.validators import Number
 
-from paxiom.model_check.explore.check import check
+from paxiom.model_check.explore.check import check, reject_in_sweep
 from paxiom.model_check.explore.progress import ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
+from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.model import MAX_COUNT, Model, ModelError, UserError
+from paxiom.model_check.model.options import parse_options
+from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.targets import models as load
 from paxiom.model_check.targets import specs as load_spec
 
@@ -50,7 +54,9 @@ def within(minimum: int, maximum: int) -> Parameter:
 
 Quantity = Annotated[int, Parameter(converter=lambda _, tokens: quantity(tokens[0].value))]
 Workers = Annotated[
-    int, within(1, 1_000), Parameter(help="Number of threads; default: one per core.")
+    int,
+    within(1, 1_000),
+    Parameter(help="Number of threads, or processes of a sweep; default: one per core."),
 ]
 
 
@@ -104,6 +110,9 @@ class SearchOptions(Limits):
 class CheckOptions(SearchOptions):
     """Options of a search that can be saved and resumed."""
 
+    sweep: Annotated[bool, SEARCH] = False
+    """Spend --max-seconds (default: 60) on many configurations of MODEL, within its declared
+    ranges. Options that you give stay fixed."""
     deadlock: Annotated[bool, SEARCH] = False
     """Show a shortest trace to a deadlock: a state with no enabled step."""
     checkpoint: Annotated[Directory | None, CHECKPOINTS] = None
@@ -117,6 +126,8 @@ class CheckOptions(SearchOptions):
 
     def __post_init__(self) -> None:
         SearchOptions.__post_init__(self)
+        if self.sweep:
+            reject_in_sweep(deadlock=self.deadlock, checkpoint=self.checkpoint, resume=self.resume)
         if self.reference and (self.checkpoint or self.resume):
             raise UserError("the reference explorer does not support --checkpoint or --resume")
         if self.reference and self.ray is not None:
@@ -197,6 +208,33 @@ def search(
             return empty_result(model, options, INTERRUPTED)
         except MemoryError:
             return empty_result(model, options, "out of memory")
+
+
+def sweep(
+    target: load.Target,
+    args: Sequence[str],
+    options: SearchOptions,
+    watch: ProgressCallback = lambda _: None,
+    repeat: Sequence[str] | None = None,
+) -> SweepResult:
+    """Sweep ``target`` with the options in ``args`` fixed.
+
+    If ``repeat`` is given, exhaust exactly the configurations with these options instead.
+    """
+    from paxiom.model_check.explore.sweep.sweep import Sweep  # noqa: PLC0415 - imports Numba
+
+    with redirect_stdout(sys.stderr), _locating_errors(target):
+        space = Space(target.source, parse_options(target.name, target.options(), args))
+        points = None if repeat is None else [space.point(each) for each in repeat]
+        per_search = ("symmetry", "reduce", "reference", "max_states")
+        return Sweep(
+            space,
+            partial(check, **{name: getattr(options, name) for name in per_search}),
+            max_seconds=options.max_seconds,
+            max_memory=options.max_memory,
+            on_progress=watch,
+            repeat=points,
+        ).run(workers=options.workers, ray=getattr(options, "ray", None))
 
 
 def empty_result(model: Model, options: Limits, stopped: str) -> Result:

@@ -6,17 +6,20 @@ import warnings
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
 from hashlib import sha256
+from inspect import isfunction
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import pytest
 
 from paxiom.model_check.analyses.record import ModelCheckWarning, ResultRecord, record_of
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
+from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.targets.models import Target, describe_value
-from paxiom.model_check.targets.search import SearchOptions, quantity, search
+from paxiom.model_check.targets.search import SearchOptions, quantity, search, sweep
 from paxiom.model_check.traces import files as trace_file
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.display import ResultDisplay
@@ -68,15 +71,15 @@ class ModelCheck:
     options: Mapping[str, Any]  # from the markers
     searches: int = field(default=0, init=False)
 
-    def __call__(self, model: Model, **options: Any) -> Result:
-        """Check ``model``, and fail the test unless the verdict is HOLDS.
+    def __call__(self, model: Model | ModelFunction, **options: Any) -> Result:
+        """Check ``model``, and fail the test unless the verdict is HOLDS, or PASSED for a sweep.
 
         Args:
-            model: The model to check.
-            options: ``symmetry``, ``reduce``, ``reference``, ``workers``, ``max_states``,
-                ``max_seconds`` and ``max_memory``, as in :func:`paxiom.check`; sizes may have
-                units, such as ``"10M"``. ``allow_incomplete=True`` accepts a search that stops at a
-                limit, and ``strict=True`` fails the test on any warning.
+            model: The model to check; for a sweep, a model function.
+            options: ``sweep``, ``symmetry``, ``reduce``, ``reference``, ``workers``,
+                ``max_states``, ``max_seconds`` and ``max_memory``, as in :func:`paxiom.check`;
+                sizes may have units, such as ``"10M"``. ``allow_incomplete=True`` accepts a search
+                that stops at a limit, and ``strict=True`` fails the test on any warning.
 
         Returns:
             The result of the search.
@@ -90,6 +93,7 @@ class ModelCheck:
         )
         try:
             result = self._search(model, options)
+            model = result.instance if isinstance(result, SweepResult) else cast("Model", model)
             record = record_of(model, result)
             self._report(record)
             failure = self._failure_message(
@@ -109,12 +113,14 @@ class ModelCheck:
         suffix = f" ({self.searches})" if self.searches > 1 else ""
         return f"{self.item.nodeid}{suffix}"
 
-    def _search(self, model: Model, options: Mapping[str, Any]) -> Result:
-        if not isinstance(model, Model):
-            raise ReportError(f"model_check takes a Model, not {describe_value(model)}")
+    def _search(self, model: Model | ModelFunction, options: dict[str, Any]) -> Result:
+        is_sweep = options.pop("sweep", False)
+        if not is_sweep and not isinstance(model, Model):
+            hint = ": call it, or pass sweep=True" if isfunction(model) else ""
+            raise ReportError(f"model_check takes a Model, not {describe_value(model)}{hint}")
         option_names = [each.name for each in fields(SearchOptions)]
         if unknown := [name for name in options if name not in option_names]:
-            available = ", ".join([*option_names, "allow_incomplete", "strict"])
+            available = ", ".join([*option_names, "sweep", "allow_incomplete", "strict"])
             raise ReportError(f"model_check has no option {unknown[0]}; it has {available}")
         if self.baseline:
             baseline.require_usable(self.baseline, self.name, update=self.update)
@@ -125,7 +131,13 @@ class ModelCheck:
             if name in options
         }
         search_options = SearchOptions(**{"workers": workers, **options, **limits})
-        result = search(model, search_options, target=Target(self.name, model, self.item.path))
+        target = Target(self.name, model, self.item.path)
+        if isinstance(model, Model) and not is_sweep:
+            result = search(model, search_options, target=target)
+        else:
+            recorded = None if self.update else self.baseline
+            repeat = baseline.configurations(recorded, self.name) if recorded else None
+            result = sweep(target, (), search_options, repeat=repeat)
         if result.stopped == INTERRUPTED:
             raise KeyboardInterrupt
         return result
@@ -146,12 +158,14 @@ class ModelCheck:
         trace, page = (self.artifacts / f"{file}{suffix}" for suffix in (".json", ".html"))
         if record.trace:
             text = as_text(trace_lines(record.trace, WIDTH_PIPED))
+            if record.sweep:
+                text += f"\n\nConfiguration: {record.sweep.violating or 'the defaults'}"
             return f"{text}\n\n{_save(record.trace, trace, page)}"
         trace.unlink(missing_ok=True)
         page.unlink(missing_ok=True)
         if record.stopped:
             return "" if allow_incomplete else _incomplete_message(record)
-        if record.verdict is not Verdict.HOLDS or (strict and record.warnings):
+        if record.verdict not in (Verdict.HOLDS, Verdict.PASSED) or (strict and record.warnings):
             return as_text(verdict_lines(record, WIDTH_PIPED))
         if self.baseline is None:
             return ""

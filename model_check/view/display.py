@@ -8,11 +8,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import wraps
 from html import escape
-from typing import Concatenate, ParamSpec, TypeVar
+from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import check as checking
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.explore.walks import simulate as walks
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.view.page.page import page_of
@@ -20,6 +21,7 @@ from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.view.text.result import result_lines, verdict_lines
 
 Options = ParamSpec("Options")
+AnyModel = TypeVar("AnyModel")
 AnyResult = TypeVar("AnyResult", bound=Result)
 FRAME_STYLE = "width: 100%; height: 640px; border: 0; resize: vertical"
 
@@ -47,13 +49,15 @@ class ResultDisplay:
 
 
 def printable(
-    explore: Callable[Concatenate[Model, Options], AnyResult],
-) -> Callable[Concatenate[Model, Options], AnyResult]:
+    explore: Callable[Concatenate[AnyModel, Options], AnyResult],
+) -> Callable[Concatenate[AnyModel, Options], AnyResult]:
     """Wrap an explorer so that its results render as text and as HTML."""
 
     @wraps(explore)
-    def wrapper(model: Model, /, *args: Options.args, **kwargs: Options.kwargs) -> AnyResult:
-        return replace(explore(model, *args, **kwargs), display=ResultDisplay(model))
+    def wrapper(model: Any, /, *args: Options.args, **kwargs: Options.kwargs) -> AnyResult:
+        result = explore(model, *args, **kwargs)
+        instance = result.instance if isinstance(result, SweepResult) else model
+        return replace(result, display=ResultDisplay(instance))
 
     return wrapper
 

@@ -44,6 +44,7 @@ from .model_check.model.model import (
     ModelError as ModelError,
     UserError as UserError,
 )
+from .model_check.model.ranges import Vary as Vary
 
 # Monitors
 from .model_check.model.model import (
@@ -78,6 +79,7 @@ from .spec.properties.linearizability import linearizable as linearizable
 # Checking
 from .model_check.view.display import check as check, simulate as simulate
 from .model_check.explore.result import Result as Result, Verdict as Verdict, Violation as Violation
+from .model_check.explore.sweep.result import SweepResult as SweepResult
 
 # Replicated services
 from .model_check.protocols.raft.service import replicated as replicated

@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
-from msgspec import to_builtins
+from msgspec import structs, to_builtins
 from rich.text import Text
 
 from paxiom.model_check.analyses.point_of_no_return import find_point_of_no_return
@@ -23,15 +23,21 @@ from paxiom.model_check.cli.options import (
 )
 from paxiom.model_check.cli.output import notify, save_trace, search, show_result, view_of
 from paxiom.model_check.cli.reports import ReportOptions, Strict
-from paxiom.model_check.explore.result import MANIFEST, Verdict
+from paxiom.model_check.explore.result import MANIFEST, Result, Verdict
+from paxiom.model_check.explore.sweep.result import SweepResult
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import location_of_rules, overriding_layer
-from paxiom.model_check.targets.search import CI, OUTPUT, CheckOptions, find, make
+from paxiom.model_check.targets.models import Target
+from paxiom.model_check.targets.search import CI, OUTPUT, CheckOptions, find, make, sweep
 from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports import baseline as baselines
 from paxiom.model_check.view.reports.suites import Case, CaseOutcome, ReportError, suite_of
 from paxiom.model_check.view.text.layout import hang
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
+from paxiom.model_check.view.text.progress import progress
 from paxiom.model_check.view.text.result import result_lines
+
+SWEEP_TRACE = Path("sweep-trace.json")  # unless --trace names another file
 
 
 def check(
@@ -49,19 +55,19 @@ def check(
     """Check the properties of MODEL in every reachable state.
 
     MODEL takes its own options, such as --nodes 3; run "paxiom models MODEL" to list them. MODEL
-    can also be a spec, such as spec:paxos.
+    can also be a spec, such as spec:paxos. If you do not know which bounds to check, use --sweep.
 
-    Exit codes: 0 HOLDS; 1 VIOLATED, UNREACHED, a changed baseline, or (with --strict) a warning;
-    2 invalid command or model; 3 INCOMPLETE or INCONCLUSIVE; 130 interrupted.
+    Exit codes: 0 HOLDS or PASSED; 1 VIOLATED, UNREACHED, a changed baseline, or (with --strict) a
+    warning; 2 invalid command or model; 3 INCOMPLETE or INCONCLUSIVE; 130 interrupted.
 
     :param point_of_no_return: Find the first step of the counterexample after which a violation
         stays reachable, whatever steps follow.
     :param baseline: Exit with 1 if a count, such as the number of states, differs from the one
-        recorded in this file.
+        recorded in this file. With --sweep, repeat exactly the recorded configurations.
     :param update_baseline: Record the counts in the baseline.
     """
     model_name, args = require_model(model)
-    name = shlex.join(model)
+    name = shlex.join([*model, *["--sweep"] * options.sweep])
     if update_baseline and not baseline:
         raise ReportError("--update-baseline needs --baseline FILE")
     if baseline:
@@ -69,8 +75,17 @@ def check(
             require_writable(None, baseline)
         baselines.require_usable(baseline, name, update=update_baseline)
     target = find(model_name)
-    instance = make(target, args)
-    result = search(instance, options, quiet=quiet, target=target)
+    result: Result
+    if options.sweep:
+        repeat = (
+            baselines.configurations(baseline, name) if baseline and not update_baseline else None
+        )
+        with progress(quiet=quiet) as watch:
+            result = sweep(target, args, options, watch, repeat)
+        instance, result, output = _with_reproduction(model_name, target, result, output)
+    else:
+        instance = make(target, args)
+        result = search(instance, options, quiet=quiet, target=target)
     record = record_of(instance, result)
     point = None
     if point_of_no_return and result.violation:
@@ -104,6 +119,24 @@ def check(
     if result.verdict is Verdict.INCOMPLETE and (directory := next(checkpoints, None)):
         notify(f"the search is saved: resume it with --resume {directory}")
     return VIOLATED if code == SUCCESS and suite.with_outcome(CaseOutcome.FAILED) else code
+
+
+def _with_reproduction(
+    name: str, target: Target, result: SweepResult, output: TraceOptions
+) -> tuple[Model, SweepResult, TraceOptions]:
+    """Add the command that reproduces a sweep's violation; return the model that traces record.
+
+    If the configuration is too large to search, the command replays the trace, so it is saved.
+    """
+    if result.sweep.violating is None:
+        return result.instance, result, output
+    args = shlex.split(result.sweep.violating)
+    words = ["check", name, *args]
+    if not result.sweep.is_reproduced:
+        output = replace(output, trace=output.trace or SWEEP_TRACE)
+        words = ["trace", "replay", str(output.trace), name]
+    summary = structs.replace(result.sweep, command=shlex.join(["paxiom", *words]))
+    return make(target, args), replace(result, sweep=summary), output
 
 
 def _workspace() -> Path:

@@ -9,23 +9,22 @@ import asyncio
 import os
 import pickle
 import sys
-import sysconfig
 import time
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from logging import ERROR
 from pathlib import Path
 from subprocess import CalledProcessError, TimeoutExpired, run
-from types import ModuleType
 from typing import Any
 
 import ray
-from ray import cloudpickle
 from ray.exceptions import RayActorError, RayTaskError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
+from paxiom.model_check.explore.distributed.loading import pickled
 from paxiom.model_check.explore.engine import explore as explore_partition
 from paxiom.model_check.explore.engine.checkpoint import ENGINE
 from paxiom.model_check.explore.engine.communicator import Communicator
@@ -70,8 +69,8 @@ class RayCommunicator(Communicator):
     def swap(self, outgoing: Sequence[Any]) -> Sequence[Any]:
         """Send small items directly, and large ones by reference to the object store."""
         self._sequence += 1
-        pickled = {id(item): pickle.dumps(item, pickle.HIGHEST_PROTOCOL) for item in outgoing}
-        items = [pickled[id(item)] for item in outgoing]
+        encoded = {id(item): pickle.dumps(item, pickle.HIGHEST_PROTOCOL) for item in outgoing}
+        items = [encoded[id(item)] for item in outgoing]
         payloads = [ray.put(each) if len(each) > MAX_INLINE_BYTES else each for each in items]
         received = ray.get(self._exchange.swap.remote(self._sequence, self.rank, payloads))
         return [
@@ -98,7 +97,7 @@ class Partition:
             self.latest = progress
 
         return explore_partition(
-            cloudpickle.loads(model),
+            pickle.loads(model),  # noqa: S301 - our own
             communicator=self.communicator,
             on_progress=on_progress,
             **options,
@@ -192,7 +191,7 @@ def explore(
         resume or checkpoint,
     )
     with _connected(address):
-        content, count = _pickled(model), len(_machines())
+        content, count = pickled(model), len(_machines())
         for attempt in range(1, MAX_FAILURES + 1):
             options["max_seconds"] = seconds and max(seconds - (time.monotonic() - start_time), 0.1)
             is_saved = saved and (saved / MANIFEST).exists()
@@ -217,6 +216,29 @@ def explore(
             finally:
                 partitions.stop()
     raise ModelError(f"the search lost a machine {attempt} times; giving up")
+
+
+@contextmanager
+def tasks(
+    function: Callable[..., Any], address: str | None
+) -> Iterator[tuple[list[int], Callable[..., Future[Any]]]]:
+    """Yield the number of cores of each machine, and a function that runs ``function`` on one.
+
+    Ray retries a task whose machine is lost. Tasks that are still running at the end are killed.
+    """
+    with _connected(address):
+        remote, references = ray.remote(function), []
+
+        def submit(*arguments: object) -> Future[Any]:
+            references.append(remote.remote(*arguments))
+            future: Future[Any] = references[-1].future()
+            return future
+
+        try:
+            yield [max(1, int(each["Resources"]["CPU"])) for each in _machines()], submit
+        finally:
+            for reference in references:
+                ray.cancel(reference, force=True)
 
 
 def _directory(directory: Path | None, rank: int) -> Path | None:
@@ -256,21 +278,3 @@ def _require_reachable(address: str) -> None:
             f"no Ray cluster answers at {address}; on the head node, 'ray start --head' prints "
             "the address"
         ) from None
-
-
-def _pickled(model: Model) -> bytes:
-    """Pickle a model together with the modules that other machines may not have installed."""
-    for module in _not_installed():
-        cloudpickle.register_pickle_by_value(module)
-    content: bytes = cloudpickle.dumps(model)
-    return content
-
-
-def _not_installed() -> Iterator[ModuleType]:
-    """Yield the modules that were imported from outside the installed packages."""
-    installed = tuple(map(os.path.realpath, sysconfig.get_paths().values()))
-    for name, module in [*sys.modules.items()]:
-        file = os.path.realpath(getattr(module, "__file__", None) or installed[0])
-        is_ours = name.split(".")[0] in ("paxiom", "__main__", "__mp_main__")
-        if not (is_ours or file.startswith(installed)):
-            yield module

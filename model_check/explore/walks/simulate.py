@@ -57,6 +57,7 @@ class WalkLimits:
     seed: int
     fault_one_in: int = 1
     seconds: float | None = None
+    memory: int | None = None  # bytes resident
 
     def __post_init__(self) -> None:
         """Reject values that are out of range."""
@@ -80,6 +81,7 @@ def simulate(
     fault_one_in: int = 20,
     workers: int | None = None,
     max_seconds: float | None = None,
+    max_memory: int | None = None,
     on_progress: Callable[[SearchProgress], None] | None = None,
 ) -> RandomWalkResult:
     """Run random walks through ``model``, like TLC's simulation mode.
@@ -96,6 +98,7 @@ def simulate(
             than other steps; 1 gives a uniform choice.
         workers: The number of threads; by default, one per core.
         max_seconds: Stop after this many seconds.
+        max_memory: Stop if the resident memory exceeds this many bytes.
         on_progress: Called with a progress report a few times per second.
 
     Returns:
@@ -116,7 +119,12 @@ def simulate(
     """
     reject_temporal(model, "random walks")
     limits = WalkLimits(
-        walks=walks, depth=depth, seed=seed, fault_one_in=fault_one_in, seconds=max_seconds
+        walks=walks,
+        depth=depth,
+        seed=seed,
+        fault_one_in=fault_one_in,
+        seconds=max_seconds,
+        memory=max_memory,
     )
     start_time = time.monotonic()
     prepare(lambda: on_progress(SearchProgress("compiling")) if on_progress else None)
@@ -146,6 +154,7 @@ class Simulator:
         )
         self.start_time, self._last_report_seconds = time.monotonic(), 0.0
         self.interrupted = False
+        self._resident = 0  # bytes, at the last progress report
         self.pool = ThreadPoolExecutor(workers)
         self.shared, self.coverage = (
             WalkTables(model, limits.fault_one_in),
@@ -197,21 +206,25 @@ class Simulator:
     def _reason_to_stop(self) -> str | None:
         if self.interrupted:
             return INTERRUPTED
+        if (memory := self.limits.memory) and self._resident > memory:
+            return f"reached {memory / 1e9:.2f} GB of memory"
         limit = self.limits.seconds
         return f"reached {limit:g} seconds" if limit and self.seconds > limit else None
 
     def _report(self, batch: WalkBatch) -> None:
         """Report progress if it is due."""
         seconds = self.seconds
-        if self.on_progress and seconds - self._last_report_seconds > POLL_SECONDS:
-            self._last_report_seconds = seconds
+        if seconds - self._last_report_seconds <= POLL_SECONDS:
+            return
+        self._last_report_seconds, self._resident = seconds, psutil.Process().memory_info().rss
+        if self.on_progress:
             self.on_progress(
                 SearchProgress(
                     "walking",
                     walks=self.completed_walks + batch.completed,
                     steps=self.coverage.steps,
                     depth=max(self.max_length, batch.max_length),
-                    memory=psutil.Process().memory_info().rss,
+                    memory=self._resident,
                 )
             )
 

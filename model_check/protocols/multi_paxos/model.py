@@ -1,5 +1,7 @@
 """Multi-Paxos in a bounded environment."""
 
+from typing import Annotated
+
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import Leader, MultiPaxos, Retired, Server, Timer
 from paxiom.impl.names import MAX_LABELS, node_ids, values
@@ -15,9 +17,18 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.multi_paxos.refinement import MultiPaxosMapping
 from paxiom.model_check.protocols.multi_paxos.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.quorums import phases
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    NodeCount,
+    OneOrTwo,
+    QuorumSize,
+    quorums_intersect,
+)
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import multi_paxos as spec
 from paxiom.spec.properties.replicated_log import some_commit, some_leader
@@ -45,20 +56,20 @@ def last_round(server: Server) -> int:
 def multi_paxos(
     *,
     protocol: type[MultiPaxos] = MultiPaxos,
-    nodes: int = 3,
-    leaders: int | None = None,
-    ballots: int = 2,
-    slots: int = 2,
-    value_count: int = 1,
-    requests: int = 1,
+    nodes: NodeCount = 3,
+    leaders: Annotated[int | None, Vary(None, 2)] = None,
+    ballots: Annotated[int, Vary(1, 2, 3)] = 2,
+    slots: Annotated[int, Vary(1, 2, 3)] = 2,
+    value_count: OneOrTwo = 1,
+    requests: OneOrTwo = 1,
     window: int = 2,
-    learners: int = 0,
-    acceptors: int | None = None,
-    phase1: int | None = None,
-    phase2: int | None = None,
-    grid_rows: int | None = None,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(),
+    learners: Annotated[int, Vary(0, 1, 2)] = 0,
+    acceptors: Annotated[int | None, Vary(None, 1)] = None,
+    phase1: QuorumSize = None,
+    phase2: QuorumSize = None,
+    grid_rows: Annotated[int | None, Vary(None, 2, where=quorums_intersect)] = None,
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
+    faults: CrashFaults = Faults(),
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

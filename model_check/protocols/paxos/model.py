@@ -1,5 +1,7 @@
 """Single-decree Paxos in a bounded environment."""
 
+from typing import Annotated
+
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.paxos import Paxos, Server
@@ -14,9 +16,18 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.paxos.refinement import PaxosMapping
 from paxiom.model_check.protocols.paxos.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.quorums import phases
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    NodeCount,
+    OneOrTwo,
+    QuorumSize,
+    quorums_intersect,
+)
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties.consensus import (
     ProposalStatus,
@@ -43,18 +54,18 @@ def progress(server: Server) -> ProposalStatus:
 def paxos(
     *,
     protocol: type[Paxos] = Paxos,
-    nodes: int = 3,
-    ballots: int = 2,
-    proposers: int | None = None,
+    nodes: NodeCount = 3,
+    ballots: Annotated[int, Vary(1, 2, 3, 4)] = 2,
+    proposers: Annotated[int | None, Vary(None, 2)] = None,
     value_count: int = 2,
-    requests: int = 1,
-    learners: int = 0,
-    acceptors: int | None = None,
-    phase1: int | None = None,
-    phase2: int | None = None,
-    grid_rows: int | None = None,
-    network: Network = Network(),
-    faults: Faults = Faults(),
+    requests: OneOrTwo = 1,
+    learners: Annotated[int, Vary(0, 1, 2)] = 0,
+    acceptors: Annotated[int | None, Vary(None, 1)] = None,
+    phase1: QuorumSize = None,
+    phase2: QuorumSize = None,
+    grid_rows: Annotated[int | None, Vary(None, 2, where=quorums_intersect)] = None,
+    network: AnyNetwork = Network(),
+    faults: CrashFaults = Faults(),
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

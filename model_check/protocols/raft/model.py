@@ -1,7 +1,7 @@
 """Raft in a bounded environment."""
 
 from dataclasses import fields
-from typing import Any, TypeVar
+from typing import Annotated, Any, TypeVar
 
 from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.quorum import majority
@@ -18,8 +18,14 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.refinement import RaftMapping
 from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    NodeCount,
+)
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.properties.replicated_log import (
@@ -61,15 +67,15 @@ def with_fields(
 def raft(
     *,
     protocol: type[Raft] = Raft,
-    nodes: int = 3,
-    terms: int = 2,
-    max_log: int = 2,
+    nodes: NodeCount = 3,
+    terms: Annotated[int, Vary(1, 2, 3, 4)] = 2,
+    max_log: Annotated[int, Vary(1, 2, 3)] = 2,
     value_count: int = 1,
-    requests: int = 0,
-    batch: int = 2,
-    noop: bool = True,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(),
+    requests: Annotated[int, Vary(0, 1, 2)] = 0,
+    batch: Annotated[int, Vary(1, 2)] = 2,
+    noop: Annotated[bool, Vary(True, False)] = True,
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
+    faults: CrashFaults = Faults(),
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

@@ -1,5 +1,7 @@
 """Viewstamped Replication in a bounded environment."""
 
+from typing import Annotated
+
 from paxiom.impl.names import MAX_LABELS, node_ids
 from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Client, Request
@@ -23,6 +25,13 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    NodeCount,
+    OneOrTwo,
+)
 from paxiom.model_check.protocols.vr.refinement import VrMapping
 from paxiom.model_check.protocols.vr.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
@@ -34,13 +43,13 @@ from paxiom.spec.property import DOWN, Down
 def vr(
     *,
     protocol: type[ViewstampedReplication] = ViewstampedReplication,
-    nodes: int = 3,
-    views: int = 2,
-    clients: int = 1,
-    operations: int = 1,
-    requests: int = 1,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(),
+    nodes: NodeCount = 3,
+    views: Annotated[int, Vary(1, 2, 3)] = 2,
+    clients: OneOrTwo = 1,
+    operations: OneOrTwo = 1,
+    requests: OneOrTwo = 1,
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
+    faults: CrashFaults = Faults(),
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

@@ -1,6 +1,7 @@
 """Zab in a bounded environment."""
 
 from dataclasses import replace
+from typing import Annotated
 
 from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.quorum import majority
@@ -17,6 +18,12 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.protocols.ranges import (
+    CrashFaults,
+    NodeCount,
+    OneOrTwo,
+)
 from paxiom.model_check.protocols.zab.refinement import ZabMapping
 from paxiom.model_check.protocols.zab.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
@@ -49,14 +56,14 @@ def replica(server: Server) -> spec.ZabReplica | Down:
 def zab(
     *,
     protocol: type[Zab] = Zab,
-    nodes: int = 3,
-    leaders: int = 2,
-    epochs: int = 2,
-    elections: int = 2,
-    requests: int = 1,
+    nodes: NodeCount = 3,
+    leaders: OneOrTwo = 2,
+    epochs: Annotated[int, Vary(1, 2, 3)] = 2,
+    elections: Annotated[int, Vary(1, 2, 3)] = 2,
+    requests: OneOrTwo = 1,
     value_count: int = 1,
     network: Network = Network(delivery=Delivery.FIFO),
-    faults: Faults = Faults(),
+    faults: CrashFaults = Faults(),
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

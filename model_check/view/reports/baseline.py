@@ -3,7 +3,7 @@
 A change to a protocol usually changes its state space, even if every property still holds. A
 baseline file records the counts of each search together with its claim: the model's bounds and
 properties. Any difference fails the check until the baseline is updated. Only exhaustive searches
-are recorded.
+are recorded. For a sweep, these are the exhausted configurations, which later runs repeat.
 """
 
 import json
@@ -21,6 +21,7 @@ from paxiom.model_check.view.reports.suites import Case, CaseOutcome, ReportErro
 
 VERSION = 2
 COUNT_FIELDS = ("states", "transitions", "depth", "local_states", "actions", "pruned")
+EXHAUSTED = "exhausted"
 UPDATE = "--update-baseline (with pytest: --paxiom-update-baseline)"
 SAME_CLAIM = "The claim is the same, so the protocol or its model has changed."
 OTHER_CLAIM = "The claim has changed, so these are the counts of a different search."
@@ -50,6 +51,14 @@ def require_usable(path: Path, name: str, *, update: bool) -> None:
         raise ReportError(f"{path} has no counts of {name}; {hint}. To add them: {UPDATE}")
 
 
+def configurations(path: Path, name: str) -> list[str]:
+    """Return the options of each configuration that the recorded sweep ``name`` exhausted."""
+    exhausted = _read(path)[name].found.get(EXHAUSTED)
+    if not isinstance(exhausted, dict) or not exhausted:
+        raise ReportError(f"{path} has no exhausted configuration of {name}. To sweep: {UPDATE}")
+    return list(exhausted)
+
+
 def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Case:
     """Compare a complete search's counts with the baseline; with ``update``, record them there."""
     new = _entry(result)
@@ -72,6 +81,14 @@ def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Cas
 
 
 def _entry(result: ResultRecord) -> Entry:
+    if sweep := result.sweep:
+        checked = sorted({name for each in sweep.exhausted for name in each.properties})
+        exhausted = {
+            each.options: f"{each.states} states, {each.transitions} transitions"
+            for each in sweep.exhausted
+        }
+        claim = {"ranges": sweep.ranges, "properties": checked}
+        return Entry(result.paxiom, claim, {EXHAUSTED: exhausted})
     names = [each.name for each in result.properties]
     counts = {name: getattr(result, name) for name in COUNT_FIELDS}
     verdicts = {each.name: each.verdict for each in result.properties}
@@ -90,8 +107,8 @@ def _entry(result: ResultRecord) -> Entry:
 
 def _differences(old: Entry, new: Entry) -> list[str]:
     """Diff two entries, ignoring local states if either comes from the reference explorer."""
-    if not (old.found["local_states"] and new.found["local_states"]):
-        old.found["local_states"] = new.found["local_states"]
+    if 0 in (old.found.get("local_states"), new.found.get("local_states")):
+        old.found["local_states"] = new.found.get("local_states")
     before, after = (
         _text({"claim": each.claim, "found": each.found}).splitlines() for each in (old, new)
     )

@@ -23,6 +23,7 @@ from paxiom.model_check.view.text.chain import link_lines
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text, count
 from paxiom.model_check.view.text.proofs import failure_lines, theorem_lines
 from paxiom.model_check.view.text.result import checked, visited
+from paxiom.model_check.view.text.sweep import sections
 from paxiom.model_check.view.text.trace import trace_lines
 
 
@@ -82,6 +83,7 @@ class Suite:
 
 PROPERTY_OUTCOMES = {
     "holds": CaseOutcome.PASSED,
+    "passed": CaseOutcome.PASSED,
     "reached": CaseOutcome.PASSED,
     "violated": CaseOutcome.FAILED,
     "never reached": CaseOutcome.FAILED,
@@ -121,7 +123,13 @@ def _metadata(result: ResultRecord, location: SourceLocation | None) -> dict[str
     metadata = {"model": result.model.name, "verdict": result.verdict.value}
     counts = {name: getattr(result, name) for name in SearchCounts.__struct_fields__}
     metadata |= {name: str(each) for name, each in counts.items() if isinstance(each, int | str)}
-    for label, text in checked(result):
+    if sweep := result.sweep:
+        metadata |= {f"range of {name}": ", ".join(each) for name, each in sweep.ranges.items()}
+        for title, body in sections(sweep):
+            kind, _, total = title.partition(": ")
+            metadata[kind.lower()] = "\n".join([total, *(f"{options}" for _, options in body)])
+        metadata |= {"reproduce": sweep.command} if sweep.command else {}
+    for label, text in () if sweep and not result.trace else checked(result):
         previous = metadata.get(f"{label}") if label in {"bound", "scope"} else None
         metadata[f"{label}"] = f"{previous}; {text}" if previous else f"{text}"
     if result.stopped:

@@ -21,6 +21,7 @@ PHASES = {
     "reference": "exploring with the reference explorer, which reports its counts at the end",
     "compiling": "compiling the search kernel: once per machine, about ten seconds",
     "liveness": "all states visited; checking temporal properties",
+    "shrinking": "found a violation; shrinking its configuration",
     "tracing": "replaying the trace through the handlers",
 }
 
@@ -47,7 +48,10 @@ class ProgressLine:
         last, elapsed = self.last, duration(self.clock() - self.started_at)
         if last.phase in PHASES:
             return f"{PHASES[last.phase]}  {elapsed}"
-        if last.phase == "walking":
+        if last.phase == "sweeping":
+            counts = [f"{last.exhausted:,} exhausted", f"{last.sampled:,} sampled"]
+            parts = [elapsed, f"configurations: {', '.join(counts)}", count(last.states, "state")]
+        elif last.phase == "walking":
             counts = [count(last.walks, "walk"), count(last.steps, "step"), self._rate("steps")]
             parts = [elapsed, *counts, f"longest {last.depth}", size(last.memory)]
         else:

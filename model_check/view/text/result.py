@@ -26,6 +26,7 @@ from paxiom.model_check.view.text.layout import (
     rows,
     size,
 )
+from paxiom.model_check.view.text.sweep import reproduction_lines, sweep_lines, totals
 from paxiom.model_check.view.text.trace import DEFAULT, View, trace_lines
 from paxiom.spec.property import Kind
 
@@ -49,9 +50,14 @@ PER_STATE_THRESHOLD = 10_000  # with fewer states, fixed costs dominate the memo
 
 def result_lines(result: ResultRecord, width: int, view: View = DEFAULT) -> list[Text]:
     """Render a result."""
-    lines = [*verdict_lines(result, width), Text(), Text("Checked", HEAD)]
-    lines += [*rows(checked(result), width), Text(), Text("Properties", HEAD)]
-    lines += rows(_properties(result), width)
+    lines = [*verdict_lines(result, width), Text()]
+    properties = [Text("Properties", HEAD), *rows(_properties(result), width)]
+    if result.sweep and not result.trace:
+        return [*lines, *properties, Text(), *sweep_lines(result.sweep, width)]
+    lines += [Text("Checked", HEAD), *rows(checked(result), width), Text(), *properties]
+    if result.sweep and result.trace:
+        trace = trace_lines(result.trace, width, view)
+        return [*lines, Text(), *trace, Text(), *reproduction_lines(result.sweep)]
     if result.actions and result.verdict is not Verdict.VIOLATED:
         counts = [f"{name}: {taken:,}" for name, taken in result.actions.items()]
         steps = "; ".join(result.actions if result.reduced else counts)
@@ -94,6 +100,9 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
                     f"all states were visited, but nothing is claimed about {', '.join(unchecked)}"
                 )
             reason = f"{stopped}; {claim}"
+        case Verdict.PASSED if result.sweep:
+            reason = f"no violation in {totals(result.sweep)} and {duration(result.seconds)}"
+            descriptions = ["Nothing is claimed about the configurations that were not exhausted."]
         case Verdict.PASSED:
             assert result.simulation is not None
             walks = count(result.simulation.walks, "random walk")
@@ -194,6 +203,8 @@ def _properties(result: ResultRecord) -> Iterator[Row]:
 
 def visited(result: ResultRecord) -> str:
     """Summarize the size of the explored state space."""
+    if result.sweep:
+        return totals(result.sweep)
     reduced = ", with partial-order reduction" if result.reduced else ""
     return f"{_states(result)}, {count(result.transitions, 'transition')}{reduced}"
 

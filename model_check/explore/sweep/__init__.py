@@ -1,0 +1,1 @@
+"""Sweeps: a time budget spent on many configurations of one model function."""

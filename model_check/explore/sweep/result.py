@@ -1,0 +1,85 @@
+"""The result of a sweep."""
+
+from dataclasses import dataclass, field
+
+from msgspec import Struct
+
+from paxiom.model_check.explore.result import Result, Verdict
+from paxiom.model_check.model.model import Model
+from paxiom.spec.property import Property
+
+
+class Searched(Struct, frozen=True):
+    """A configuration that a sweep searched.
+
+    Attributes:
+        options: The options of ``paxiom check`` that select the configuration.
+        states: Its number of distinct states; if only sampled, the most that one trial visited.
+        transitions: The number of steps taken by that trial.
+        properties: The names of its properties.
+        maximal: Whether no other configuration in its list has the same or higher bounds.
+    """
+
+    options: str
+    states: int
+    transitions: int
+    properties: list[str]
+    maximal: bool
+
+
+class SweepSummary(Struct, frozen=True, kw_only=True):
+    """What a sweep covered. Configurations are written as options of ``paxiom check``.
+
+    Attributes:
+        ranges: For each parameter or field that varied, its values.
+        exhausted: The configurations in which every reachable state was checked.
+        sampled: Those with only random walks or an incomplete search.
+        not_reached: The number of configurations without a trial. Some of them may be invalid.
+        smallest_not_reached: A few of the smallest that no searched configuration includes.
+        violating: After a violation, its configuration after shrinking.
+        is_reproduced: Whether an exhaustive search of that configuration gave the counterexample,
+            which is then a shortest one.
+        command: The command that reproduces the violation, if the model was named on the command
+            line.
+    """
+
+    ranges: dict[str, list[str]]
+    exhausted: list[Searched]
+    sampled: list[Searched]
+    not_reached: int
+    smallest_not_reached: list[str]
+    violating: str | None = None
+    is_reproduced: bool = False
+    command: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True, repr=False)
+class SweepResult(Result):
+    """The result of a sweep. It is true if the verdict is PASSED; the verdict is never HOLDS.
+
+    ``states`` and ``transitions`` are totals over the configurations. After a violation, the
+    statistics are those of the violating configuration.
+
+    Attributes:
+        sweep: The configurations that were exhausted, sampled and not reached.
+        instance: The model of the violating configuration, or else of the first one searched.
+        checked: Every property that some trial checked.
+
+    Example:
+        >>> from functools import partial
+        >>> from paxiom import Faults, Network, check
+        >>> from paxiom.protocols import vr
+        >>> small = partial(vr, nodes=2, views=1, network=Network(), faults=Faults())
+        >>> result = check(small, sweep=True)
+        >>> result.verdict.name, list(result.sweep.ranges)
+        ('PASSED', ['clients', 'operations', 'requests', 'refinement'])
+
+    """
+
+    sweep: SweepSummary
+    instance: Model = field(compare=False)
+    checked: tuple[Property, ...] = field(compare=False)
+
+    def __bool__(self) -> bool:
+        """Whether the sweep passed, so that ``assert check(model, sweep=True)`` is a test."""
+        return self.verdict is Verdict.PASSED

@@ -1,0 +1,275 @@
+"""Runs trials on many configurations of a model function, until one fails or the time is up.
+
+Exhaustive searches and random walks share the time, as in swarm verification (Holzmann, Joshi and
+Groce, 2008). A counterexample is replayed through the handlers before it is reported.
+"""
+
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Future, wait
+from contextlib import suppress
+from dataclasses import replace
+from math import inf
+
+from paxiom.model_check.explore.engine.compiling import prepare
+from paxiom.model_check.explore.engine.limits import POLL_SECONDS
+from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
+from paxiom.model_check.explore.rerun import rerun, shrink_violation, steps_of
+from paxiom.model_check.explore.result import INTERRUPTED, Result, Violation
+from paxiom.model_check.explore.sweep.planner import Planner
+from paxiom.model_check.explore.sweep.result import SweepResult
+from paxiom.model_check.explore.sweep.tally import Tally
+from paxiom.model_check.explore.sweep.trials import (
+    Runner,
+    Trial,
+    TrialOutcome,
+    Workers,
+    local_workers,
+    ray_workers,
+    worker_count,
+)
+from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.ranges import Point, Space
+
+DEFAULT_SECONDS = 60.0
+SERIAL_SECONDS = 1.0  # a sweep that ends within this time starts no processes
+WALK_SHARE = 0.25  # of the time
+MIN_SECONDS = 1.0  # the shortest time limit of a trial; limits grow with the time already spent
+SHRINK_SHARE = 0.25  # of the budget: the additional time for searches of smaller configurations
+
+
+class Sweep:
+    """A sweep in progress.
+
+    Args:
+        space: The configurations.
+        search: ``paxiom.check`` with the options of each exhaustive search.
+        max_seconds: The time budget, excluding compilation and shrinking; by default 60 seconds.
+        max_memory: A limit on the resident memory of all processes on a machine, in bytes.
+        on_progress: Called with a progress report a few times per second.
+        repeat: Exhaust exactly these configurations. There is then no default time budget.
+    """
+
+    def __init__(
+        self,
+        space: Space,
+        search: Callable[..., Result],
+        *,
+        max_seconds: float | None = None,
+        max_memory: int | None = None,
+        on_progress: ProgressCallback | None = None,
+        repeat: Sequence[Point] | None = None,
+    ) -> None:
+        self.space, self.runner, self.repeat = space, Runner(space, search), repeat
+        self.budget = max_seconds or (DEFAULT_SECONDS if repeat is None else inf)
+        self.max_memory, self.on_progress = max_memory, on_progress or (lambda _: None)
+        self.planner, self.tally = Planner(space), Tally(space)
+        self.start, self.workers = time.monotonic(), 1
+        self.stopped: str | None = None
+        self.violating: tuple[Point, Violation] | None = None
+        self.last_search: Result | None = None  # of the violating configuration
+        self._limits: dict[Point, float] = {}  # the time limit of each configuration's last search
+        self._spent = Counter[bool]()  # milliseconds, by whether they were for random walks
+        self._seed = 0
+
+    @property
+    def seconds(self) -> float:
+        """The elapsed time."""
+        return time.monotonic() - self.start
+
+    def run(self, *, workers: int | None = None, ray: str | None = None) -> SweepResult:
+        """Search for a violation, shrink it, and return the result."""
+        self.find(workers=workers, ray=ray)
+        if self.violating:
+            with suppress(KeyboardInterrupt):  # report the violation as far as it is shrunk
+                self._shrink()
+        return self._result()
+
+    def find(self, *, workers: int | None = None, ray: str | None = None) -> None:
+        """Run trials until one finds a violation, none is left, or the sweep must stop."""
+        try:
+            prepare(lambda: self.on_progress(SearchProgress("compiling")))
+            self.start, count = time.monotonic(), worker_count(workers, self.max_memory)
+            here = Workers(1, self.max_memory, self._run_here)
+            if ray is not None:
+                with ray_workers(self.runner, ray, self.max_memory) as pool:
+                    self.start = time.monotonic()
+                    self._drive(pool)
+            elif not self._drive(here, until=SERIAL_SECONDS if count > 1 else inf):
+                with local_workers(self.runner, count, self.max_memory) as pool:
+                    self._drive(pool)
+        except KeyboardInterrupt:
+            self.stopped = INTERRUPTED
+        except BrokenExecutor:
+            self.stopped = "a worker process died, perhaps for lack of memory: set --max-memory"
+
+    def _drive(self, workers: Workers, until: float = inf) -> bool:
+        """Keep ``workers`` busy; return whether the sweep ended within ``until`` seconds."""
+        self.workers, running = workers.count, dict[Future[TrialOutcome | None], Trial]()
+        while not self.violating and self.seconds < until:
+            while len(running) < workers.count and (trial := self._next(workers.max_memory)):
+                running[workers.submit(trial)] = trial
+            if not running:
+                return True
+            self._report()
+            for future in wait(running, POLL_SECONDS, FIRST_COMPLETED).done:
+                trial = running.pop(future)
+                self._record(trial, future.result() or self._outcome(trial))
+        return self.violating is not None
+
+    def _run_here(self, trial: Trial) -> Future[TrialOutcome | None]:
+        future = Future[TrialOutcome | None]()
+        future.set_result(self._outcome(trial))
+        return future
+
+    def _outcome(self, trial: Trial) -> TrialOutcome:
+        """Run a trial in this process. An error in the model names the configuration."""
+        try:
+            return self.runner.outcome(trial, self._report)
+        except ModelError as error:
+            options = self.space.flags(trial.point) or "the default options"
+            raise ModelError(f"with {options}: {error}") from error.__cause__ or error
+
+    def _report(self, trial: SearchProgress | None = None) -> None:
+        if trial and trial.phase == "compiling":
+            self.on_progress(trial)
+        else:
+            phase = "shrinking" if self.violating else "sweeping"
+            self.on_progress(self.tally.progress(phase))
+
+    # --- choosing trials --------------------------------------------------------------------------
+
+    def _next(self, max_memory: int | None) -> Trial | None:
+        """Return the next trial, or None if there is none for now."""
+        if self.repeat is not None:
+            trials = (self._search(each, inf, max_memory) for each in self._valid(self.repeat))
+            return next(filter(None, trials), None)
+        kinds = [self._searches(max_memory), self._walks(max_memory)]
+        if self._spent[True] < WALK_SHARE * self._spent.total() and self.seconds > 3 * MIN_SECONDS:
+            kinds.reverse()
+        trial = next(kinds[0], None) or next(kinds[1], None)
+        if trial:
+            self.planner.started(trial.point, is_walk=trial.seed is not None)
+        return trial
+
+    def _searches(self, max_memory: int | None) -> Iterator[Trial]:
+        longest = MIN_SECONDS + self.seconds / 3
+        for point in self._valid(self.planner.searches(overhead=longest / 5)):
+            seconds = min(max(4 * self.planner.seconds(point), MIN_SECONDS, longest / 3), longest)
+            if trial := self._search(point, seconds, max_memory):
+                yield trial
+
+    def _search(self, point: Point, seconds: float, max_memory: int | None) -> Trial | None:
+        """Return an exhaustive trial, unless the configuration already had about as much time."""
+        if seconds <= 2 * self._limits.get(point, 0):
+            return None
+        self._limits[point] = seconds
+        return Trial(point, self._within_budget(seconds), max_memory)
+
+    def _walks(self, max_memory: int | None) -> Iterator[Trial]:
+        for point in self._valid(self.planner.walks()):
+            if not self._model(point).rounds:  # which only the reference explorer supports
+                self._seed += 1
+                seconds = self._within_budget(2 * MIN_SECONDS + self.seconds / 20)
+                yield Trial(point, seconds, max_memory, self._seed)
+
+    def _within_budget(self, seconds: float) -> float | None:
+        limit = max(min(seconds, self.budget - self.seconds), 0.01)
+        return None if limit == inf else limit
+
+    def _valid(self, points: Iterator[Point] | Sequence[Point]) -> Iterator[Point]:
+        """Yield the valid configurations that are not yet exhausted, until the time is up."""
+        for point in points:
+            if self.seconds >= self.budget:
+                return
+            is_known = point in self.tally.complete or point in self.space.rejected
+            if not is_known and self.space.model(point):
+                yield point
+
+    def _model(self, point: Point) -> Model:
+        model = self.space.model(point)
+        assert model is not None
+        return model
+
+    # --- outcomes ---------------------------------------------------------------------------------
+
+    def _record(self, trial: Trial, outcome: TrialOutcome) -> None:
+        if self.violating:
+            return
+        result, model, is_walk = outcome.result, self._model(trial.point), trial.seed is not None
+        if outcome.violated:
+            violation = rerun(model, outcome.schedule, outcome.violated, exactly=True).violation
+            if violation is None:  # a lasso is more than a schedule, so repeat the search
+                violation = self.runner.result(replace(trial, max_seconds=None)).violation
+            assert violation is not None
+            self.violating, self.last_search = (trial.point, violation), None if is_walk else result
+            return
+        self.tally.record(trial.point, model, result)
+        if result.stopped == INTERRUPTED:
+            raise KeyboardInterrupt
+        self._spent[is_walk] += round(1000 * outcome.seconds)
+        if not is_walk:
+            self.planner.searched(trial.point, outcome.seconds, is_exhausted=not result.stopped)
+
+    def _shrink(self) -> None:
+        """Shrink the configuration, first by replay alone and then by search; then the trace."""
+        assert self.violating is not None
+        allowance = SHRINK_SHARE * min(self.budget, 10 * DEFAULT_SECONDS)
+        self._report()
+        while self._step_down(self._replays):
+            pass
+        deadline = self.seconds + allowance / 2
+
+        def search_finds(point: Point) -> bool:
+            seconds = min(allowance / 8, deadline - self.seconds)
+            return seconds > 0 and point not in self.tally.complete and self._finds(point, seconds)
+
+        while self._step_down(lambda point: self._replays(point) or search_finds(point)):
+            pass
+        point, violation = self.violating
+        if self.last_search is None and not self._finds(point, allowance / 2):
+            self.violating = point, shrink_violation(self._model(point), violation)
+
+    def _step_down(self, is_violating: Callable[[Point], bool]) -> bool:
+        """Lower each axis as far as the violation remains; return whether any was lowered."""
+        assert self.violating is not None
+        before = self.violating[0]
+        for position, axis in enumerate(self.space.axes):
+            point = self.violating[0]
+            for index in axis.smaller(point[position]):
+                smaller = (*point[:position], index, *point[position + 1 :])
+                if self.space.model(smaller) and is_violating(smaller):
+                    break
+        return self.violating[0] != before
+
+    def _replays(self, point: Point) -> bool:
+        """Move the violation to a configuration, if its trace can be replayed there."""
+        assert self.violating is not None
+        known = self.violating[1]
+        violation = rerun(self._model(point), steps_of(known.trace), known.name).violation
+        if violation:
+            self.violating, self.last_search = (point, violation), None
+        return violation is not None
+
+    def _finds(self, point: Point, seconds: float) -> bool:
+        """Move the violation to a configuration, if an exhaustive search finds one there."""
+        assert self.violating is not None
+        result = self.runner.result(Trial(point, seconds, self.max_memory), self._report)
+        if result.violation:
+            self.violating = point, result.violation
+        else:
+            self.tally.record(point, self._model(point), result)
+        if point == self.violating[0]:
+            self.last_search = result
+        if result.stopped == INTERRUPTED:
+            raise KeyboardInterrupt
+        return result.violation is not None
+
+    def _result(self) -> SweepResult:
+        if self.violating is None:
+            missing = [each for each in self.repeat or () if each not in self.tally.complete]
+            unfinished = f"{len(missing)} configurations to repeat were not exhausted"
+            result = self.tally.result(self.stopped or (unfinished if missing else None))
+            return replace(result, seconds=self.seconds, workers=self.workers)
+        return self.tally.violated(*self.violating, self.last_search)

@@ -1,0 +1,197 @@
+"""Accumulates the outcomes of a sweep's trials, and derives its verdict."""
+
+from collections import deque
+from collections.abc import Iterator, Mapping
+from dataclasses import fields, replace
+from itertools import islice
+
+from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
+from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary
+from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.options import flags
+from paxiom.model_check.model.ranges import Point, Space
+from paxiom.spec.property import Kind, Property
+
+MAX_LISTED, MAX_VISITED = 5, 2000  # configurations: listed as not reached, and examined for that
+
+
+class Tally:
+    """The trials that found no violation."""
+
+    def __init__(self, space: Space) -> None:
+        self.space = space
+        self.first: Model | None = None
+        self.exhausted: dict[Point, Result] = {}
+        self.sampled: dict[Point, Result] = {}  # for each, the trial that visited the most states
+        self.complete: set[Point] = set()  # no further trial can help: exhausted, or INCONCLUSIVE
+        self.properties: dict[str, Property] = {}
+        self.reached: set[str] = set()  # `reachable` properties
+        self.names: dict[Point, list[str]] = {}  # of the properties of each configuration
+
+    def record(self, point: Point, model: Model, result: Result) -> None:
+        """Add the result of a trial."""
+        self.first = self.first or model
+        self.properties |= {each.name: each for each in model.all_properties}
+        self.names[point] = [each.name for each in model.all_properties]
+        self.reached.update(name for name, is_reached in result.examples.items() if is_reached)
+        if result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.INCONCLUSIVE):
+            self.complete.add(point)
+        if result.verdict in (Verdict.HOLDS, Verdict.UNREACHED):
+            self.exhausted[point] = result
+            self.sampled.pop(point, None)
+        elif point not in self.exhausted:
+            self.sampled[point] = max(self.sampled.get(point, result), result, key=_states)
+
+    def progress(self, phase: str) -> SearchProgress:
+        """Return a progress report."""
+        return SearchProgress(
+            phase,
+            states=sum(map(_states, self._results)),
+            exhausted=len(self.exhausted),
+            sampled=len(self.sampled),
+        )
+
+    def result(self, stopped: str | None) -> SweepResult:
+        """Return the result of a sweep without a violation; ``stopped`` is why it ended early.
+
+        Raises:
+            UserError: No configuration is valid.
+        """
+        model, summary = self.first or self._any_model(), self._summary()
+        examples = {
+            name: name in self.reached
+            for name, each in self.properties.items()
+            if each.kind is Kind.REACHABLE
+        }
+        is_finished = not summary.not_reached and not self.sampled
+        if not stopped and not is_finished:
+            stopped = next(self._omissions(examples), None)
+        verdict = Verdict.PASSED if all(examples.values()) else Verdict.UNREACHED
+        return SweepResult(
+            model=model.name,
+            explorer="sweep",
+            verdict=Verdict.INCOMPLETE if stopped else verdict,
+            stopped=stopped,
+            states=sum(map(_states, self._results)),
+            transitions=sum(each.transitions for each in self._results),
+            depth=max((each.depth for each in self._results), default=0),
+            examples=examples,
+            warnings=tuple(self._warnings()),
+            sweep=summary,
+            instance=model,
+            checked=tuple(self.properties.values()),
+        )
+
+    def violated(
+        self, point: Point, violation: Violation, last_search: Result | None
+    ) -> SweepResult:
+        """Return the result for a violation; ``last_search`` is a search of its configuration."""
+        model = self.space.model(point)
+        assert model is not None
+        search = last_search
+        if search is None:  # shrinking was interrupted
+            search = replace(self.result(INTERRUPTED), states=0, transitions=0)
+        self.sampled.pop(point, None)
+        summary = self._summary(point, is_reproduced=search.verdict is Verdict.VIOLATED)
+        statistics = {each.name: getattr(search, each.name) for each in fields(Result)}
+        statistics.update(verdict=Verdict.VIOLATED, violation=violation, stopped=None)
+        return SweepResult(
+            **statistics,
+            sweep=summary,
+            instance=model,
+            checked=model.all_properties,
+        )
+
+    @property
+    def _results(self) -> list[Result]:
+        return [*self.exhausted.values(), *self.sampled.values()]
+
+    def _any_model(self) -> Model:
+        for point in islice(self._by_size(), MAX_VISITED):
+            if model := self.space.model(point):
+                return model
+        point, reason = next(iter(self.space.rejected.items()))
+        options = self.space.flags(point) or "the default options"
+        raise UserError(f"no configuration in the ranges is valid; with {options}: {reason}")
+
+    def _omissions(self, examples: Mapping[str, bool]) -> Iterator[str]:
+        """Yield the reasons that the trials are too few for PASSED."""
+        if not any(each.transitions for each in self._results):
+            yield "no trial took a step"
+        for name, prop in self.properties.items():
+            if prop.kind is Kind.REACHABLE and not examples[name]:
+                yield f"no trial reached {name!r}"
+            if prop.kind.is_temporal and all(name not in self.names[at] for at in self.exhausted):
+                yield f"no trial decided the temporal property {name!r}"
+
+    def _warnings(self) -> Iterator[str]:
+        """Warn about values that were rejected in every combination, and about unused rules."""
+        space, tried = self.space, [*self.exhausted, *self.sampled]
+        for position, axis in enumerate(space.axes):
+            for index, setting in enumerate(axis.settings):
+                reasons = [why for at, why in space.rejected.items() if at[position] == index]
+                if reasons and all(at[position] != index for at in tried) and not axis.where:
+                    yield f"no configuration with {flags(setting)} was searched: {reasons[0]}"
+        warnings = [each.warnings for each in self.exhausted.values()]
+        yield from (
+            each for each in next(iter(warnings), ()) if all(each in others for others in warnings)
+        )
+
+    def _summary(
+        self, violating: Point | None = None, *, is_reproduced: bool = False
+    ) -> SweepSummary:
+        space = self.space
+        tried = {*self.exhausted, *self.sampled, *([violating] if violating else [])}
+        smallest = [*islice(self._smallest_not_reached(tried), MAX_LISTED)]
+        return SweepSummary(
+            ranges={axis.name: axis.labels for axis in space.axes},
+            exhausted=self._searched(self.exhausted),
+            sampled=self._searched(self.sampled),
+            not_reached=space.size - len(tried | space.rejected.keys()),
+            smallest_not_reached=[*map(space.flags, smallest)],
+            violating=space.flags(violating) if violating else None,
+            is_reproduced=is_reproduced,
+        )
+
+    def _searched(self, results: Mapping[Point, Result]) -> list[Searched]:
+        """List configurations, largest first."""
+        includes = self.space.includes
+        return [
+            Searched(
+                self.space.flags(point),
+                result.states,
+                result.transitions,
+                self.names[point],
+                maximal=not any(other != point and includes(other, point) for other in results),
+            )
+            for point, result in sorted(results.items(), key=lambda at: (-at[1].states, at[0]))
+        ]
+
+    def _smallest_not_reached(self, tried: set[Point]) -> Iterator[Point]:
+        listed: list[Point] = []
+        includes = self.space.includes
+        for point in islice(self._by_size(), MAX_VISITED):
+            is_new = not any(includes(each, point) for each in tried)
+            if (
+                is_new
+                and not any(includes(point, each) for each in listed)
+                and self.space.model(point)
+            ):
+                listed.append(point)
+                yield point
+
+    def _by_size(self) -> Iterator[Point]:
+        """Yield all configurations, breadth-first from the origin."""
+        queue, seen = deque([self.space.origin]), {self.space.origin}
+        while queue:
+            yield (point := queue.popleft())
+            for position, size in enumerate(self.space.shape):
+                successor = (*point[:position], point[position] + 1, *point[position + 1 :])
+                if successor[position] < size and successor not in seen:
+                    seen.add(successor)
+                    queue.append(successor)
+
+
+def _states(result: Result) -> int:
+    return result.states

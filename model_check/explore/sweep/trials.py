@@ -1,0 +1,155 @@
+"""A trial is one search or simulation of one configuration. Workers run trials concurrently."""
+
+import os
+import pickle
+import signal
+import sys
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future
+from contextlib import contextmanager, redirect_stdout
+from dataclasses import dataclass, replace
+from functools import lru_cache, partial
+
+import psutil
+
+from paxiom.model_check.explore.distributed.loading import pickled, require_ray
+from paxiom.model_check.explore.progress import ProgressCallback
+from paxiom.model_check.explore.rerun import ScheduledStep, steps_of
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.walks.simulate import simulate
+from paxiom.model_check.model.ranges import Point, Space
+
+DEPTHS, FAULT_ONE_IN = (40, 100), (20, 3, 100)  # simulations take turns with these
+IDLE_SECONDS = 5  # an idle worker exits, so that none survives a parent that was killed
+WORKER_BYTES = 400_000_000  # the memory that a worker needs to be useful
+
+
+@dataclass(frozen=True, slots=True)
+class Trial:
+    """An exhaustive search or, given a ``seed``, random walks; limits are seconds and bytes."""
+
+    point: Point
+    max_seconds: float | None
+    max_memory: int | None
+    seed: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class TrialOutcome:
+    """The result of a trial. It contains no value of the user's model, so any process can load it.
+
+    Attributes:
+        result: The result, without its traces.
+        seconds: The duration, excluding compilation.
+        violated: The name of the violated property, if any.
+        schedule: The steps of the counterexample.
+    """
+
+    result: Result
+    seconds: float
+    violated: str | None
+    schedule: list[ScheduledStep]
+
+
+@dataclass(frozen=True, slots=True)
+class Runner:
+    """Runs trials; ``search`` is ``paxiom.check`` with the user's options."""
+
+    space: Space
+    search: Callable[..., Result]
+
+    def result(self, trial: Trial, on_progress: ProgressCallback | None = None) -> Result:
+        """Run a trial on one thread. Random walks check only the safety properties."""
+        model = self.space.model(trial.point)
+        assert model is not None
+        limits = {"max_seconds": trial.max_seconds, "max_memory": trial.max_memory}
+        if trial.seed is None:
+            return self.search(model, workers=1, on_progress=on_progress, **limits)
+        safety = tuple(each for each in model.properties if not each.kind.is_temporal)
+        return simulate(
+            replace(model, properties=safety, after_gst=None),
+            walks=sys.maxsize,
+            depth=DEPTHS[trial.seed % len(DEPTHS)],
+            fault_one_in=FAULT_ONE_IN[trial.seed % len(FAULT_ONE_IN)],
+            seed=trial.seed,
+            workers=1,
+            max_seconds=trial.max_seconds,
+            max_memory=trial.max_memory,
+            on_progress=on_progress,
+        )
+
+    def outcome(self, trial: Trial, on_progress: ProgressCallback | None = None) -> TrialOutcome:
+        """Run a trial, and return its outcome."""
+        start = time.monotonic()
+        result = self.result(trial, on_progress)
+        return TrialOutcome(
+            replace(result, violation=None, liveness=None),
+            time.monotonic() - start - result.compile_seconds,
+            result.violation.name if result.violation else None,
+            steps_of(result.violation.trace) if result.violation else [],
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class Workers:
+    """Processes that run trials; ``max_memory`` is the limit of each, in bytes."""
+
+    count: int
+    max_memory: int | None
+    submit: Callable[[Trial], Future[TrialOutcome | None]]
+
+
+@contextmanager
+def local_workers(runner: Runner, count: int, max_memory: int | None) -> Iterator[Workers]:
+    """Start ``count`` processes, which share ``max_memory`` bytes with this process."""
+    from loky import ProcessPoolExecutor  # noqa: PLC0415 - short sweeps do not need it
+
+    content = pickled(runner)
+    pool = ProcessPoolExecutor(count, timeout=IDLE_SECONDS, initializer=_start_worker)
+    try:
+        yield Workers(
+            count,
+            _spare_memory(max_memory) // count,
+            partial(pool.submit, run_pickled, content),
+        )
+    finally:
+        pool.shutdown(kill_workers=True)
+
+
+@contextmanager
+def ray_workers(runner: Runner, address: str, max_memory: int | None) -> Iterator[Workers]:
+    """Use every core of a Ray cluster; ``max_memory`` is the limit for each machine."""
+    require_ray()
+    from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - an extra
+
+    content = pickled(runner)
+    with on_ray.tasks(run_pickled, address or None) as (cores, submit):
+        yield Workers(sum(cores), max_memory and max_memory // max(cores), partial(submit, content))
+
+
+def worker_count(wanted: int | None, max_memory: int | None) -> int:
+    """Return the number of local workers: one per core by default, and fewer if memory is short."""
+    return max(1, min(wanted or os.cpu_count() or 1, _spare_memory(max_memory) // WORKER_BYTES))
+
+
+def _spare_memory(max_memory: int | None) -> int:
+    limit = max_memory or psutil.virtual_memory().total * 0.9
+    return int(limit - psutil.Process().memory_info().rss)
+
+
+def _start_worker() -> None:
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent handles Ctrl-C
+
+
+_unpickled = lru_cache(1)(pickle.loads)
+
+
+def run_pickled(runner: bytes, trial: Trial) -> TrialOutcome | None:
+    """Run a trial in a worker. If it raises, return None: the caller repeats it for the error."""
+    try:
+        with redirect_stdout(sys.stderr):
+            outcome: TrialOutcome = _unpickled(runner).outcome(trial)
+    except Exception:  # noqa: BLE001 - an exception loses its traceback between processes
+        return None
+    return outcome

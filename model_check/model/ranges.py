@@ -1,0 +1,301 @@
+"""The ranges of a model function's parameters, and the configurations that they span."""
+
+import inspect
+import shlex
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, fields
+from functools import partial
+from itertools import product
+from math import prod
+from typing import Annotated, Any, get_origin
+
+from paxiom.model_check.model.model import Model, ModelError, UserError
+from paxiom.model_check.model.options import (
+    REQUIRED,
+    Option,
+    arguments,
+    flags,
+    option_values,
+    options_of,
+    parse_options,
+    spelling,
+    suggestion,
+    type_hints,
+)
+
+ModelFunction = Callable[..., Model]
+Point = tuple[int, ...]  # a configuration: for each axis, the index of its value
+Setting = Mapping[Option, object]
+REFINEMENT = "refinement"  # the parameter with which a model function selects its refinement check
+HOW_TO_DECLARE = """Declare a range on a parameter of the model function:
+
+    from typing import Annotated
+    from paxiom import Faults, Vary
+
+    def model(
+        nodes: Annotated[int, Vary(3, 2, 4, 5)] = 3,
+        faults: Annotated[Faults, Vary(crashes=range(3))] = Faults(),
+    ): ..."""
+
+
+class Vary:
+    """The range of a parameter of a model function, for sweeps and Hypothesis tests.
+
+    Write it as the metadata of :data:`typing.Annotated`. It does not restrict the parameter or
+    change its default. The protocol should be safe in every combination of its ranges, since a
+    violation in any of them is reported.
+
+    Earlier values are tried more often. Ascending integers are treated as a bound: a higher value
+    is expected to include the behaviours of a lower one.
+
+    Args:
+        *values: The values of the parameter, or one ``range``, list or tuple of them.
+        where: A constraint. Configurations for whose model it returns False are skipped. It does
+            not apply if the parameter is fixed.
+        **field_values: For a dataclass such as :class:`Faults`, the values of each field.
+
+    Example:
+        >>> from typing import Annotated
+        >>> from paxiom import Faults, Vary, check
+        >>> from paxiom.protocols import paxos
+        >>> def small_paxos(
+        ...     nodes: Annotated[int, Vary(1, 2)] = 2,
+        ...     faults: Annotated[Faults, Vary(crashes=range(2))] = Faults(),
+        ... ):
+        ...     return paxos(nodes=nodes, ballots=1, faults=faults)
+        >>> len(check(small_paxos, sweep=True).sweep.exhausted)
+        4
+
+    """
+
+    def __init__(
+        self,
+        *values: object,
+        where: Callable[[Model], bool] | None = None,
+        **field_values: Iterable[object],
+    ) -> None:
+        self.values = _as_tuple(values[0]) if len(values) == 1 else values
+        self.field_values = {name: _as_tuple(each) for name, each in field_values.items()}
+        self.where = where
+
+    def __repr__(self) -> str:
+        named = (f"{name}={values}" for name, values in self.field_values.items())
+        return f"Vary({', '.join([*map(repr, self.values), *named])})"
+
+
+def _as_tuple(values: object) -> tuple[object, ...]:
+    return tuple(values) if isinstance(values, range | list | tuple) else (values,)
+
+
+@dataclass(frozen=True, slots=True)
+class Axis:
+    """A parameter or field that varies. Each value is a setting of command-line options."""
+
+    name: str
+    settings: tuple[Setting, ...]
+    where: Callable[[Model], bool] | None = None
+
+    @property
+    def is_ordered(self) -> bool:
+        """Whether the values are ascending integers, like those of a bound."""
+        return bool(self._numbers) and self._numbers == sorted(self._numbers)
+
+    @property
+    def default(self) -> int:
+        """The index of the parameter's default value, or 0 if that is not in the range."""
+        matching = (
+            index
+            for index, setting in enumerate(self.settings)
+            if all(value == option.default for option, value in setting.items())
+        )
+        return next(matching, 0)
+
+    @property
+    def labels(self) -> list[str]:
+        """The values as text. A dataclass is written as its options, omitting defaults."""
+        if len(self.settings[0]) == 1:
+            return [str(*option_values(setting).values()) for setting in self.settings]
+        return [_changed_flags(setting) or "(the default)" for setting in self.settings]
+
+    def smaller(self, index: int) -> list[int]:
+        """Return the indexes to shrink to, best first: lower integers, or else earlier values."""
+        if numbers := self._numbers:
+            lower = (each for each, number in enumerate(numbers) if number < numbers[index])
+            return sorted(lower, key=numbers.__getitem__)
+        return list(range(index))
+
+    @property
+    def _numbers(self) -> list[int]:
+        """The values if they are all integers, and otherwise an empty list."""
+        values: list[Any] = [value for setting in self.settings for value in setting.values()]
+        return values if len(values) == len(self.settings) and {*map(type, values)} == {int} else []
+
+
+class Space:
+    """The configurations of a model function: every combination of the values in its ranges.
+
+    Args:
+        function: The model function. The keywords of a :func:`functools.partial` are fixed.
+        fixed: Options that keep the given value in every configuration.
+
+    Raises:
+        UserError: If nothing varies, or a range is empty or has a value of the wrong type.
+
+    """
+
+    def __init__(self, function: ModelFunction | Model, fixed: Setting | None = None) -> None:
+        if isinstance(function, Model) or not callable(function):
+            raise UserError(f"only a model function has parameters to vary. {HOW_TO_DECLARE}")
+        self.function, self.fixed, self.options = function, fixed or {}, options_of(function)
+        declared = _declared(function, self.options)
+        given = function.keywords if isinstance(function, partial) else {}
+        self.axes = tuple(
+            axis
+            for parameter, vary in declared.items()
+            for axis in _axes(parameter, vary, self.options)
+            if parameter not in given and self.fixed.keys().isdisjoint(axis.settings[0])
+        )
+        if not self.axes:
+            problem = "every parameter with a range is fixed" if declared else "it has no ranges"
+            raise UserError(f"the model has nothing to vary: {problem}. {HOW_TO_DECLARE}")
+        for option in self.options:
+            if option.default is REQUIRED and option not in self.setting(self.origin):
+                raise UserError(f"{option.parameter} has no default and no range. {HOW_TO_DECLARE}")
+        self.rejected: dict[Point, str] = {}  # why the model function or a constraint rejected each
+
+    @property
+    def shape(self) -> tuple[int, ...]:
+        """The number of values on each axis."""
+        return tuple(len(axis.settings) for axis in self.axes)
+
+    @property
+    def size(self) -> int:
+        """The number of configurations, including the invalid ones."""
+        return prod(self.shape)
+
+    @property
+    def origin(self) -> Point:
+        """The configuration with the first value of each range."""
+        return (0,) * len(self.axes)
+
+    def setting(self, point: Point) -> dict[Option, object]:
+        """Return the options of a configuration, including the fixed ones."""
+        settings = (axis.settings[index] for axis, index in zip(self.axes, point, strict=True))
+        return {option: value for each in (self.fixed, *settings) for option, value in each.items()}
+
+    def flags(self, point: Point) -> str:
+        """Return the command-line options that select a configuration, omitting defaults."""
+        return _changed_flags(self.setting(point))
+
+    def point(self, text: str) -> Point:
+        """Return the valid configuration that ``flags`` wrote as ``text``, or raise UserError."""
+        with suppress(UserError, ValueError):
+            given = parse_options("the model", self.options, shlex.split(text))
+            values = {option: given.get(option, option.default) for option in self.options}.items()
+            matching = [
+                [index for index, setting in enumerate(axis.settings) if setting.items() <= values]
+                for axis in self.axes
+            ]
+            for point in product(*matching):
+                if self.flags(point) == text and self.model(point):
+                    return point
+        raise UserError(
+            f"the recorded configuration {text!r} is no longer within the model's ranges: "
+            "update the baseline"
+        )
+
+    def model(self, point: Point) -> Model | None:
+        """Build the model of a configuration; return None if the configuration is invalid.
+
+        The model function rejects a configuration by raising ModelError or ValueError.
+        """
+        try:
+            model: object = self.function(**arguments(self.setting(point)))
+        except (ModelError, ValueError) as error:
+            self.rejected[point] = str(error)
+            return None
+        if not isinstance(model, Model):
+            raise UserError(f"the model function returned {type(model).__name__}, not a Model")
+        for axis in self.axes:
+            if axis.where and not axis.where(model):
+                self.rejected[point] = f"the constraint on {axis.name} is false"
+                return None
+        return model
+
+    def includes(self, larger: Point, smaller: Point) -> bool:
+        """Whether ``larger`` equals ``smaller``, except for higher values on ordered axes."""
+        return all(
+            high == low or (high > low and axis.is_ordered)
+            for axis, high, low in zip(self.axes, larger, smaller, strict=True)
+        )
+
+
+def _changed_flags(setting: Setting) -> str:
+    return flags({option: value for option, value in setting.items() if value != option.default})
+
+
+def _declared(function: ModelFunction, options: Sequence[Option]) -> dict[str, Vary]:
+    """Return the range of each parameter that has one."""
+    hints, declared = type_hints(function, include_extras=True), {}
+    for name, parameter in inspect.signature(function).parameters.items():
+        hint: Any = hints.get(name)
+        if isinstance(hint, Vary) or isinstance(parameter.default, Vary):
+            raise UserError(f"the range of {name} belongs inside Annotated. {HOW_TO_DECLARE}")
+        for each in hint.__metadata__ if get_origin(hint) is Annotated else ():
+            if isinstance(each, Vary):
+                declared[name] = each
+    if declared and any(each.name == REFINEMENT and each.kind is bool for each in options):
+        declared.setdefault(REFINEMENT, Vary((False, True)))
+    return declared
+
+
+def _axes(parameter: str, vary: Vary, options: Sequence[Option]) -> Iterator[Axis]:
+    """Yield the axes that a range declares: one for the parameter, or one for each field."""
+    by_field = {each.field: each for each in options if each.parameter == parameter}
+    if not by_field:
+        raise UserError(
+            f"{parameter} cannot vary, because no command-line option could set it: use an int, "
+            "float, bool, str or Enum, or a dataclass of these with a default"
+        )
+    if vary.values and vary.field_values:
+        raise UserError(f"the range of {parameter} has both values and fields: give one kind")
+    ranges: Mapping[Any, tuple[object, ...]] = vary.field_values
+    for name, values in ranges.items() or [(None, vary.values)]:
+        if not values:
+            raise UserError(f"the range of {name or parameter} is empty. {HOW_TO_DECLARE}")
+        settings: list[Setting]
+        if name in by_field:
+            settings = [{by_field[name]: _checked(by_field[name], each)} for each in values]
+        elif name is None:
+            settings = [_setting_of(each, [*by_field.values()]) for each in values]
+        else:
+            hint = suggestion(name, filter(None, by_field))
+            raise UserError(f"{parameter} has no field {name!r} that can vary{hint}")
+        distinct = [each for index, each in enumerate(settings) if each not in settings[:index]]
+        yield Axis(spelling(name or parameter), tuple(distinct), vary.where)
+
+
+def _setting_of(record: Any, options: Sequence[Option]) -> Setting:
+    """Return the options that turn the default of a dataclass parameter into ``record``."""
+    parameter, default = options[0].parameter, options[0].record
+    if type(record) is not type(default):
+        kind = type(default).__name__
+        example = f"Vary({kind}(...), {kind}(...)) or Vary({options[0].field}=(...))"
+        raise UserError(f"the range of {parameter} contains {record!r}: write {example}")
+    settable = {each.field for each in options}
+    for field in fields(default):
+        if field.name not in settable and getattr(record, field.name) != getattr(
+            default, field.name
+        ):
+            raise UserError(f"{parameter}.{field.name} cannot vary: it is no command-line option")
+    return {each: getattr(record, each.field or "") for each in options}
+
+
+def _checked(option: Option, value: object) -> object:
+    """Return ``value`` if the command line can give it to ``option``; raise UserError otherwise."""
+    kinds = (int, float) if option.kind is float else (option.kind,)
+    if type(value) not in kinds and not (value is None and option.nullable):
+        name = option.field or option.parameter
+        raise UserError(f"the range of {name} contains {value!r}, not {option.kind.__name__}")
+    return value

@@ -1,0 +1,55 @@
+"""The part of a sweep's result that lists its ranges and configurations."""
+
+from collections.abc import Iterator, Sequence
+
+from rich.text import Text
+
+from paxiom.model_check.explore.sweep.result import Searched, SweepSummary
+from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.view.text.layout import HEAD, Row, count, rows
+
+MAX_ROWS = 4  # of each kind of configuration
+DEFAULTS = "(the defaults)"
+
+
+def sweep_lines(sweep: SweepSummary, width: int) -> list[Text]:
+    """Render the ranges, and the configurations that were and were not searched."""
+    ranges = ((f"--{plain(name)}", ", ".join(values)) for name, values in sweep.ranges.items())
+    lines = [Text("Ranges", HEAD), *rows(ranges, width)]
+    for title, body in sections(sweep, MAX_ROWS):
+        lines += [Text(), Text(title, HEAD), *rows(body, width)]
+    return lines
+
+
+def sections(sweep: SweepSummary, limit: int | None = None) -> Iterator[tuple[str, list[Row]]]:
+    """Yield a title and at most ``limit`` rows for each kind of configuration."""
+    for kind, searched in (("Exhausted", sweep.exhausted), ("Only sampled", sweep.sampled)):
+        maximal = [each for each in searched if each.maximal]
+        shown = maximal[:limit]
+        which = "" if shown == maximal else f", of which the largest {len(shown)}"
+        title = f"{kind}: {count(len(searched), 'configuration')}"
+        yield f"{title}; {len(maximal):,} maximal{which}" if maximal else title, _rows(shown)
+    smallest = sweep.smallest_not_reached[:limit]
+    title = f"Not reached: {count(sweep.not_reached, 'configuration')}"
+    yield (
+        f"{title}, valid or not; the smallest" if smallest else title,
+        [("", options or DEFAULTS) for options in smallest],
+    )
+
+
+def _rows(searched: Sequence[Searched]) -> list[Row]:
+    return [(count(each.states, "state"), each.options or DEFAULTS) for each in searched]
+
+
+def totals(sweep: SweepSummary) -> str:
+    """Count the configurations that were searched."""
+    exhausted, sampled = len(sweep.exhausted), len(sweep.sampled)
+    total = count(exhausted + sampled, "configuration")
+    return f"{total} ({exhausted:,} exhausted, {sampled:,} sampled)"
+
+
+def reproduction_lines(sweep: SweepSummary) -> list[Text]:
+    """Render the command that reproduces a violation. It is never wrapped, so it can be copied."""
+    command = sweep.command or f"paxiom check MODEL {sweep.violating}".strip()
+    title = f"Found after {totals(sweep)}. To reproduce it:"
+    return [Text(title, HEAD), Text(f"  {plain(command)}")]
