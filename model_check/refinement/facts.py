@@ -2,8 +2,8 @@
 
 As in Datalog, a fact is a ground atom: one tuple of one of the spec's relations.
 
-Every output of a node to clients or to the application must map to a fact of the spec. Otherwise a
-protocol could decide anything, as long as the monitor ignored the decision.
+Everything that a node outputs, whether to clients or to the application, must map to a fact of the
+spec. Otherwise a protocol could decide anything, as long as the monitor ignored the decision.
 """
 # ruff: noqa: D102 - the methods are documented in Monitor
 
@@ -18,7 +18,8 @@ from paxiom.spec.property import Explanation, Kind, Property, Subject
 class Fact(NamedTuple):
     """A tuple of one of the spec's relations: ``relation`` holds for ``arguments``.
 
-    The history of a refinement's monitor is a frozenset of facts, which is a state of the spec.
+    The monitor of a refinement keeps a frozenset of facts as its history. That set defines a state
+    of the spec.
 
     Attributes:
         relation: The name of the relation.
@@ -40,7 +41,7 @@ Facts = frozenset[Fact]
 
 UNKNOWN = "unknown to the spec"  # a pseudo-relation for outputs that the spec does not cover
 OUTPUT_HINT = "output a decision with Decide or Apply"
-COVERED = "outputs are covered by the spec"  # the invariant that no output is UNKNOWN
+COVERED = "outputs are covered by the spec"  # the name of the invariant that no output is UNKNOWN
 
 
 def unknown(effect: Effect) -> Facts:
@@ -49,7 +50,7 @@ def unknown(effect: Effect) -> Facts:
 
 
 class StrictMonitor(Monitor):
-    """Wraps ``monitor``, and also records the outputs that ``monitor`` ignores."""
+    """Wraps ``monitor``, and records an UNKNOWN fact for each output that ``monitor`` ignores."""
 
     def __init__(self, monitor: Monitor) -> None:
         self.monitor = monitor
@@ -58,7 +59,11 @@ class StrictMonitor(Monitor):
         return self.monitor.initial()
 
     def watches(self, event: MonitorEvent) -> bool:
-        """Watch every externally visible effect except Lead, which carries no value."""
+        """Watch every output, and every event that the wrapped monitor watches.
+
+        An output is any effect other than Send, Persist and Lead. Lead is externally visible, but
+        it carries no value that the spec would have to justify.
+        """
         match event:
             case Emitted(effect=effect) if not isinstance(effect, Send | Persist | Lead):
                 return True

@@ -1,8 +1,8 @@
 """A finite instance of a spec, defined by the size of each sort.
 
-Everything else is fixed in the simplest way: the quorums are all sets of a given size, a constant
-is the first element of its sort, and a function cycles through the elements of its result sort. For
-any other instance, construct a :class:`paxiom.spec.logic.structure.Scope`.
+The rigid relations and functions get the simplest interpretation: the quorums are all sets of a
+given size, a constant is the first element of its sort, and a function cycles through the elements
+of its result sort. For any other instance, construct a :class:`paxiom.spec.logic.structure.Scope`.
 """
 
 from collections import Counter
@@ -19,18 +19,21 @@ from paxiom.spec.logic.structure import Row, Rows, Scope
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import element
 
-MAX_SETS = 5_000  # limited because quorum intersection is checked for every pair of sets
+# The number of sets is limited because quorum intersection is checked for every pair of them.
+MAX_SETS = 5_000
 
 Elements = Mapping[type[Sort], tuple[Hashable, ...]]
 
 
 def instance(system: System, **numbers: int | None) -> Scope:
-    """Return a finite scope: ``instance(system, node=3, round=3, value=2, phase1=2, phase2=2)``.
+    """Return a finite instance of a spec, as a scope.
+
+    An example is ``instance(system, node=3, round=3, value=2, phase1=2, phase2=2)``.
 
     Each keyword names a sort or a unary rigid relation. For a sort, it gives the number of
-    elements. For a sort of sets, it gives the size of each set (default: a majority). For a
-    relation, it gives a number k such that the relation holds for the first k elements (default:
-    all).
+    elements. For a sort whose elements are sets, such as quorums, it gives the size of each set
+    (default: a majority). For a relation, it gives a number k such that the relation holds for the
+    first k elements (default: all).
 
     Raises:
         ModelError: The instance violates an axiom.
@@ -125,7 +128,8 @@ def instance_parameters(system: System) -> dict[str, int | None]:
 def set_sorts(system: System) -> dict[type[Sort], Rigid[Any]]:
     """Return the sorts whose elements are sets, such as quorums, with their membership relation.
 
-    Such a sort is unordered and occurs in no other rigid symbol.
+    A sort is taken to consist of sets if it is unordered, is the second argument of a binary rigid
+    relation, and occurs in no other rigid relation or function.
     """
     others = {sort for each in system.functions.values() for sort in (*each.sorts, each.result)}
     membership: dict[type[Sort], Rigid[Any]] = {}
@@ -150,7 +154,7 @@ def _name(sort: type[Sort]) -> str:
 
 
 def elements_of(scope: Scope) -> Elements:
-    """Return the names of the elements.
+    """Return the names of the elements of each sort.
 
     Sets are named by their members, unless two sets have the same members.
     """
@@ -181,7 +185,8 @@ def describe_instance(scope: Scope, elements: Elements) -> Iterator[str]:
     for name, rows in scope.rigid.items():
         sorts = scope.system.rigid[name].sorts
         if sorts[-1:] and isinstance(elements[sorts[-1]][0], frozenset):
-            continue  # the names of sets list their members
+            # This is a membership relation, which the names of the sets already show.
+            continue
         yield f"{name}: {', '.join(format_row(sorts, row) for row in sorted(rows)) or 'nothing'}"
     for name, values in scope.functions.items():
         function = scope.system.functions[name]

@@ -1,9 +1,10 @@
 """Refinement: every step of an implementation is a step of its spec, within the model's bounds.
 
-The refinement mapping is a monitor that records facts, the tuples of the spec's relations: what was
-sent, promised or voted for. The mapping must be a history variable rather than a function of the
-current state, because nodes forget and messages are consumed while the spec's relations persist.
-The facts define a state of the spec, and explorers check two kinds of properties on it:
+The refinement mapping is a monitor that records facts. A fact is a tuple of one of the spec's
+relations, and says for example what was sent, promised or voted for. The mapping must be a history
+variable rather than a function of the current state, because the spec's relations retain
+information that the implementation discards: nodes overwrite their state, and messages leave the
+network. The facts define a state of the spec, and explorers check two kinds of properties on it:
 
 - each step is a stuttering step of the spec or an action whose guards hold (or a sequence of
   actions, if the refinement allows it);
@@ -13,8 +14,8 @@ Results are cached per spec state, so the cost depends on the number of spec sta
 global states.
 
 The monitor is trusted to record the intended meaning of each relation. If the monitor recorded
-nothing, everything would hold vacuously. Each relation must therefore become non-empty, and every
-output to clients or to the application must be recorded.
+nothing, everything would hold vacuously. Two further properties are therefore checked: each
+relation must become non-empty, and every output to clients or to the application must be recorded.
 """
 
 from collections.abc import Container, Hashable, Iterator, Mapping
@@ -55,8 +56,9 @@ from paxiom.spec.logic.system import Action, System
 from paxiom.spec.logic.text import text
 from paxiom.spec.property import Explanation, Kind, Property, Subject
 
-MAX_GUARD_LENGTH = 100  # characters of a guard quoted in a message
-MAX_FAILING = 2  # failing guards of one action to consider when explaining a violation
+MAX_GUARD_LENGTH = 100  # a message quotes at most this many characters of a guard
+# To explain a violation, only actions with at most this many failing guards are considered.
+MAX_FAILING = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +84,8 @@ class Refinement:
         system: The ``system`` of a :class:`~paxiom.logic.Spec`.
         elements: The elements of each sort, in ascending order if the sort is ordered.
         rigid: The tuples of each rigid relation, as indexes into ``elements``.
-        functions: The table of each function, from indexes to an index.
+        functions: The table of each function, which maps the indexes of the arguments to the index
+            of the result.
         steps: The maximum number of spec actions that one step of the implementation may map to.
             None of these actions may undo the effect of an earlier action.
         non_monotonic: Relations exempt from that restriction: within one step, a later action may
@@ -144,7 +147,7 @@ class Refinement:
         self._step_cache: dict[tuple[State, State], tuple[SpecStep, ...] | None] = {}
 
     def _no_instance(self, error: FalseAxiomError) -> "NoInstanceError":
-        """Explain why an axiom is false."""
+        """Return an error that explains why an axiom is false in this instance."""
         system = error.scope.system
         causes = Reasons(error.scope, ()).of(system.axioms[error.axiom], {})
         because = ", ".join(each.describe(self._element_name) for each in causes)
@@ -177,7 +180,10 @@ class Refinement:
         return self._rows[fact]
 
     def is_initial(self, facts: Facts) -> bool:
-        """Whether the facts define an initial state of the spec, or a successor of one."""
+        """Whether the facts define the spec's initial state, or a state one step after it.
+
+        That step may consist of up to ``steps`` actions, because nodes emit effects as they start.
+        """
         return self._find_steps(self.scope.initial, self.state(facts)) is not None
 
     # Properties.
@@ -237,7 +243,10 @@ class Refinement:
         return () if before == after else self._search(before, after).get(after)
 
     def _search(self, before: State, after: State) -> dict[State, tuple[SpecStep, ...]]:
-        """Search breadth-first from ``before`` towards ``after``, to find the fewest actions."""
+        """Search breadth-first from ``before`` towards ``after``.
+
+        Return each state that is reached, with a shortest sequence of actions that leads to it.
+        """
         reached: dict[State, tuple[SpecStep, ...]] = {before: ()}
         frontier = [before]
         for _ in range(self.steps):
@@ -255,7 +264,10 @@ class Refinement:
         return reached
 
     def _approaches_target(self, before: State, after: State, diff: tuple[Rows, ...]) -> bool:
-        """Whether a step changes only tuples that still differ from the target state."""
+        """Whether an action changes only tuples that still differ from the target state.
+
+        Relations that are declared ``non_monotonic`` may change freely.
+        """
         return all(after[index] ^ before[index] <= diff[index] for index in self._monotonic)
 
     # Steps that the spec does not allow.
@@ -297,7 +309,7 @@ class Refinement:
         return f"{action.action.name}({arguments})"
 
     def _describe_guard(self, disabled: "_DisabledAction", index: int) -> str:
-        """Describe a guard that does not hold, and why."""
+        """Describe a failing guard, and explain why it does not hold."""
         action = disabled.action.ground.action
         guards, bindings = action.guards, dict(zip(action.parameters, disabled.row, strict=True))
         numbered = f" \N{HORIZONTAL ELLIPSIS} (guard {index + 1} of {len(guards)})"
@@ -313,7 +325,7 @@ class Refinement:
         return element_name(self.elements[sort][at])
 
     def _changes(self, diff: tuple[Rows, ...]) -> str:
-        """List the tuples that differ."""
+        """Format the tuples in ``diff`` as a comma-separated list."""
         relations = self.scope.system.relations.values()
         return ", ".join(
             f"{relation.name}({', '.join(self._element_names(relation.sorts, row))})"
@@ -326,7 +338,7 @@ class Refinement:
 
 
 def required(system: System) -> tuple[str, ...]:
-    """Return the properties that must all hold for a model to refine a spec."""
+    """Return the names of the properties that must all hold for a model to refine a spec."""
     return refines(system), COVERED, *system.inductive, *map(non_empty_name, system.relations)
 
 
@@ -343,13 +355,13 @@ def refines(system: System) -> str:
 def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
     """Return ``model`` with its properties replaced by those of the refinement.
 
-    ``paxiom verify`` checks the original properties in a second search, which avoids the product of
-    two history variables.
+    ``paxiom verify`` checks the original properties in a separate search. A single search would
+    need both history variables, which would multiply the number of states.
 
     Args:
         model: The model of the implementation.
-        monitor: Records a frozenset of :class:`Fact`, the spec's state. It must watch every
-            effect other than ``Send``, ``Persist`` and ``Lead``.
+        monitor: The monitor that records the spec's state, as a frozenset of :class:`Fact`. It must
+            watch every effect other than ``Send``, ``Persist`` and ``Lead``.
         refinement: The spec and the finite instance to check against.
 
     Raises:
@@ -466,7 +478,7 @@ class _ParameterSearch:
 
 @dataclass(frozen=True)
 class _DisabledAction:
-    """An action with guards that do not hold."""
+    """An action that would account for a step, except that some of its guards do not hold."""
 
     state: State
     action: _ActionMatcher
@@ -477,7 +489,7 @@ class _DisabledAction:
     def distance(self) -> tuple[int, int, int]:
         """Return a sort key that puts the most nearly enabled action first.
 
-        Prefer fewer failing guards, then fewer preceding actions, then more guards that hold
-        before the first failing one.
+        Actions with fewer failing guards come first. Ties go to the action that has fewer actions
+        before it in the step, and then to the action whose first failing guard comes latest.
         """
         return len(self.failing), self.depth, -self.failing[0]

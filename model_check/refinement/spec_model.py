@@ -1,8 +1,9 @@
-"""A finite instance of a spec as a model, so that every explorer can check it.
+"""Converts a finite instance of a spec into a model, so that every explorer can check it.
 
-The spec is a single node: its state consists of the relations, and its timers are the enabled
-actions with their parameters. The spec's safety properties and invariants become invariants of the
-model. The goal of each scenario must be reachable; if it is not, the instance is too small.
+The model has a single node. The node's state consists of the spec's relations, and its timers are
+the enabled actions with their parameters. The spec's safety properties and invariants become
+invariants of the model. The goal of each scenario must be reachable; if it is not, the instance is
+too small.
 """
 # ruff: noqa: D102 - handlers are documented in Protocol
 
@@ -44,7 +45,7 @@ def spec_model(scope: Scope, name: str = "") -> Model:
 
 
 class SpecProtocol(Protocol[Any, Never]):
-    """A spec as a protocol; its states and steps use the names of elements."""
+    """Presents a spec as a protocol. Its states and steps refer to elements by name, not index."""
 
     def __init__(self, scope: Scope) -> None:
         """Create a state class (with one field per relation) and one class per action."""
@@ -66,7 +67,7 @@ class SpecProtocol(Protocol[Any, Never]):
         return Step(self._to_record(self.scope.initial))
 
     def receive(self, state: Any, source: NodeId, message: Never) -> None:
-        """There are no messages."""
+        """Do nothing: this protocol sends no messages."""
 
     def timers(self, state: Any) -> Iterator[Hashable]:
         for name, action in self.scope.actions.items():
@@ -105,7 +106,10 @@ class _Names:
         return tuple(names[at] for names, at in zip(self._elements, row, strict=True))
 
     def of_all(self, rows: Rows) -> Hashable:
-        """Return a nullary relation as a truth value, and a unary one as a set of elements."""
+        """Return a relation as a set of tuples of names.
+
+        A unary relation becomes a set of names instead, and a nullary one becomes a truth value.
+        """
         if rows not in self._known:
             named = map(self.of, rows)
             is_unary = len(self._elements) == 1

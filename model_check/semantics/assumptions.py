@@ -1,4 +1,4 @@
-"""The assumptions of a verdict, beyond the model's network, faults and bounds."""
+"""The assumptions on which a verdict rests, other than the model's network, faults and bounds."""
 
 from collections.abc import Iterator
 
@@ -23,7 +23,7 @@ def assumptions(model: Model) -> dict[str, str]:
 
 
 def _fairness(model: Model) -> Iterator[str]:
-    """Describe :func:`~paxiom.model_check.semantics.fairness.fairness`."""
+    """Describe the assumptions of :func:`~paxiom.model_check.semantics.fairness.fairness`."""
     for phase, prefix in ((model, ""), (model.after_gst, "after GST: ")):
         if not phase or not any(
             prop.kind.is_liveness or prop.kind is Kind.AT_TERMINAL_STATES
@@ -95,7 +95,7 @@ def _at_gst(model: Model) -> Iterator[str]:
 
 
 def _after_gst(model: Model) -> Iterator[str]:
-    """Describe :mod:`paxiom.model_check.semantics.partial_synchrony`."""
+    """Describe the assumptions of :mod:`paxiom.model_check.semantics.partial_synchrony`."""
     after = model.after_gst
     if not after:
         return

@@ -1,4 +1,7 @@
-"""Budgets: the faults, losses and requests that remain, and the bound on clock skew."""
+"""Budgets: how many more faults, message losses and client requests a behaviour may have.
+
+The budgets also hold the clocks, whose skew is bounded, and a few markers that record past events.
+"""
 
 from dataclasses import dataclass
 
@@ -32,28 +35,31 @@ class TimedOut:
 
 @dataclass(frozen=True, slots=True)
 class BecameByzantine:
-    """Records that ``node`` is Byzantine, for :class:`SenderGuard`."""
+    """Records that ``node`` is Byzantine, so that a :class:`SenderGuard` can test for it."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class SenderGuard:
-    """A guard on a delivery: ``byzantine`` must match whether the sender is Byzantine."""
+    """A guard on the delivery of a message that ``node`` has sent.
+
+    If ``byzantine`` is true, the sender must be Byzantine; otherwise it must be honest.
+    """
 
     node: NodeId
     byzantine: bool
 
 
-# How a step reads or updates the budgets: it consumes one unit (Fault, Loss, or a NodeId for a
-# request to that node), records something (ClockTick, FirstStep, TimedOut, BecameByzantine),
-# or tests a guard (SenderGuard).
+# An operation by which a step reads or updates the budgets. Fault, Loss and NodeId each consume one
+# unit of a budget; a NodeId stands for a client request to that node. ClockTick, FirstStep,
+# TimedOut and BecameByzantine record an event. SenderGuard tests a condition.
 BudgetOp = Fault | Loss | NodeId | ClockTick | FirstStep | TimedOut | BecameByzantine | SenderGuard
 
 
 @dataclass(frozen=True, slots=True)
 class Clocks:
-    """How many ticks each clock is ahead of the slowest clock; at most ``skew``.
+    """The number of ticks, at most ``skew``, by which each clock is ahead of the slowest one.
 
     Only differences are recorded, not the time itself, so that the number of states stays finite.
     """
@@ -62,7 +68,7 @@ class Clocks:
     ahead: frozenset[tuple[NodeId, int]]
 
     def tick(self, node: NodeId) -> "Clocks | None":
-        """Advance the clock of ``node``; None if it would be too far ahead."""
+        """Advance the clock of ``node``, or return None if it would then be too far ahead."""
         ahead = {each: ticks + (each == node) for each, ticks in self.ahead}
         slowest = min(ahead.values())
         if ahead[node] - slowest > self.skew:

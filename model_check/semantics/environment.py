@@ -1,8 +1,9 @@
 """The events at a single node, and their possible outcomes.
 
-This is the only definition of effects, crashes and recovery. The reference explorer lifts the
-definition to global states, and the engine lifts it to tables of components. The two compositions
-are written independently so that they can be tested against each other.
+This is the only definition of effects, crashes and recovery. The reference explorer applies it
+directly to global states, whereas the engine uses it to fill transition tables for the components
+of a state. These two ways of composing the nodes are implemented independently, so that they can be
+tested against each other.
 """
 
 from collections import Counter, defaultdict
@@ -58,7 +59,7 @@ Arguments = TypeVarTuple("Arguments")
 
 @dataclass(frozen=True, slots=True)
 class LocalState(HashedOnce):
-    """The local state of a node: its running state (None while it is down) and its disk.
+    """The local state of a node: its in-memory state (None while it is down) and its disk.
 
     ``applied`` is a ghost variable: the index of the last Apply or Restore since the node started.
     The variable does not enlarge the state space if the node also keeps that index in its state, as
@@ -79,7 +80,7 @@ class Envelope(HashedOnce):
 
     __hash__ = HashedOnce.__hash__
 
-    source: Any  # a NodeId; None if the network has no senders
+    source: Any  # a NodeId, or None if messages do not carry their sender
     to: NodeId
     message: Hashable
 
@@ -88,7 +89,7 @@ class Envelope(HashedOnce):
 class OptionalEnvelope(Envelope):
     """A message that may arrive, but need not: a duplicate, or one that a Byzantine node controls.
 
-    It occurs only if ``Model.tracks_optional`` is true.
+    Such envelopes occur only if ``Model.tracks_optional`` is true.
     """
 
     __hash__ = HashedOnce.__hash__
@@ -161,7 +162,8 @@ class Recover:
 
 Event = Deliver | Lose | Fire | ClientRequest | Fail | Recover
 
-# Messages to several nodes, sent in no particular order: one sequence per receiver.
+# Messages that are sent to several nodes at once. Each receiver has one ordered sequence of
+# messages, but there is no order between receivers.
 Concurrent = frozenset[tuple[Emitted, ...]]
 MonitorEvents = tuple[MonitorEvent | Concurrent, ...]
 
@@ -175,9 +177,10 @@ class Outcome:
     sent: tuple[Envelope, ...] = ()
     monitor_events: MonitorEvents = ()  # the events that the monitor watches, in order
     budget_ops: tuple[BudgetOp, ...] = ()
-    executed_effects: tuple[Effect, ...] = ()  # all of them, unless a fault occurred
+    executed_effects: tuple[Effect, ...] = ()  # all effects, unless a fault interrupted the step
     fault: Fault | None = None  # the fault that occurred after those effects
-    error: str | None = None  # the exception that the handler raised; there is no next state
+    # The exception that the handler raised, in which case no state follows.
+    error: str | None = None
 
 
 def kind_name(value: object) -> str:
@@ -211,7 +214,10 @@ def memoized(
 
 @memoized
 def local_events(model: Model, local: LocalState) -> Iterator[Event]:
-    """Yield a node's events other than deliveries and losses. Clocks tick even while it is down."""
+    """Yield a node's events, other than the delivery or loss of a message.
+
+    A node's clock ticks even while the node is down.
+    """
     if model.skew:
         yield Fire(ClockTimer.TICK)
     if local.status is Status.DOWN:
@@ -269,7 +275,7 @@ def _checked_timers(timers: Iterable[Hashable]) -> tuple[Hashable, ...] | frozen
 
 @dataclass(frozen=True, slots=True)
 class HandlerCall:
-    """A handler call, with its action name, its cause and its budget operations."""
+    """A handler call, with its action name, the event that causes it and its budget operations."""
 
     action: str
     handler: Callable[..., Step[Any] | None]
@@ -282,10 +288,13 @@ class HandlerCall:
 def outcomes(
     model: Model, node: NodeId, local: LocalState, event: Event, *, once: bool = False
 ) -> Iterator[Outcome]:
-    """Yield every possible outcome of ``event`` at ``node``; nothing if the node ignores the event.
+    """Yield every possible outcome of ``event`` at ``node``.
 
-    Handlers are called repeatedly to check that they are pure, unless ``once`` is set: the caller
-    then compares the results itself.
+    An event that the node ignores has no outcome, except that a FIFO network discards an ignored
+    message.
+
+    Handlers are called repeatedly to check that they are pure, unless ``once`` is set. In that case
+    the caller is responsible for comparing results.
     """
     match event:
         case Lose(Envelope(message=message)):
@@ -307,7 +316,8 @@ def outcomes(
             )
         case _:
             call, outcome = handler_call_for(model, node, local, event), None
-            restarts = isinstance(event, Recover)  # the node may have crashed before any step
+            # If the node crashed before it took any step, the restart is its first step.
+            restarts = isinstance(event, Recover)
             if (
                 call
                 and model.faults.byzantine
@@ -332,7 +342,7 @@ def cached_outcomes(
 
 
 def remaining_duplicate(model: Model, event: Event, outcome: Outcome) -> OptionalEnvelope | None:
-    """Return the duplicate that replaces a message in flight when ``event`` delivers it, if any."""
+    """Return the duplicate that stays in flight after ``event`` delivers a message, if any."""
     if isinstance(event, Deliver) and model.tracks_optional:
         return None if outcome.local.status is Status.BYZANTINE else _optional(event.envelope)
     return None
@@ -345,7 +355,8 @@ def _optional(envelope: Envelope) -> OptionalEnvelope:
 def canonical(model: Model, value: Value) -> Value:
     """Intern a part of a global state: return the first value seen that equals it.
 
-    Explorers compare global states constantly, and identical objects compare in constant time.
+    Explorers compare global states very often, and comparing an object with itself takes constant
+    time.
     """
     first: Value = model._cache["canonical"].setdefault(value, value)
     return first
@@ -383,7 +394,10 @@ def handler_call_for(
 def responds_with(
     model: Model, local: LocalState, envelope: Envelope, step: Step[Any] | None
 ) -> bool:
-    """Whether a running node handles a message with exactly ``step``; calls the handler once."""
+    """Whether a running node's handler returns exactly ``step`` for this message.
+
+    The handler is called only once, so its purity is not checked.
+    """
     try:
         actual = model.protocol.receive(local.state, envelope.source, envelope.message)
         if actual is None or step is None:
@@ -419,7 +433,7 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
     """Return the name of the bound that a running node's state exceeds, if any."""
     if local.status is not Status.UP:
         return None
-    # Keyed by id(); the entry keeps the state alive so that the id stays valid.
+    # The cache is keyed by id(). Each entry holds a reference to its state, so the id stays valid.
     cache: dict[int, tuple[Any, str | None]] = model._cache["bound"]
     if id(local.state) not in cache:
         exceeded = (
@@ -442,8 +456,9 @@ def _run(
     def describe_call() -> str:
         return f"{call.action} at {node} in state {local.state!r}"
 
-    # If the monitor watches a user-defined handler's messages, keep them in the handler's order,
-    # unless that order comes from iterating over a set, or symmetry permutes the receivers.
+    # Messages are normally sorted into a canonical order. They keep the handler's order only if the
+    # handler is user-defined and the monitor watches them. Even then they are sorted if the order
+    # comes from iterating over a set, or if symmetry reduction permutes the receivers.
     ordered = runs_user_code(call.handler) and not model.symmetry
 
     def unordered(result: object) -> object:
@@ -502,7 +517,7 @@ def _batches(effects: Iterable[Effect]) -> Iterator[tuple[Effect, ...]]:
 
 
 def _channels(batch: Iterable[Effect]) -> dict[NodeId | None, list[Effect]]:
-    """Split a batch by receiver. Each channel is ordered; channels are independent."""
+    """Split a batch into one channel per receiver. Order matters only within a channel."""
     channels: dict[NodeId | None, list[Effect]] = {}
     for each in batch:
         channels.setdefault(each.to if isinstance(each, Send) else None, []).append(each)
@@ -529,7 +544,8 @@ def sort_concurrent(nodes: tuple[NodeId, ...], effects: Iterable[Effect]) -> tup
 def partial_effects(effects: tuple[Effect, ...]) -> Iterator[tuple[Effect, ...]]:
     """Yield each subset of ``effects`` that may have been executed when a fault occurs.
 
-    Batches execute in order. In the interrupted batch, each channel may have sent any prefix.
+    Batches are executed in order. In the batch that the fault interrupts, any prefix of each
+    channel's messages may have been sent.
     """
     before: tuple[Effect, ...] = ()
     for batch in _batches(effects):
@@ -597,7 +613,10 @@ def _execute(
 
 
 def out_of_order(applied: int, effects: Iterable[Effect]) -> Iterator[OutOfOrder]:
-    """Yield a ghost effect for each Apply out of sequence, starting after index ``applied``."""
+    """Yield a ghost effect for each Apply whose index does not follow the previous index.
+
+    ``applied`` is the last index that was applied before ``effects``.
+    """
     for effect in effects:
         if isinstance(effect, Apply) and effect.index != applied + 1:
             yield OutOfOrder(effect.index, applied + 1)
@@ -634,10 +653,10 @@ def _first_boot(model: Model, node: NodeId) -> Outcome:
 
 
 def _split_by_sender(model: Model, event: Event, outcome: Outcome) -> list[Outcome]:
-    """Split the delivery of an initial message in two, by whether its sender is Byzantine.
+    """Give the delivery of an initial message two outcomes: for an honest or a Byzantine sender.
 
-    Such a message is in flight before the Byzantine nodes are chosen, and a Byzantine sender may
-    withhold it.
+    An initial message is one that a node sends when it first starts. It is in flight before the
+    Byzantine nodes are chosen, and a Byzantine sender may withhold it.
     """
     if isinstance(event, Deliver) and model.faults.byzantine and model.tracks_optional:
         source = event.envelope.source
@@ -698,7 +717,8 @@ def _require_sent_to_all(
 ) -> None:
     """Reject a ``broadcast_types`` message that is not sent to all other nodes.
 
-    Byzantine nodes replay such a message only to its signer, assuming that the other nodes have it.
+    A Byzantine node replays such a message only to its signer. That is sound only if the signer has
+    already sent it to all other nodes.
     """
     receivers = defaultdict[Hashable, set[NodeId]](set)
     for each in effects:

@@ -5,9 +5,10 @@ fair: a timer that is enabled infinitely often eventually fires. No fairness is 
 or message losses. Client requests are fair only after GST, and only if clients retry without limit.
 A duplicate need not arrive, and a Byzantine node may withhold any message that it signs or replays.
 
-Timers need strong fairness because a timer that waits for an idle network is not continuously
-enabled, so weak fairness would let it starve. Deliveries must not be strongly fair: every message
-would then sometimes arrive in time, which would hide livelocks such as dueling proposers.
+Timers need strong fairness because, after GST, a timer can fire only while the network is idle. It
+is therefore not continuously enabled, and weak fairness would let it starve. Deliveries must not be
+strongly fair: a message that is resent forever would then eventually arrive before a timeout. That
+would hide livelocks such as dueling proposers.
 """
 
 from enum import Enum
@@ -55,7 +56,7 @@ def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
 
 
 def is_progress(model: Model, event: Event, outcome: Outcome) -> bool:
-    """Whether this step rules out a deadlock: it is fair, or it is a client request."""
+    """Whether this step rules out a deadlock: fairness applies to it, or it is a client request."""
     return bool(fairness(model, event, outcome)) or (
         isinstance(event, ClientRequest) and not outcome.fault
     )

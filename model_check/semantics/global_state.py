@@ -51,7 +51,8 @@ from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.values import HashedOnce
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 
-# Messages in flight. Unordered: (envelope, multiplicity) pairs. FIFO: (pair of nodes, queue) pairs.
+# The messages in flight. In an unordered network, each element is an (envelope, multiplicity) pair.
+# In a FIFO network, each element is a ((source, receiver), queue) pair.
 Flight = frozenset[tuple[Any, Any]]
 
 
@@ -69,10 +70,11 @@ class GlobalState(HashedOnce):
 
 @dataclass(frozen=True, slots=True)
 class Transition:
-    """One step of a node, or of the network at that node.
+    """One step of a node, or the loss of a message that is addressed to that node.
 
     ``target`` is the successor state; it is None if the handler raised or the step is pruned.
-    ``pruned_by`` names the bound that the successor would exceed. Pruned steps are not counted.
+    ``pruned_by`` names the bound that the successor would exceed. Pruned steps do not count as
+    transitions in the statistics of a search.
     """
 
     node: NodeId
@@ -104,7 +106,7 @@ def successors(model: Model, state: GlobalState) -> Iterator[Transition]:
 
 
 def steps_at(model: Model, state: GlobalState, position: int) -> Iterator[Transition]:
-    """Yield the enabled steps of one node, including deliveries to it and losses."""
+    """Yield the enabled steps of one node, including the delivery or loss of messages to it."""
     node, local = model.nodes[position], state.locals[position]
     for event in events_at(model, state, position):
         for outcome in cached_outcomes(model, node, local, event):
@@ -195,7 +197,11 @@ def _state_after(
 def _sent_after_gst(
     model: Model, state: GlobalState, position: int, outcome: Outcome
 ) -> Iterator[Envelope]:
-    """Drop messages to crash-stopped nodes, and retransmissions beyond ``model.backlog``."""
+    """Yield the messages of ``outcome`` that enter the network after GST.
+
+    Messages to crash-stopped nodes are dropped. So is the retransmission of an undeliverable
+    message that already has ``model.backlog`` copies in flight.
+    """
     is_retransmission = model.ignored is Ignored.KEPT and outcome.local == state.locals[position]
     for each in outcome.sent:
         receiver = state.locals[model.nodes.index(each.to)]
@@ -228,9 +234,10 @@ def _release_deferred(model: Model, state: GlobalState) -> GlobalState:
 
 
 def _next_receiver(model: Model, state: GlobalState) -> int | None:
-    """Return the first node that can handle a message in flight.
+    """Return the position of the first node that can handle a message in flight.
 
-    Simultaneous deliveries to different nodes commute, so one order suffices.
+    Simultaneous deliveries to different nodes commute, so it is enough to explore them in one
+    order.
     """
     for position, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
         for event in network_events(model, state.flight, node):
@@ -288,7 +295,7 @@ def network_events(model: Model, flight: Flight, node: NodeId) -> Iterator[Event
 
 @cache
 def _message_key(envelope: Envelope) -> tuple[str, str, bool]:
-    """Sort messages in the same order under every hash seed."""
+    """Return a sort key that orders messages in the same way under every hash seed."""
     return str(envelope.source), repr(envelope.message), isinstance(envelope, OptionalEnvelope)
 
 
@@ -318,7 +325,7 @@ def round_free_key(envelope: Envelope) -> tuple[NodeId, NodeId, Hashable]:
 
 
 def exceeds_capacity(model: Model, flight: Flight) -> bool:
-    """Whether more messages are in flight to one node than the network's capacity."""
+    """Whether the number of messages in flight to some node exceeds the network's capacity."""
     return model.network.capacity is not None and longest_inbox(flight) > model.network.capacity
 
 
@@ -419,8 +426,8 @@ def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
 def reconnected(model: Model, state: GlobalState) -> GlobalState:
     """Return the state from which a trace continues at GST.
 
-    Messages dropped at GST simply never arrive, but in a FIFO network they must be removed, because
-    they would block their queues.
+    In an unordered network, messages that are lost at GST can stay in the state and simply never
+    arrive. In a FIFO network they must be removed, because they would block their queues.
     """
     blocked = model.empty_at_gst and model.network.delivery is Delivery.FIFO
     return replace(state, flight=frozenset()) if blocked else state
@@ -436,7 +443,8 @@ def observation(model: Model, local: LocalState) -> Hashable:
     # Keyed by id(); the entry keeps the state alive so that the id stays valid.
     cache: dict[int, tuple[Any, Hashable]] = model._cache["observed"]
     if id(local.state) not in cache:
-        # Symmetry may have renamed the state.
+        # Intern the state here too: symmetry reduction may have produced it by renaming nodes or
+        # values, in which case no handler has returned it.
         intern(model._cache["state"], lambda: "the state", local.state)
 
         def where() -> str:

@@ -1,4 +1,4 @@
-"""Rejecting models that draw random numbers, read a clock or keep state outside their nodes."""
+"""Rejects models that draw random numbers, read a clock or keep state outside their nodes."""
 
 import random
 from collections.abc import Iterable, Iterator
@@ -19,13 +19,16 @@ from paxiom.model_check.semantics.purity import CallLog, Invocation, Listener, d
 from paxiom.model_check.semantics.user_code import always_returns_none, module_of
 from paxiom.spec.property import Subject
 
-MAX_WRITERS, MAX_READERS = 32, 2000  # limits on the calls in _behave_as_caches
+MAX_WRITERS, MAX_READERS = 32, 2000  # the most calls that _behave_as_caches combines
 
 Calls = list[tuple[Invocation, object]]  # each call with its result during the search
 
 
 def reject_empty_observations(model: Model) -> None:
-    """Reject a model whose ``observe`` returns only None, if a property reads the nodes."""
+    """Raise ModelError if a property reads the nodes through a user-defined ``observe``.
+
+    The caller has already found that ``observe`` returns None for every state.
+    """
     needed = any(prop.subject is not Subject.HISTORY for prop in model.all_properties)
     if needed and (runs_user_code(model.observe) or module_of(model.observe) == "operator"):
         raise ModelError(
@@ -51,7 +54,9 @@ def _roots(model: Model) -> Iterator[object]:
 
 @contextmanager
 def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator[CallLog]:
-    """Raise ModelError, before or after the search in the block, if ``model`` is impure.
+    """Check that ``model`` is pure, both before and after the search that the block runs.
+
+    An impure model causes a ModelError.
 
     ``listener`` is notified of each call that the search makes to the model's code. At the end of
     the block, the calls in the yielded log are repeated and their results compared.
@@ -64,7 +69,7 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
     try:
         with logging_to(log):
             yield log
-    except Exception as error:  # hidden state may be the cause
+    except Exception as error:  # hidden state may have caused the error, so check for it
         if not isinstance(error, ModelError) or any(each.change() for each in before.variables):
             _require_stateless(model, before, log)
         raise
@@ -72,7 +77,10 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
 
 
 def _require_stateless(model: Model, before: Dependencies, log: CallLog) -> None:
-    """Repeat the calls of a search. Any variable that the search changed must act as a cache."""
+    """Repeat the calls of a search, and raise ModelError if they reveal hidden state.
+
+    The search may have changed a variable, provided that the variable acts only as a cache.
+    """
     calls = [*log.calls.values()]
     changed = {each: change for each in before.variables if (change := each.change())}
     after_search = Dependencies(_roots(model)).variables if changed else []
@@ -93,14 +101,16 @@ def _require_stateless(model: Model, before: Dependencies, log: CallLog) -> None
                 impurity_message(differing.function, STATE, "the same call returned two results")
             )
     finally:
-        _restore(changed)  # otherwise the next search would treat their contents as constants
+        # Undo the changes, or the next search would take the changed values for constants.
+        _restore(changed)
 
 
 def _behave_as_caches(variables: list[Container | Bindings], calls: Calls) -> bool:
     """Whether the variables have no influence on the results of ``calls``.
 
-    Each call is repeated with the variables reset. Then the calls that write nothing are repeated
-    after each call that writes a variable.
+    First, each call is repeated with the variables reset to their initial values. Then each call
+    that writes a variable is repeated again, followed by the calls that write nothing. Every result
+    must equal the original one.
     """
     writers, readers = Calls(), Calls()
     for call in calls:

@@ -1,9 +1,10 @@
 """Detect dependence on iteration order by calling a function with sets and mappings reordered.
 
-Sets and mappings in the arguments are replaced by rotated ones. To rotate the collections that the
-function builds itself, a copy of the function is compiled from source, with a hook around each loop
-and call. The user's functions and classes are not modified. The copy's result is only compared with
-the real result and never enters a search.
+To rotate a collection is to shift its iteration order cyclically, so that another member comes
+first. Sets and mappings in the arguments are replaced by rotated ones. To rotate the collections
+that the function builds itself, a copy of the function is compiled from source, with a hook around
+each loop and call. The user's functions and classes are not modified. The copy's result is only
+compared with the real result and is never used in a search.
 """
 
 import __future__
@@ -33,12 +34,14 @@ from paxiom.model_check.semantics.values import field_names
 
 MAX_ROTATIONS = 16
 MAX_NOTHING_TO_ROTATE = 1 << 18
-# Values that contain no set or mapping with two or more members, keyed by id().
+# A cache, keyed by id(), of the values in which no set or mapping has more than one member.
 _nothing_to_rotate: dict[int, Any] = {}
 
 # Callables that iterate over an argument, and whose result may reveal the order.
 ITERATING_MODULES = {"itertools", "heapq", "statistics"}
-MAPPING_MODULES = {"frozendict"}  # their constructors iterate, but methods such as set() do not
+# The constructors in these modules iterate over their argument, but methods such as
+# frozendict.set() do not.
+MAPPING_MODULES = {"frozendict"}
 ITERATING_CLASSES = {
     tuple,
     list,
@@ -63,9 +66,11 @@ class Rotation(threading.local):
     """The rotation to apply in the current call, and counters of the collections seen so far."""
 
     offset = 0
-    mask = 0  # if not 0, rotate a collection in the arguments only if its index has this bit set
+    # The collections in the arguments are numbered in the order in which they are seen. If the mask
+    # is not 0, it has a single bit, and only collections whose number has that bit set are rotated.
+    mask = 0
     collections = 0  # the number of collections seen in the arguments
-    orders = 0  # rotations needed for each member to come first
+    orders = 0  # the number of rotations needed to bring every member to the front once
     unseeded = False  # whether a random generator was created without a seed
 
 
@@ -156,7 +161,9 @@ def _iterable(value: Any) -> Any:
     """Return the members of a set in the current order, and any other value as it is."""
     if type(value) not in (set, frozenset) or len(value) < 2 or not rotation.offset:  # noqa: PLR2004
         return value
-    rotation.orders = max(rotation.orders, len(value) + 1)  # the real order may not be a rotation
+    # One extra rotation is needed, because the real order may differ from every rotation of the
+    # sorted members.
+    rotation.orders = max(rotation.orders, len(value) + 1)
     return _rotate(sorted(value, key=hash), rotation.offset)
 
 
@@ -245,7 +252,7 @@ def _pop(members: set[Any]) -> Any:
     for first in _iterable(members):
         members.remove(first)
         return first
-    return members.pop()  # raises
+    return members.pop()  # the set is empty, so this raises KeyError
 
 
 def _hash(value: object) -> int:
@@ -256,7 +263,8 @@ def _hash(value: object) -> int:
     parts = value if isinstance(value, tuple) else [getattr(value, n) for n in field_names(kind)]
     if parts and all(_hash(each) == hash(each) for each in parts):
         return hash(value)
-    rotation.orders = rotation.offset + 2  # any offset is a new seed: request one more
+    # Each offset simulates another hash seed, so always ask for one more repetition.
+    rotation.orders = rotation.offset + 2
     return hash(value) + rotation.offset
 
 
@@ -296,7 +304,10 @@ HOOKS = {
 
 @lru_cache(256)
 def _memoized_copy(function: Any, _offset: int) -> Callable[..., Any]:
-    """Give each iteration order its own cache; a shared cache would hide order dependence."""
+    """Return a copy of a memoized function, with a separate cache for each offset.
+
+    A shared cache would return the same result for every order, and so hide any dependence on it.
+    """
     size: int | None = function.cache_parameters()["maxsize"]
 
     @lru_cache(size, typed=True)
@@ -312,7 +323,10 @@ def _memoized_copy(function: Any, _offset: int) -> Callable[..., Any]:
 
 
 def _copy(function: FunctionType) -> FunctionType:
-    """Return a copy with hooks, unless the function comes from a library or has no source."""
+    """Return a copy of ``function`` with hooks.
+
+    Return the function itself if it comes from a library or its source is unavailable.
+    """
     if not (is_user_defined(function) or module_of(function).startswith("paxiom.impl.")):
         return function
     code = _code_with_hooks(function.__code__)
@@ -332,7 +346,8 @@ def _code_with_hooks(code: CodeType) -> CodeType | None:
     node = definition(code)
     if node is None:
         return None
-    # Enclosing scopes give the function its free variables, and the class for private names.
+    # Compile the function inside an outer function, which supplies its free variables, and inside a
+    # class named after its owner, so that private names are mangled as in the original.
     owner = "".join(filter(str.isidentifier, code.co_qualname.split(".")[-2:-1]))
     module: Any = ast.parse(
         f"def ___({','.join((*HOOKS, *code.co_freevars))}):\n class ___{owner}: 0"
@@ -348,7 +363,7 @@ class _Hooks(ast.NodeTransformer):
     """Routes every iterable, callee and attribute access through ``HOOKS``."""
 
     def visit(self, node: ast.AST) -> Any:
-        if isinstance(node, ast.pattern | ast.arg):  # patterns and annotations
+        if isinstance(node, ast.pattern | ast.arg):  # add no hooks to patterns or annotations
             return node
         match node := self.generic_visit(node):
             case ast.For() | ast.comprehension():

@@ -1,9 +1,9 @@
 """Partial synchrony: the network is asynchronous until the global stabilization time (GST).
 
 Messages in flight at GST arrive first, unless the model has ``empty_at_gst``. After GST there are
-no faults, all messages have the same delay, and no other event occurs until they have arrived. This
-is the round model of Dwork, Lynch and Stockmeyer, "Consensus in the Presence of Partial Synchrony"
-(JACM 35(2), 1988).
+no faults, all messages have the same delay, and no other event occurs until the messages in flight
+have arrived. This is the round model of Dwork, Lynch and Stockmeyer, "Consensus in the Presence of
+Partial Synchrony" (JACM 35(2), 1988).
 
 All election timeouts have the same length, so no election timer fires twice before every other
 enabled election timer has fired. A node's election timer is also suppressed while the node receives
@@ -33,7 +33,7 @@ Nodes = Mapping[NodeId, LocalState]
 
 
 def idle_events(model: Model, nodes: Nodes, node: NodeId, budgets: Budgets) -> Iterator[Event]:
-    """Yield the enabled events at ``node`` while no message can be delivered."""
+    """Yield the events that are enabled at ``node`` in a state with no deliverable message."""
     events = local_events(model, nodes[node])
     timeouts = [event for event in events if is_election_timeout(model, event)]
     yield from (event for event in events if event not in timeouts)
@@ -56,7 +56,10 @@ def _is_due_before(
 
 
 def record_election_timeout(model: Model, budgets: Budgets, node: NodeId) -> Budgets:
-    """Record an election timeout at ``node``; without backoff, nodes time out in turn."""
+    """Record an election timeout at ``node``, so that nodes time out in turn.
+
+    With backoff nothing is recorded, because the nodes' rounds determine the order.
+    """
     if model.rounds and model.rounds.backoff:
         return budgets
     turn, left = (TimedOut(node), 1), budgets.left

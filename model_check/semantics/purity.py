@@ -21,7 +21,7 @@ from paxiom.model_check.semantics.iteration_order import orders, rotated, rotati
 from paxiom.model_check.semantics.values import difference
 from paxiom.spec.property import truth
 
-MAX_LOGGED = 100_000  # calls of the user's code that are repeated after a search
+MAX_LOGGED = 100_000  # the most calls to the user's code that are repeated after a search
 
 Result = TypeVar("Result")
 Value = TypeVar("Value", bound=Hashable)
@@ -32,7 +32,7 @@ class UserCodeError(ModelError):
 
 
 def describe_error(error: BaseException) -> str:
-    """Return the class and message of ``error``; its ``__str__`` is user code and may raise."""
+    """Return the class and message of ``error``, even if its ``__str__`` raises an exception."""
     text = text_or_none(str, error)
     return f"{type(error).__name__}: {text}" if text else type(error).__name__
 
@@ -51,7 +51,10 @@ def call_user_code(
 
 @dataclass(frozen=True, slots=True)
 class Raised:
-    """An exception in place of a result. Instances are equal if the exception classes match."""
+    """The result of a call that raised an exception.
+
+    Two instances are equal if their exceptions have the same class.
+    """
 
     kind: type = field(repr=False)
     error: BaseException = field(compare=False)
@@ -69,7 +72,7 @@ class Invocation(NamedTuple):
     convert: Callable[[Any], Any]
 
     def __call__(self) -> Any:
-        """Return the result, or Raised."""
+        """Call the function, and return its result or, if it raises, a :class:`Raised`."""
         try:
             return self.convert(self.function(*self.arguments))
         except (ModelError, KeyboardInterrupt):
@@ -83,7 +86,7 @@ Listener = Callable[[Invocation, Any], None]  # notified of a call and its resul
 
 @dataclass(frozen=True, slots=True)
 class CallLog:
-    """The distinct calls of the user's code in one search, with their results."""
+    """The distinct calls that one search makes to the user's code, with their results."""
 
     listener: Listener | None = None
     calls: dict[Hashable, tuple[Invocation, Any]] = field(default_factory=dict)
@@ -130,7 +133,7 @@ def call_pure(
         arguments: Its arguments, all hashable.
         convert: Applied to each result, for example to exhaust a generator.
         unordered: Applied to results that differ, to discard any ordering that does not matter.
-        once: Do not repeat the call.
+        once: If true, the call is not repeated.
 
     Raises:
         ModelError: The results differ, or the function modified its arguments.
@@ -187,7 +190,9 @@ def _require_same_result(
                 "must be a pure function of its arguments, and states must compare by value "
                 "(frozen dataclasses, without nan)",
             )
-        if instrumented and differs(repeat(0, instrumented=True)):  # the source file is out of date
+        # If the copy gives a different result even without rotation, the source file no longer
+        # matches the loaded code. Fall back to rotating only the arguments.
+        if instrumented and differs(repeat(0, instrumented=True)):
             second = repeat(*order, instrumented=False)
         if differs(second):
             reject(
@@ -198,7 +203,7 @@ def _require_same_result(
 
 
 def differ(left: object, right: object) -> bool:
-    """Compare two values by ``==``, which is user code and may raise."""
+    """Whether two values are unequal. Their ``__eq__`` may be user code, and so may raise."""
     return not call_user_code(
         lambda: f"comparing {left!r} and {right!r}", lambda: bool(left == right)
     )
@@ -234,11 +239,11 @@ def checked_step(model: Model, describe_call: Callable[[], str], step: object) -
 
 
 def intern(known: dict[Any, Any], describe_subject: Callable[[], str], value: Value) -> Value:
-    """Return the first value in ``known`` that equals ``value``, or add it.
+    """Return the value in ``known`` that equals ``value``; if there is none, add ``value`` first.
 
-    Explorers identify values by ``==``. This function therefore rejects values that are equal but
-    distinguishable, such as 1 and True, or named tuples of different classes. It also rejects
-    values that cannot be compared.
+    Explorers treat two values as the same if they are equal under ``==``. This function therefore
+    rejects values that are equal but distinguishable, such as 1 and True, or named tuples of
+    different classes. It also rejects values that cannot be compared.
     """
     if type(value).__eq__ is object.__eq__ and value is not None and not isinstance(value, Enum):
         raise ModelError(

@@ -12,7 +12,7 @@ from paxiom.model_check.semantics.values import rebuilt
 
 
 def rounds_in(value: Any) -> frozenset[int]:
-    """Return the rounds inside ``value``."""
+    """Return the round numbers inside ``value``."""
     rounds = set[int]()
 
     def collect(number: int) -> int:
@@ -32,7 +32,8 @@ def without_rounds(value: Hashable) -> Hashable:
 def with_rounds(value: Any, renumber: Callable[[int], int], hint: Any = None) -> Any:
     """Apply ``renumber`` to each round number in ``value``, whose type is ``hint``.
 
-    Integers annotated with ``TALLY`` are reset to 0.
+    Integers annotated with ``TALLY`` are reset to 0. They only count events for a bound, and do not
+    affect the protocol.
     """
     kind: Any = type(value)
     if kind is int:
@@ -99,7 +100,10 @@ def _hints_of_fields(kind: Any) -> dict[str, Any]:
 
 @cache
 def _hints_of_members(hint: Any, kind: type) -> tuple[Any, ...]:
-    """Return the type hints of a collection's members; the last hint covers further members."""
+    """Return the type hints of a collection's members, by position.
+
+    If there are more members than hints, the last hint applies to the remaining members.
+    """
     for each in (hint, *get_args(hint)):
         if get_origin(each) in (kind, Mapping):
             return tuple(member for member in get_args(each) if member is not ...) or (None,)

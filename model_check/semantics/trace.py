@@ -57,7 +57,7 @@ def gst_suffix(model: Model, trace: Trace) -> tuple[Model, Trace]:
 
 
 class ReplayError(Exception):
-    """The handlers do not reproduce the engine's result: a bug in paxiom."""
+    """The handlers do not reproduce the engine's result. This indicates a bug in paxiom."""
 
 
 Goal = Callable[[GlobalState, Transition], bool]
@@ -67,7 +67,8 @@ def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> 
     """Rebuild a trace from the initial state, taking for each goal the first step that meets it.
 
     A goal is a predicate on a state and a step; it identifies one step that the search took.
-    ``lengths`` gives the number of steps in the macro-step that leads to each goal.
+    A search may merge several steps into one macro-step. For each goal, ``lengths`` gives the
+    number of steps in the macro-step that ends with it.
     """
     state = initial = initial_state(model)
     steps: list[Transition] = []
@@ -133,7 +134,12 @@ def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tupl
 
 
 def _is_invisible(model: Model, state: GlobalState, step: Transition) -> bool:
-    """Whether a step frees capacity, or leaves history, budgets and other inboxes unchanged."""
+    """Whether a step may precede the last step of a macro-step.
+
+    If ``model.network.overwrites`` holds, the step must lose a message, which frees capacity.
+    Otherwise it must leave the history variable and the budgets unchanged, and send nothing to
+    other nodes.
+    """
     if model.network.overwrites:
         return isinstance(step.event, Lose)
     return (

@@ -25,7 +25,8 @@ bugs = Bugs(zyzzyva, violates="one request completes")
     length=28,
     source=PAPER,
     note="A Byzantine replica withholds a commit certificate. In the next view, another request "
-    "completes on the fast path. Then the replica reports the old certificate.",
+    "completes on the fast path. In the following view change, the Byzantine replica reports the "
+    "old certificate.",
     random_miss="not found in 61 examples",
     **THREE_VIEWS,
 )
@@ -40,8 +41,8 @@ class PrefersCertificates(Zyzzyva):
     "B09b",
     length=29,
     source=PAPER,
-    note="As B09, but the other request also completes with a commit certificate. With one slot "
-    "all histories have the same length, so the older certificate may win.",
+    note="The trace is like that of B09, but the second request also gets a commit certificate. "
+    "With one slot, all histories have the same length, so the older certificate may win.",
     random_miss="not found in 59 examples",
     **THREE_VIEWS,
 )
