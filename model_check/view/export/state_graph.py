@@ -31,11 +31,11 @@ ALERT = "#b00020"
 
 
 def state_graph(model: Model, limit: int = MAX_STATES) -> nx.MultiDiGraph:
-    """Return the unreduced state graph of ``model``; raise UserError above ``limit`` states."""
+    """Return the unreduced state graph of ``model``; raise UserError if it exceeds ``limit``."""
     start = initial_state(model)
     numbers, graph, queue = {start: 0}, nx.MultiDiGraph(name=plain(model.name)), [start]
     graph.add_node(0, depth=0, **_attributes(model, start))
-    for number, state in enumerate(queue):  # grows during the loop
+    for number, state in enumerate(queue):  # the queue grows while it is being iterated
         for step in successors(model, state):
             if step.pruned_by:
                 continue
@@ -63,7 +63,7 @@ def _too_many(model: Model, limit: int) -> str:
 
 
 def _attributes(model: Model, state: GlobalState) -> dict[str, str]:
-    """Return a state's attributes: observations, history, violations."""
+    """Return a state's attributes: the observations, the history and the violated properties."""
     attributes = {}
     for node, local in zip(model.nodes, state.locals, strict=True):
         is_up = local.status is Status.UP
@@ -122,7 +122,7 @@ def _styled(lines: list[str], violates: str) -> dict[str, str]:
 
 
 def _quoted(text: str) -> str:
-    """Quote text so that DOT interprets neither HTML nor escape sequences other than newlines."""
+    """Quote text so that DOT displays it literally; only newlines become escape sequences."""
     escaped = text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
     return f'"{escaped}"'
 

@@ -1,4 +1,4 @@
-"""The page of a mutant: its counterexample, beside a replay of it on the unmutated protocol."""
+"""The HTML page of a mutant: its counterexample, and the same steps on the unmutated protocol."""
 
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import ReplayComparison
@@ -14,7 +14,7 @@ def page_of_bug(
     trace: TraceDocument,
     point_of_no_return: PointOfNoReturn | None = None,
 ) -> str:
-    """Return the page of a mutant; ``comparison`` is the replay with the rule in place."""
+    """Return the page of a mutant; ``comparison`` is the replay on the unmutated protocol."""
     traces = (
         TitledTrace(title=bug.number, document=trace),
         TitledTrace(title=f"with {bug.rule}", document=comparison.document, taken=comparison.taken),

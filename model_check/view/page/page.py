@@ -1,9 +1,9 @@
-"""A trace as one HTML file that needs no network, no server and no other file.
+"""A trace as a self-contained HTML file, which needs no network access and no server.
 
 The page is page.html with the style sheet, the scripts and the data inserted. The scripts are ES
-modules, so that Node can test them; here they are bundled into one script. The page's content
-security policy allows only that script and the style sheet, identified by their hashes, so the
-contents of a trace are displayed but never executed.
+modules, so that they can be tested under Node.js; here they are bundled into one script. The page's
+content security policy allows only that script and the style sheet, identified by their hashes, so
+the contents of a trace are displayed but never executed.
 
 The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
 
@@ -135,7 +135,7 @@ def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = 
 
 
 def page_of(trace: TraceDocument, point_of_no_return: PointOfNoReturn | None = None) -> str:
-    """Return the page of one trace, titled by its model."""
+    """Return the page of one trace, with the name of its model as the title."""
     return page(
         page_data(
             [TitledTrace(title=trace.model.name, document=trace)],
@@ -182,7 +182,7 @@ def _dependency_order(name: str, visited: set[str]) -> Iterator[str]:
 
 
 def _as_function(name: str) -> str:
-    """Wrap a module in a function that returns its exports: its other names stay local."""
+    """Wrap a module in a function that returns its exports, so that other names stay local."""
     source = read_asset(name)
     exports = ", ".join(EXPORT.findall(source))
     body = EXPORT.sub(lambda match: match[0].removeprefix("export "), source)

@@ -1,9 +1,10 @@
 """Baselines: snapshot tests of the size of a state space.
 
 A change to a protocol usually changes its state space, even if every property still holds. A
-baseline file records the counts of each search together with its claim: the model's bounds and
-properties. Any difference fails the check until the baseline is updated. Only exhaustive searches
-are recorded. For a sweep, these are the exhausted configurations, which later runs repeat.
+baseline file records the counts of each search together with the search's *claim*, which consists
+of the model's bounds and properties. Any difference fails the check until the baseline is updated.
+Only exhaustive searches are recorded. For a sweep, these are the exhausted configurations, which
+later runs repeat.
 """
 
 import json
@@ -36,7 +37,7 @@ class Entry(msgspec.Struct, frozen=True):
 
 
 class Baseline(msgspec.Struct, frozen=True):
-    """The file: an entry for each model and its options, such as "paxos --nodes 3"."""
+    """A baseline file; entries are keyed by a model with its options, such as "paxos --nodes 3"."""
 
     format: Literal["paxiom baseline"]
     version: int
@@ -48,7 +49,7 @@ def require_usable(path: Path, name: str, *, update: bool) -> None:
     entries = _read(path)
     if not update and name not in entries:
         hint = f"it has {', '.join(entries)}" if entries else "it has none"
-        raise ReportError(f"{path} has no counts of {name}; {hint}. To add them: {UPDATE}")
+        raise ReportError(f"{path} has no counts of {name}; {hint}. To add them, use {UPDATE}")
 
 
 def configurations(path: Path, name: str) -> list[str]:
@@ -70,7 +71,7 @@ def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Cas
             diff.append(
                 f"The baseline is from paxiom {plain(old.paxiom)}, which may count differently."
             )
-        diff.append(f"If this is intended: {UPDATE}")
+        diff.append(f"If this is intended, use {UPDATE}")
     return Case(
         name="baseline",
         outcome=CaseOutcome.FAILED if diff and not update else CaseOutcome.PASSED,
@@ -106,7 +107,10 @@ def _entry(result: ResultRecord) -> Entry:
 
 
 def _differences(old: Entry, new: Entry) -> list[str]:
-    """Diff two entries, ignoring local states if either comes from the reference explorer."""
+    """Diff two entries. The local-state count is ignored if either entry has a count of 0.
+
+    The reference explorer does not count local states.
+    """
     if 0 in (old.found.get("local_states"), new.found.get("local_states")):
         old.found["local_states"] = new.found.get("local_states")
     before, after = (
@@ -141,7 +145,7 @@ def _read(path: Path) -> dict[str, Entry]:
     if baseline.version != VERSION:
         raise ReportError(
             f"{path} has baseline format version {baseline.version}, not {VERSION}, and was left "
-            f"unchanged. Delete it and record the counts again: {UPDATE}"
+            f"unchanged. Delete it and record the counts again with {UPDATE}"
         )
     return baseline.models
 
@@ -165,7 +169,7 @@ def _locked(path: Path) -> Iterator[Path]:
 
     lock = path.with_name(f".{path.name}.lock")
     try:
-        path.parent.stat()  # the lock would create a missing directory
+        path.parent.stat()  # fail if the directory is missing; SoftFileLock would create it
         with SoftFileLock(lock, timeout=60):
             yield path
     except Timeout:

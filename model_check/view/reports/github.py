@@ -2,8 +2,9 @@
 
 Annotations are workflow commands on standard error, one per line:
 ``::error file=F,line=N,title=T::MESSAGE``. They are escaped as in actions/toolkit
-(packages/core/src/command.ts). A workflow step may have ten annotations of each kind, each
-truncated at 4,096 characters (actions/runner, ExecutionContext.cs). Its summary may take 1 MiB.
+(packages/core/src/command.ts). A workflow step may have at most ten annotations of each kind, and
+each is truncated at 4,096 characters (actions/runner, ExecutionContext.cs). The summary of a step
+is limited to 1 MiB.
 """
 
 import re
@@ -77,8 +78,8 @@ def _escaped(text: str, escapes: dict[str, str]) -> str:
 def summary(suites: Sequence[Suite], max_bytes: int = SUMMARY_MAX) -> str:
     """Return a Markdown summary of at most ``max_bytes``.
 
-    Counterexamples are omitted if they do not fit; if the rest does not fit, the result is empty.
-    GitHub drops a step's whole summary if it exceeds the size limit.
+    GitHub drops a step's whole summary if it exceeds the size limit. So counterexamples are omitted
+    if they do not fit, and if the summary is still too large, the result is empty.
     """
     for with_details in (True, False):
         text = "".join(

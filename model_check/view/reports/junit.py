@@ -1,4 +1,4 @@
-"""Suites as a JUnit file, in the dialect of Jenkins: junit-10.xsd of its xunit plugin.
+"""Test suites as JUnit XML, following the schema of Jenkins's xunit plugin (junit-10.xsd).
 
 A case with the outcome UNKNOWN is reported as an error, so that no dashboard counts it as passed.
 Non-printable characters, including those that XML forbids, are escaped.
@@ -19,7 +19,7 @@ COUNT_ATTRIBUTES = {
 
 
 def junit(suites: Sequence[Suite]) -> bytes:
-    """Write suites as XML."""
+    """Return the suites as a JUnit XML document."""
     root = ET.Element("testsuites", name="paxiom")
     for suite in suites:
         _add_suite(root, suite)

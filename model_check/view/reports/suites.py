@@ -1,7 +1,7 @@
 """Results as test suites, the form that CI systems expect.
 
-Each property of a search, proof obligation of a spec, or link of a refinement chain is one test
-case. :mod:`.junit` and :mod:`.github` write the suites.
+There is one test case for each property in a search, each proof obligation of a spec, and each link
+of a refinement chain. :mod:`.junit` and :mod:`.github` write the suites.
 """
 
 from collections.abc import Iterator, Mapping
@@ -70,7 +70,7 @@ class Suite:
         return tuple(case for case in self.cases if case.outcome is outcome)
 
     def strict(self) -> "Suite":
-        """Add a case that fails if there is any warning."""
+        """Return this suite with an additional case, which fails if there is any warning."""
         case = Case(
             name="no warnings",
             outcome=CaseOutcome.FAILED if self.warnings else CaseOutcome.PASSED,

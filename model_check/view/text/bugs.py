@@ -53,7 +53,7 @@ def zoo_lines(zoo: ZooRecord, width: int) -> Iterator[Text]:
             for number, text in entries:
                 yield from hang(f"  {number:<{digits}}  ", text, width)
             yield Text()
-    yield from hang("", "paxiom bugs NUMBER shows a mutant's shortest counterexample.", width)
+    yield from hang("", "`paxiom bugs NUMBER` shows a mutant's shortest counterexample.", width)
 
 
 def _summary(bug: BugRecord) -> str:
@@ -92,9 +92,8 @@ def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
 
 def why_lines(name: str, rule: Rule, width: int) -> Iterator[Text]:
     """Show a rule, and the mutants that remove it."""
-    yield Text.assemble(
-        (f"{name}.{rule.name}", HEAD), f"  {rule.location}"
-    )  # never wrapped: a path
+    # This line is not wrapped, because wrapping could split the file path.
+    yield Text.assemble((f"{name}.{rule.name}", HEAD), f"  {rule.location}")
     yield from rule_text(rule.text, "  ", width)
     yield Text()
     for each in rule.survivors:
@@ -140,7 +139,7 @@ def counterexample_lines(
     width: int,
     view: View,
 ) -> Iterator[Text]:
-    """Show a trace, where it diverges with the rule in place, and its point of no return."""
+    """Show a trace, its first divergence on the unmutated protocol, and its point of no return."""
     yield from trace_lines(trace, width, replace(view, rule=False))
     yield Text()
     yield from divergence_lines("With the rule in place", trace, comparison, width)

@@ -89,7 +89,7 @@ def _proofs(spec: SpecProofs) -> Iterator[Row]:
         in_epr = sum(not each.cycle for each in spec.proofs)
         yield "decidable", f"{in_epr} of {count(spec.obligations, 'obligation')} in EPR"
         possible = sum(each.possible is True for each in spec.checks)
-        checks = f"{possible} of {len(spec.checks)} checks that the proofs are not vacuous"
+        checks = f"{possible} of {len(spec.checks)} vacuity checks passed"
         yield "vacuity", checks
 
 

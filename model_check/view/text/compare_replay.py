@@ -10,7 +10,7 @@ from paxiom.model_check.traces.format import StepRecord, TraceDocument
 from paxiom.model_check.view.text.layout import hang
 from paxiom.model_check.view.text.trace import headline
 
-DIFFERENCES_MAX = 3  # listed per step
+DIFFERENCES_MAX = 3  # the maximum number of differences to list for a step
 
 
 def divergence_lines(
@@ -30,7 +30,8 @@ def divergence_lines(
 
 
 def _difference(step: StepRecord, replayed: StepRecord | None) -> Text:
-    # A delivery with a fault may be disabled only because the effects before the fault changed.
+    # If a delivery is disabled, the node ignores the message. That does not follow if a fault
+    # interrupted the delivery: the step is also disabled if the effects before the fault changed.
     if replayed is None and step.event.get("$") == "Deliver" and not step.fault:
         source = "itself" if step.source == step.node else short(step.source)
         text = f"{plain(step.node)} ignores {short(step.message)} from {source}"

@@ -71,7 +71,7 @@ class Lanes:
         return self.width - self.digits - 2 - len(self._idle()) - len(INDENT)
 
     def heading(self) -> Iterator[Text]:
-        """Yield the names of the lanes, and their first row."""
+        """Yield a row with the node names, then the first row of the lanes."""
         line = Text(" " * (self.digits + 2))
         for name in self.names:
             line.append(name[: self.spacing - 1].ljust(self.spacing), "bold cyan")

@@ -24,7 +24,7 @@ Row = tuple[Text | str, Text | str]  # a label and its text
 
 
 def width_of(console: Console) -> int:
-    """Return the width to fill; piped output does not depend on the terminal."""
+    """Return the line width. For piped output, it does not depend on the size of the terminal."""
     columns = os.environ.get("COLUMNS", "")
     piped = int(columns) if columns.isdecimal() else WIDTH_PIPED
     width = console.width if console.is_terminal else piped
@@ -45,14 +45,14 @@ def hang(head: Text | str, body: Text | str, width: int) -> Iterator[Text]:
 
 
 def row(label: Text | str, body: Text | str, width: int, column: int = COLUMN) -> Iterator[Text]:
-    """Write a label and its text; strings are escaped."""
+    """Render a label and its text; if ``body`` is a string, escape its control characters."""
     head = Text("  ") + (Text(label, DIM) if isinstance(label, str) else label)
     head.pad_right(max(column + 2 - head.cell_len, 2))
     return hang(head, plain(body) if isinstance(body, str) else body, width)
 
 
 def rows(pairs: Iterable[Row], width: int) -> Iterator[Text]:
-    """Write labels in one column and their texts in another."""
+    """Render labels in one column and their texts in another."""
     pairs = list(pairs)
     column = max([COLUMN, *(Text(str(label)).cell_len + 2 for label, _ in pairs)])
     for label, body in pairs:

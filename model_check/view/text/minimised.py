@@ -50,7 +50,7 @@ def _format_attempt(attempt: Attempt) -> str:
 
 def _verdict(shrinker: Shrinker) -> str:
     if not shrinker.attempts:
-        return "Only the trace was shortened: specify the options to lower with --only."
+        return "Only the trace was shortened. Use --only to specify which options to lower."
     if shrinker.is_minimal:
         return "Lowering any bound listed above hides the violation (searched exhaustively)."
     return "Smaller bounds may reproduce it too: some searches were incomplete."

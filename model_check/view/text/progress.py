@@ -13,7 +13,7 @@ from rich.text import Text
 from paxiom.model_check.explore.progress import CounterFactory, ProgressCallback, SearchProgress
 from paxiom.model_check.view.text.layout import count, duration, rate, size
 
-PLAIN_SECONDS = 10.0  # between two lines when standard error is not a terminal
+PLAIN_SECONDS = 10.0  # the interval between progress lines if standard error is not a terminal
 RATE_SNAPSHOTS = 20  # the rate is averaged over this many snapshots, about three seconds
 
 PHASES = {
@@ -44,7 +44,7 @@ class ProgressLine:
         self.recent.append((now, total))
 
     def text(self) -> str:
-        """Return the line."""
+        """Return the progress line for the latest snapshot."""
         last, elapsed = self.last, duration(self.clock() - self.started_at)
         if last.phase in PHASES:
             return f"{PHASES[last.phase]}  {elapsed}"

@@ -18,9 +18,9 @@ from paxiom.model_check.view.text.layout import BAD, DIM, HEAD, count, duration,
 PROVED = Text.assemble(("PROVED", "bold green"), "  ")
 ASSUMED = (
     "Assumed: the axioms; induction over steps, which is done outside the solver; the solver and "
-    "our translation to it."
+    "our SMT encoding."
 )
-ASSUMED_OF_QUORUMS = "Assumed: the solver and our translation to it."
+ASSUMED_OF_QUORUMS = "Assumed: the solver and our SMT encoding."
 UNREACHABLE = (
     "Possibly unreachable: this is a counterexample to induction, whose pre-state need only "
     "satisfy the axioms and invariants. Either the protocol is wrong or an invariant is missing."
@@ -128,7 +128,7 @@ def _details(spec: SpecProofs, width: int) -> Iterator[Text]:
 
 
 def failure_lines(proof: ProofRecord, width: int) -> Iterator[Text]:
-    """Render why an obligation is not proved, if it is not."""
+    """Explain why an obligation was not proved; yield nothing if it was."""
     if proof.verdict is ProofVerdict.PROVED:
         if not proof.holds:
             yield from row("cvc5", f"reports {proof.cross_check} for {proof.name}", width)
@@ -166,7 +166,7 @@ def _omission(omission: OmissionRecord, width: int) -> Iterator[Text]:
 
 
 def quorums_lines(quorums: QuorumProofs, width: int, *, details: bool) -> Iterator[Text]:
-    """Render totals and failed theorems; with ``details``, every theorem."""
+    """Render the totals and the failed theorems; with ``details``, render every theorem."""
     theorems = quorums.theorems
     agreed = sum(each.cross_check is ProofVerdict.PROVED for each in theorems)
     cells = (

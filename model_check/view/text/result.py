@@ -1,7 +1,7 @@
 """What ``paxiom check`` prints.
 
-In order: the verdict, warnings, the model's bounds and assumptions, each property, action coverage,
-search statistics, and the trace.
+The sections are, in order: the verdict, warnings, the model's bounds and assumptions, the
+properties, action coverage, search statistics, and the trace.
 """
 
 from collections.abc import Iterator
@@ -129,7 +129,8 @@ def checked(result: ResultRecord) -> Iterator[Row]:
     """Describe the model that was searched."""
     model = result.model
     yield from (("scope", line) for line in model.scope)
-    if not model.scope or len(model.nodes) > 1:  # otherwise one node models the entire system
+    # If a single node models the entire system, there is no network or fault model to describe.
+    if not model.scope or len(model.nodes) > 1:
         yield from _environment(result)
     yield from model.assumptions.items()
 

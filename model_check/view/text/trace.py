@@ -27,7 +27,8 @@ from paxiom.model_check.view.text.lanes import UNICODE, Glyphs, Lanes
 from paxiom.model_check.view.text.layout import count, hang, packed, rows
 from paxiom.spec.property import Kind
 
-ABBREVIATION_THRESHOLD = 40  # characters; a longer old value shows only its class name
+# If a change replaces a value longer than this many characters, only its class name is shown.
+ABBREVIATION_THRESHOLD = 40
 NODE_STYLE = "bold cyan"
 BAD = "bold red"
 DIM = "dim"
@@ -199,7 +200,7 @@ def _omitted(numbers: list[int]) -> Text:
 def _step_lines(
     step: StepRecord, causal_step: CausalStep, analysis: CausalAnalysis, width: int
 ) -> Iterator[Text]:
-    """Describe a step, its changes, and its messages that are not delivered exactly once."""
+    """Describe a step and its changes; list the sent messages that do not arrive exactly once."""
     sent = analysis.messages[causal_step.received - 1].sent[0] if causal_step.received else 0
     is_delayed = sent not in (0, causal_step.number - 1) and not step.untrusted
     yield headline(step, sent if is_delayed else None)
@@ -382,7 +383,7 @@ def _explanation(
     width: int,
     view: View,
 ) -> Iterator[Text]:
-    """Explain the violation, falling back on the values that the property read."""
+    """Explain the violation; if there is no explanation, show the values that the property read."""
     yield from hang("", _violation_heading(document, prop), width)
     for description in analysis.why:
         yield from hang("  ", plain(description), width)

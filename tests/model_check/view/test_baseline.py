@@ -221,7 +221,7 @@ def test_a_damaged_baseline_is_rejected_and_left_unchanged(
         (("--update-baseline",), "--baseline FILE"),
         (("--baseline", "nowhere/counts.json", "--update-baseline"), "cannot write"),
         (("--baseline", "."), "cannot read"),
-        (("--baseline", "counts.json"), "it has none. To add them: --update-baseline"),
+        (("--baseline", "counts.json"), "it has none. To add them, use --update-baseline"),
     ],
 )
 def test_a_baseline_that_cannot_be_used_is_rejected(
