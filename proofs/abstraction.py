@@ -1,6 +1,6 @@
-"""Proof obligations of a refinement between specs: for the initial state and for each action.
+"""Proof obligations of a refinement between specs: one for the initial state, and one per action.
 
-Invariants may be assumed, since they are proved separately.
+The invariants of the concrete spec may be assumed, since they are proved separately.
 """
 
 from collections.abc import Iterator

@@ -1,11 +1,11 @@
-"""Which guards, axioms and invariants the proofs need: omit each in turn and re-prove.
+"""Find which guards, axioms and invariants the proofs need, by omitting each in turn.
 
 A proof counts as broken only if there is a counterexample; an ``unknown`` result does not count. A
 guard that no proof needs may still be part of the protocol: a spec lists such guards in
 ``unneeded``, and the audit fails if the list is wrong. Axioms and invariants that no proof needs
 are reported, and are not an error.
 
-Only proofs that use the omitted formula, according to Z3's unsat core, are tried again.
+After a formula is omitted, only the proofs whose unsat core contains that formula are repeated.
 """
 
 from collections.abc import Iterator
@@ -24,7 +24,7 @@ class Omission:
     """A formula that was omitted, and whether a proof breaks."""
 
     kind: str  # guard, axiom, safety or invariant
-    name: str  # "cast[1]" or the name of a formula
+    name: str  # the name of the formula; for a guard, its action and index, as in "cast[1]"
     formula: str
     source: str  # the formula's label in Obligation.sources
     unneeded: bool = False  # whether the spec lists it as unneeded
@@ -80,7 +80,7 @@ def _omissions(system: System) -> Iterator[Omission]:
 def _check_without(
     system: System, obligation: Obligation, source: str, limits: SolverLimits
 ) -> SatResult:
-    """Check whether an obligation has a counterexample without one of its assumptions."""
+    """Check whether an obligation has a counterexample without the assumption ``source``."""
     sources = zip(obligation.sources, obligation.given, strict=True)
     given = (formula for name, formula in sources if name != source)
     return possible(system, (*given, ~obligation.goal), obligation.parameters, limits)

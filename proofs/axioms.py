@@ -2,8 +2,8 @@
 
 There are two conditions. First, the formula must be the theorem's conclusion, which does not depend
 on the size of the model. Second, the model's interpretation of the symbols must satisfy the
-theorem's hypotheses, which is checked in the model's scope. The axiom then holds at every size at
-which the hypotheses do.
+theorem's hypotheses. This second condition is checked only in the model's finite scope. The axiom
+then holds at every size at which the hypotheses hold.
 """
 
 from collections import defaultdict
@@ -50,7 +50,7 @@ from paxiom.spec.logic.system import total_order
 
 
 def order_mismatch(axiom: Formula, scope: Scope) -> str | None:
-    """Return None if ``axiom`` follows from the order axioms of ``scope``, or else an error."""
+    """Return an error message unless ``axiom`` follows from the order axioms of ``scope``."""
     if satisfiable(scope.system, (*_order_axioms(scope), ~axiom)).answer is SatResult.UNSAT:
         return None
     return "it does not follow from the axioms of total orders and their least elements"
@@ -101,7 +101,7 @@ class _Intersection(NamedTuple):
 
 
 def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | None:
-    """Return None if ``axiom`` instantiates ``theorem`` in ``scope``, or else an error message."""
+    """Return an error message unless ``axiom`` instantiates ``theorem`` in ``scope``."""
     claim = _intersection(axiom)
     matches = list(_matches(claim, theorem)) if claim else []
     if not claim or not matches:
@@ -121,7 +121,7 @@ def quorum_mismatch(axiom: Formula, theorem: Statement, scope: Scope) -> str | N
 def _intersection(formula: Formula) -> _Intersection | None:
     """Parse a quorum intersection axiom; return None if ``formula`` has another form.
 
-    It must not use equality or an order, because those could constrain the size of a sort.
+    The axiom must not use equality or an order, because those could constrain the size of a sort.
     """
     variables: Terms = ()
     premise = conjunction()
@@ -212,11 +212,12 @@ def _satisfied(
 ) -> bool:
     """Whether the ``hypotheses`` can hold in all ``cases`` at once.
 
-    The solver chooses the theorem's free numbers, sets and weights.
+    The solver chooses the theorem's integer parameters, its remaining sets, and the weights.
 
     The theorem is applied to a subset of the ``size`` nodes, the voters. A node must be a voter if
     adding or removing it can turn a quorum into a non-quorum. ``any_voters`` lifts this
-    requirement; it is set when the cases are the quorums of one configuration.
+    requirement; it is set when the cases are the quorums of one cluster configuration, which may
+    exclude some nodes.
     """
     context = z3.Context()
     voters = [z3.Bool(f"voter {node}", context) for node in range(size)]
@@ -259,7 +260,7 @@ def _satisfied(
 
 
 def _contains(nodes: Nodes, node: int, case: Case, context: z3.Context) -> Any:
-    """Return membership as a Z3 formula; the solver chooses the sets that ``case`` omits."""
+    """Return "``node`` is in ``nodes``" as a Z3 formula; sets not in ``case`` are unconstrained."""
     match nodes:
         case NamedSet(name) if name in case:
             return z3.BoolVal(node in case[name], context)

@@ -1,7 +1,7 @@
 """Counterexamples to induction (CTIs): a state, a step from it, and the violated formula.
 
-The state satisfies the axioms and the inductive formulas but need not be reachable. So either the
-protocol is wrong or the inductive formulas are too weak.
+The state satisfies the axioms and the inductive formulas (the safety properties and invariants),
+but it need not be reachable. So either the protocol is wrong or those formulas are too weak.
 """
 
 from collections.abc import Iterator
@@ -54,7 +54,7 @@ class Counterexample:
 def counterexample(
     system: System, obligation: Obligation, limits: SolverLimits = LIMITS
 ) -> Counterexample | None:
-    """Find a smallest counterexample and confirm it by evaluation; None if Z3 finds none."""
+    """Return a smallest counterexample, confirmed by evaluation, or None if Z3 finds none."""
     formulas = (*obligation.given, ~obligation.goal)
     structure = smallest(system, formulas, obligation.parameters, limits=limits)
     if structure is None:
@@ -70,7 +70,7 @@ def counterexample(
 
 
 def scope_of(system: System, structure: Structure) -> Scope:
-    """Return the structure that Z3 found as a scope of the spec."""
+    """Convert a structure that Z3 found to a scope (a finite instance) of the spec."""
     return Scope(system, structure.sizes, structure.rigid, structure.functions)
 
 
@@ -78,7 +78,7 @@ def scope_of(system: System, structure: Structure) -> Scope:
 
 
 def assignment(variables: Terms, row: Row) -> str:
-    """Describe the values of variables: n = node0, r = round1."""
+    """Format the values of variables, as in "n = node0, r = round1"."""
     pairs = zip(variables, row, strict=True)
     return ", ".join(f"{each.name} = {element(type(each), at)}" for each, at in pairs)
 
@@ -114,7 +114,7 @@ def state_atoms(scope: Scope, state: State) -> dict[str, list[str]]:
 
 
 def changes(scope: Scope, before: State, after: State) -> Iterator[str]:
-    """Yield what a step adds (+) and removes (-)."""
+    """Yield the tuples that a step adds (+) and removes (-)."""
     old, new = state_atoms(scope, before), state_atoms(scope, after)
     for name, current in new.items():
         yield from (f"- {atom}" for atom in old[name] if atom not in current)

@@ -15,8 +15,8 @@ from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, check_sat, ne
 from paxiom.spec.logic.formulas import And, Formula
 from paxiom.spec.logic.system import System
 
-# cvc5 strategies to try in turn, with resource limits. Each strategy is about twenty times faster
-# than the other on some obligations, so small limits come first.
+# The cvc5 strategies to try in turn, with their resource limits. Each of the two strategies is
+# about twenty times faster than the other on some obligations, so both get a small limit first.
 STRATEGIES = (
     ("enum-inst", 30_000),
     ("finite-model-find", 300_000),
@@ -36,7 +36,7 @@ def require_cvc5() -> None:
         import cvc5  # noqa: F401, PLC0415 - an optional dependency
     except ImportError as error:
         raise Cvc5MissingError(
-            "cvc5, the second solver, is not installed: pip install 'paxiom[cvc5]'"
+            "cvc5, the second solver, is not installed: run `pip install 'paxiom[cvc5]'`"
         ) from error
 
 
@@ -57,7 +57,7 @@ def unsat_core(
     lowering = Lowering(system)
     constants = lowering.constants(obligation.parameters)
     solver = new_solver(lowering, limits)
-    solver.set("unsat_core", True)  # noqa: FBT003 - name and value
+    solver.set("unsat_core", True)  # noqa: FBT003 - Z3 takes a name and a value
     parts = {
         f"given!{number}": part
         for number, part in enumerate(

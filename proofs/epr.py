@@ -1,9 +1,9 @@
 """Check that an obligation is in EPR, a decidable fragment with the finite model property.
 
-An obligation is proved by showing its assumptions and negated goal unsatisfiable. In the quantifier
-alternation graph of these formulas, a formula "for all a: A there is a b: B" or a function from A
-to B gives an edge from sort A to sort B. If the graph is acyclic, the obligation is in (extended)
-EPR.
+An obligation is proved by showing that its assumptions and its negated goal are together
+unsatisfiable. The quantifier alternation graph of these formulas has an edge from sort A to sort B
+for each alternation "∀ a: A. ∃ b: B" and for each function from A to B. If the graph is acyclic,
+the obligation is in (extended) EPR, the effectively propositional fragment of first-order logic.
 
 An existential variable depends only on the universal variables that occur free in its formula,
 since only those variables are arguments of its Skolem function. Specs should therefore push
@@ -35,7 +35,8 @@ class Edge:
         return f"{self.source} → {self.target} ({self.because})"
 
 
-Dependence = Mapping[Sort, frozenset[type[Sort]]]  # variable -> sorts of universal variables
+# Maps each variable to the sorts of the universally quantified variables that it depends on.
+Dependence = Mapping[Sort, frozenset[type[Sort]]]
 
 
 def alternations(system: System, obligation: Obligation) -> "nx.DiGraph[str]":
@@ -53,7 +54,7 @@ def alternations(system: System, obligation: Obligation) -> "nx.DiGraph[str]":
 
 
 def cycle(system: System, obligation: Obligation) -> tuple[Edge, ...]:
-    """Return a shortest cycle; an obligation in EPR has none."""
+    """Return a shortest cycle of the quantifier alternation graph, or () if there is none."""
     graph = alternations(system, obligation)
     cycles = [
         nx.shortest_path(graph, target, source)

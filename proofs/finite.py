@@ -1,7 +1,8 @@
 """Minimal finite models of formulas, for readable counterexamples.
 
 The size of each sort is minimized first, then the total number of tuples. Models found by Z3 are
-converted to :mod:`paxiom.spec.logic.structure`, where they can be evaluated without Z3.
+converted to the representation of :mod:`paxiom.spec.logic.structure`, so that formulas can be
+evaluated in them without Z3.
 """
 
 from collections.abc import Iterable, Mapping
@@ -47,9 +48,10 @@ def smallest(
     elements: int = MAX_ELEMENTS,
     minimize_tuples: bool = True,
 ) -> Structure | None:
-    """Find a model with at most ``elements`` elements per sort; minimal unless Z3 gives up.
+    """Find a model with at most ``elements`` elements per sort, or return None.
 
-    ``minimize_tuples`` also minimizes the number of tuples.
+    The sizes of the sorts are minimal unless Z3 gives up. With ``minimize_tuples``, the number of
+    tuples is minimized too.
     """
     finder = _ModelFinder(system, formulas, parameters, limits, elements)
     sizes = finder.smallest_sizes()
@@ -137,7 +139,7 @@ class _ModelFinder:
             self.solver.add(z3.ForAll([variable], is_element))
 
     def fix_sizes(self, sizes: Sizes) -> None:
-        """Make the elements distinct, and number those of each ordered sort in ascending order."""
+        """Constrain the elements of each sort to be distinct and, if it is ordered, ascending."""
         self.at_most(sizes)
         for sort, size in sizes.items():
             elements = self.elements[sort][:size]

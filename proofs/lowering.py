@@ -1,7 +1,7 @@
 """Translation of formulas to Z3.
 
-Bound variables are named by their depth, so that the same formula always gives the same text, and
-the solver behaves the same.
+Bound variables are named by their nesting depth, so that a formula always translates to the same
+text, which makes the solver's behaviour reproducible.
 """
 
 from typing import Any
@@ -48,7 +48,7 @@ class Lowering:
         return {id(v): z3.Const(f"{v.name}!", self.sorts[type(v)]) for v in variables}
 
     def lower(self, formula: Formula, bindings: dict[int, Any] | None = None) -> z3.BoolRef:
-        """Translate ``formula``, with constants for its free variables."""
+        """Translate ``formula``; ``bindings`` supplies a Z3 constant for each free variable."""
         return self._formula(formula, bindings or {}, 0)
 
     def _term(self, term: Sort, bindings: dict[int, Any]) -> Any:
@@ -88,5 +88,5 @@ class Lowering:
 
 
 def _escaped(name: str) -> str:
-    """Avoid the keywords of SMT-LIB, such as ``match`` and ``exists``."""
+    """Append an underscore, so that no name is an SMT-LIB keyword such as ``match``."""
     return f"{name}_"

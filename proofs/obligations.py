@@ -1,8 +1,9 @@
 """Proof obligations: each inductive formula holds initially, and every action preserves it.
 
-By induction over the steps, all inductive formulas then hold in every reachable state, for sorts of
-any size. The solver does not check this induction argument itself. The safety properties are among
-the inductive formulas.
+The *inductive formulas* of a spec are its safety properties and its invariants; their conjunction
+is the inductive invariant. If all obligations hold, then by induction over the steps these formulas
+hold in every reachable state, for sorts of any size. The solver does not check this induction
+argument itself.
 """
 
 from collections.abc import Iterator, Mapping
@@ -14,9 +15,9 @@ from paxiom.spec.logic.system import Action, System
 
 @dataclass(frozen=True, eq=False)
 class Obligation:
-    """``goal`` follows from ``given``, for all values of ``parameters``."""
+    """The claim that ``goal`` follows from ``given``, for all values of ``parameters``."""
 
-    name: str  # "initially: agreement" or "cast: agreement"
+    name: str  # such as "initially: agreement" or "cast: agreement"
     given: tuple[Formula, ...]
     goal: Formula
     parameters: Terms = ()

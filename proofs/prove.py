@@ -1,4 +1,4 @@
-"""Proofs that the inductive formulas of a spec hold in every reachable state, for any size.
+"""Proofs that a spec's safety properties and invariants always hold, for sorts of any size.
 
 Only ``unsat`` counts as a proof. If Z3 returns ``unknown``, small structures are searched for a
 counterexample.
@@ -33,7 +33,8 @@ class Proof:
     seconds: float
     resources: int  # units of Z3's rlimit
     reason: str = ""  # why the outcome is unknown
-    cycle: tuple[Edge, ...] = ()  # in the quantifier alternation graph; empty if in EPR
+    # A cycle in the quantifier alternation graph; empty if the obligation is in EPR.
+    cycle: tuple[Edge, ...] = ()
     counterexample: Counterexample | None = None
     cross_check: SatResult | None = None  # cvc5's result, if it was used
     seeds: int = 0  # number of additional seeds with which the proof succeeded
@@ -58,7 +59,7 @@ class Options:
 
 
 def prove_all(system: System, options: Options | None = None) -> Iterator[Proof]:
-    """Prove all obligations, in the order of the spec."""
+    """Try to prove all obligations, and yield the results in the order of the spec."""
     options = options or Options()
     yield from in_parallel(
         lambda each: prove(system, each, options), tuple(obligations(system)), options.workers

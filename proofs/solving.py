@@ -1,4 +1,4 @@
-"""Calls to Z3, limited by its deterministic resource count instead of time.
+"""Calls to Z3, bounded by its deterministic resource limit instead of a timeout.
 
 Each call uses its own context, so that results do not depend on other calls, and threads can solve
 in parallel.
@@ -52,7 +52,7 @@ class SolverResult:
 
 
 LIMITS = SolverLimits()
-_active: set[Any] = set()  # active contexts, for Ctrl-C
+_active: set[Any] = set()  # the contexts that are solving now, which Ctrl-C must interrupt
 
 
 def new_solver(lowering: Lowering, limits: SolverLimits) -> Any:
@@ -60,7 +60,7 @@ def new_solver(lowering: Lowering, limits: SolverLimits) -> Any:
     solver = z3.Solver(ctx=lowering.context)
     solver.set("rlimit", limits.resources)
     solver.set("random_seed", limits.seed)
-    solver.set("ctrl_c", False)  # noqa: FBT003 - name and value
+    solver.set("ctrl_c", False)  # noqa: FBT003 - Z3 takes a name and a value
     return solver
 
 
@@ -84,7 +84,7 @@ def satisfiable(
     parameters: Terms = (),
     limits: SolverLimits = LIMITS,
 ) -> SolverResult:
-    """Check whether formulas are satisfiable, for any number of elements."""
+    """Check whether formulas are satisfiable in some structure, of any size."""
     lowering = Lowering(system)
     constants = lowering.constants(parameters)
     solver = new_solver(lowering, limits)
@@ -113,7 +113,10 @@ def in_parallel(
 
 
 def _stop(futures: list[Future[Any]]) -> None:
-    """Cancel waiting tasks, and interrupt running ones repeatedly: they may call Z3 again."""
+    """Cancel the waiting tasks, and interrupt the running ones until they finish.
+
+    A single interrupt is not enough, because a task may call Z3 again.
+    """
     for future in futures:
         future.cancel()
     while not all(future.done() for future in futures):

@@ -1,11 +1,12 @@
-"""Checks that the proofs are not vacuous: inconsistent assumptions imply everything.
+"""Vacuity checks, which guard against proofs that succeed only from inconsistent assumptions.
 
 The axioms must be consistent with the initial state and with the inductive formulas. Each action
 must be able to change the state, and each safety property must be falsifiable.
 
-An action may be enabled only in unreachable states, so a spec also has scenarios. A scenario is a
-sequence of actions and a goal; the solver finds parameters with which the actions lead from an
-initial state to the goal, and the resulting trace is confirmed by executing it.
+An action could pass these checks and still be enabled in no reachable state, so a spec also has
+scenarios. A scenario consists of a sequence of actions and a goal. The solver finds parameters with
+which the actions lead from an initial state to the goal, and the resulting trace is confirmed by
+executing it.
 """
 
 from collections.abc import Iterator
@@ -24,7 +25,7 @@ from paxiom.spec.logic.system import Action, Scenario, System, closed
 
 @dataclass(frozen=True, eq=False)
 class ScenarioTrace:
-    """Steps from the initial state of ``scope``: actions with their parameters."""
+    """A trace from the initial state of ``scope``; each step is an action and its arguments."""
 
     scope: Scope
     steps: tuple[tuple[str, Row], ...]
@@ -139,11 +140,11 @@ class _Unrolled:
         self.parameters: list[Terms] = []
 
     def current(self, formula: Formula) -> Formula:
-        """Translate a formula to the state after the steps so far."""
+        """Rewrite a formula so that it refers to the state after the steps taken so far."""
         return rewritten(formula, names=self.names)
 
     def take(self, action: Action) -> None:
-        """Add a step."""
+        """Extend the unrolling by one step of ``action``."""
         count = len(self.parameters) + 1
         step_parameters = tuple(type(each)(f"{each.name}@{count}") for each in action.parameters)
         substitution: dict[Sort, Sort] = dict(zip(action.parameters, step_parameters, strict=True))

@@ -1,8 +1,8 @@
 """The language of statements about quorums.
 
-A statement is about sets of nodes (``A & B``, ``A - F``), their sizes and weights, and natural
-numbers such as f; its hypotheses and goals are linear inequalities over the sizes, weights and
-numbers. This module evaluates statements on concrete finite sets;
+A statement is about sets of nodes (``A & B``, ``A - F``), their sizes and weights, and
+natural-number parameters such as f. Its hypotheses and goals are linear inequalities over the
+sizes, weights and parameters. This module evaluates statements on concrete finite sets;
 :mod:`paxiom.proofs.quorum.solving` proves them for every size.
 """
 
@@ -79,7 +79,7 @@ class Combined(Nodes):
 def members(
     nodes: Nodes, sets: Mapping[str, frozenset[Element]], all_nodes: frozenset[Element]
 ) -> frozenset[Element]:
-    """Evaluate a set, given the named sets."""
+    """Evaluate a set expression, given the members of the named sets."""
     match nodes:
         case NamedSet(name):
             return sets[name]
@@ -92,7 +92,7 @@ def members(
 
 
 def names_in(nodes: Nodes) -> Iterator[str]:
-    """Yield the named sets, possibly more than once."""
+    """Yield the names of the sets in a set expression, possibly more than once."""
     match nodes:
         case NamedSet(name):
             yield name
@@ -116,12 +116,12 @@ class Measure:
         return "n" if self.nodes == AllNodes() else f"|{self.nodes}|"
 
 
-Atom = Measure | str  # a string names a natural number
+Atom = Measure | str  # a string is the name of a natural-number parameter
 
 
 @dataclass(frozen=True)
 class Amount:
-    """A linear combination of measures and numbers, plus a constant."""
+    """A linear combination of measures and parameters, plus a constant."""
 
     terms: tuple[tuple[Atom, int], ...] = ()
     constant: int = 0
@@ -169,7 +169,7 @@ N: Final = AllNodes().size
 
 
 def number(name: str) -> Amount:
-    """Return a named natural number."""
+    """Return the natural-number parameter called ``name``."""
     return Amount(((name, 1),))
 
 
@@ -198,7 +198,7 @@ class Comparison:
         return f"{self.left} {self.sign} {self.right}"
 
 
-Hypothesis = tuple[Comparison, ...]  # one condition, possibly on several sets
+Hypothesis = tuple[Comparison, ...]  # a single condition, with one inequality per constrained set
 
 
 @dataclass(frozen=True)
@@ -219,20 +219,20 @@ class Statement:
 
     @property
     def atoms(self) -> tuple[Atom, ...]:
-        """The distinct measures and numbers."""
+        """The distinct measures and parameters that occur in the statement."""
         comparisons = (*self.given, *self.goals, *self.nontrivial)
         amounts = (amount for each in comparisons for amount in (each.left, each.right))
         return tuple(dict.fromkeys(atom for amount in amounts for atom, _ in amount.terms))
 
     @property
     def sets(self) -> tuple[str, ...]:
-        """The named sets."""
+        """The names of the sets that occur in the statement."""
         measured = (each.nodes for each in self.atoms if isinstance(each, Measure))
         return tuple(sorted({name for nodes in measured for name in names_in(nodes)}))
 
     @property
     def numbers(self) -> tuple[str, ...]:
-        """The named numbers."""
+        """The names of the parameters that occur in the statement."""
         return tuple(sorted(each for each in self.atoms if isinstance(each, str)))
 
     @property
@@ -259,7 +259,7 @@ def format_conjunction(comparisons: tuple[Comparison, ...]) -> str:
 
 @dataclass(frozen=True)
 class Instance:
-    """Finite sets of the nodes 1 to n."""
+    """Concrete values for the sets, parameters and weights of a statement, over nodes 1 to n."""
 
     n: int
     sets: Mapping[str, frozenset[int]]
@@ -267,7 +267,7 @@ class Instance:
     weights: Mapping[int, int] = field(default_factory=dict)
 
     def measure(self, atom: Atom) -> int:
-        """Evaluate a number, a size or a weight."""
+        """Evaluate a parameter, a size or a weight."""
         if isinstance(atom, str):
             return self.numbers[atom]
         nodes = members(atom.nodes, self.sets, frozenset(range(1, self.n + 1)))

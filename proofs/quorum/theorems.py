@@ -43,7 +43,7 @@ def at_least(least: Amount, *sets: Nodes) -> Hypothesis:
 
 
 def majorities(of: Nodes, *sets: Nodes) -> Hypothesis:
-    """Each of these sets has more than half of the nodes in ``of``."""
+    """Each of ``sets`` contains more than half of the nodes in ``of``."""
     return tuple(2 * _within(each, of).size > of.size for each in sets)
 
 
@@ -52,13 +52,13 @@ def _within(one: Nodes, other: Nodes) -> Nodes:
 
 
 def nonempty(*sets: Nodes) -> tuple[Comparison, ...]:
-    """Each of these sets is nonempty."""
+    """Each of ``sets`` is nonempty."""
     return tuple(each.size >= 1 for each in sets)
 
 
 ALL: Final = AllNodes()
 THREE: Final = Amount((), 3)
-POSITIVE_F: Final = (f >= 1,)  # so that counterexamples have faults
+POSITIVE_F: Final = (f >= 1,)  # excludes counterexamples in which no fault is allowed
 BOTH_NODE_KINDS: Final = nonempty(WITNESSES, ALL - WITNESSES)
 AT_MOST_F_FAULTY: Final = (F.size <= f,)
 CRASH: Final = (N >= 2 * f + 1,)
@@ -85,7 +85,7 @@ _CRASH = (
     ),
     Statement(
         "crash availability",
-        "Of n ≥ 2f+1 nodes, those left after f failures are a majority.",
+        "If f of n ≥ 2f+1 nodes fail, the remaining nodes form a majority.",
         (CRASH, AT_MOST_F_FAULTY),
         majorities(ALL, ALL - F),
         MAJORITY,
@@ -100,7 +100,7 @@ _CRASH = (
     ),
     Statement(
         "overlap",
-        "Two sets of at least R and W of n nodes share at least R + W - n.",
+        "Among n nodes, sets of sizes at least R and at least W share at least R + W - n nodes.",
         (at_least(R, A), at_least(W, B)),
         ((A & B).size >= R + W - N,),
         GIFFORD,
@@ -127,7 +127,7 @@ _CRASH = (
 _BYZANTINE = (
     Statement(
         "Byzantine overlap",
-        "Of 3f+1 nodes, any two sets of 2f+1 share f+1.",
+        "Among 3f+1 nodes, any two sets of 2f+1 nodes share at least f+1 nodes.",
         (BYZANTINE_AT_MOST, at_least(2 * f + 1, A, B)),
         at_least(f + 1, A & B),
         PBFT,
@@ -135,7 +135,7 @@ _BYZANTINE = (
     ),
     Statement(
         "Byzantine quorums share an honest node",
-        "Of 3f+1 nodes, any two sets of 2f+1 share a node that is not among the f faulty.",
+        "Of 3f+1 nodes, any two sets of 2f+1 share a node that is not faulty.",
         (BYZANTINE_AT_MOST, AT_MOST_F_FAULTY, at_least(2 * f + 1, A, B)),
         SHARE_HONEST_NODE,
         PBFT,
@@ -159,7 +159,7 @@ _BYZANTINE = (
     ),
     Statement(
         "Byzantine availability",
-        "Of n ≥ 3f+1 nodes, those not faulty are a quorum of q = ⌈(n+f+1)/2⌉.",
+        "Of n ≥ 3f+1 nodes, the honest ones form a quorum of size q = ⌈(n+f+1)/2⌉.",
         (BYZANTINE, AT_MOST_F_FAULTY, (2 * q <= N + f + 2,)),
         at_least(q, ALL - F),
         MALKHI_REITER,
@@ -167,7 +167,7 @@ _BYZANTINE = (
     ),
     Statement(
         "f+1 have an honest node",
-        "Of any f+1 nodes, one is not faulty.",
+        "Of any f+1 nodes, at least one is not faulty.",
         (AT_MOST_F_FAULTY, at_least(f + 1, A)),
         nonempty(A - F),
         PBFT,
@@ -194,7 +194,7 @@ _FAST = (
     ),
     Statement(
         "fast Byzantine quorums",
-        "Of 5f+1 nodes, any two sets of 4f+1 share 2f+1 that are not faulty.",
+        "Of 5f+1 nodes, any two sets of 4f+1 share at least 2f+1 honest nodes.",
         ((N <= 5 * f + 1,), AT_MOST_F_FAULTY, at_least(4 * f + 1, A, B)),
         at_least(2 * f + 1, (A & B) - F),
         FAB,
@@ -205,7 +205,7 @@ _FAST = (
 _CHANGE = (
     Statement(
         "joint consensus",
-        "A majority of both the old and the new nodes intersects each majority of either.",
+        "A joint quorum intersects every majority of the old nodes and of the new nodes.",
         (majorities(OLD, A, B), majorities(NEW, A, C)),
         nonempty(A & B, A & C),
         f"{RAFT}.3",

@@ -1,4 +1,4 @@
-"""Protocols as transition systems; paxiom.proofs proves them for any number of nodes."""
+"""Protocols as transition systems; ``paxiom.proofs`` proves them safe for any number of nodes."""
 
 from collections.abc import Mapping
 

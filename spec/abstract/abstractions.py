@@ -1,4 +1,4 @@
-"""Refinements: which specs implement consensus or a replicated log.
+"""Refinement mappings from the protocol specs to consensus or to a replicated log.
 
 The first step that decides a value maps to the abstract action ``choose``. Deciding the same value
 again, in another round or at another node, is a stuttering step.
@@ -87,7 +87,7 @@ def log_applied(raft: Raft) -> Abstraction:
 
 
 def log_committed(views: ViewChange) -> Abstraction:
-    """A value is chosen at an index if it is in the committed prefix of some view's log there.
+    """A value is chosen at an index if some view's log has it there, in its committed prefix.
 
     Entries are committed in order, so each commit chooses at most one value.
     """

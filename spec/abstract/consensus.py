@@ -1,4 +1,4 @@
-"""Consensus and replicated logs: what the other specs implement.
+"""Consensus and replicated logs: the specs that the other specs refine.
 
 There are no nodes and no messages, only values.
 
@@ -31,7 +31,7 @@ class Consensus(Spec):
 
     @action
     def choose(self, v: Value) -> Action:
-        """Choose a proposed value, once."""
+        """Choose a proposed value, if no value has been chosen yet."""
         return when(self.proposed(v), forall(Value, lambda w: ~self.chosen(w))).then(
             self.chosen.add(v)
         )
@@ -58,7 +58,7 @@ class ReplicatedLog(Spec):
 
     @action
     def choose(self, i: Index, v: Value) -> Action:
-        """Choose a command for an index, once."""
+        """Choose a command for an index, if none has been chosen there yet."""
         return when(forall(Value, lambda w: ~self.chosen(i, w))).then(self.chosen.add(i, v))
 
     @safety

@@ -1,16 +1,17 @@
-"""HotStuff, the basic protocol: any number of nodes, views and blocks; some nodes are Byzantine.
+"""Basic HotStuff, for any number of nodes, views and blocks; some nodes are Byzantine.
 
-Models the votes of honest nodes in the three phases. As in :mod:`paxiom.spec.abstract.pbft`,
-Byzantine nodes may send anything to anyone, so a certificate requires votes only from the honest
-members of a quorum. Leaders may be Byzantine, so their messages are not recorded either: a node may
-vote for any block that is safe, and two nodes may vote for different blocks.
+The spec models the votes of honest nodes in the three phases. As in
+:mod:`paxiom.spec.abstract.pbft`, Byzantine nodes may send anything to anyone, so their votes are
+not recorded, and a certificate requires votes only from the honest members of a quorum. Leaders may
+be Byzantine, so their messages are not recorded either: a node may vote for any block that is safe,
+and two nodes may vote for different blocks.
 
 All blocks exist from the start, with neither parent nor child; each may be given a parent once.
 The blocks therefore form a forest by construction, and no axiom is needed.
 
-Not modelled: signatures and hashes (certificates and parents cannot be forged), commands, which
-node is leader, NEW-VIEW messages and timeouts (a node leaves a view when it votes for a proposal in
-a higher one), crashes (honest nodes forget nothing).
+Not modelled: signatures and hashes (certificates and parents cannot be forged); commands; the
+choice of leaders; NEW-VIEW messages and timeouts (a node leaves a view when it votes for a proposal
+in a higher one); crashes (honest nodes forget nothing).
 
 Source: Yin, Malkhi, Reiter, Golan Gueta, Abraham, "HotStuff: BFT consensus in the lens of
 blockchain", arXiv 1803.05069 (HS), section 4. The invariants are our own;
@@ -42,11 +43,11 @@ class View(Ordered):
 
 
 class Block(Sort):
-    """A node of the tree in HS: commands and the hash of the parent."""
+    """A block, which HS calls a node of the tree: commands and the hash of the parent."""
 
 
 class Quorum(Sort):
-    """n-f of n = 3f+1 replicas, or any family of sets that satisfies the intersection axiom."""
+    """A set of n-f out of n = 3f+1 replicas; the proof uses only the intersection axiom."""
 
 
 class HotStuff(Spec):
@@ -64,7 +65,8 @@ class HotStuff(Spec):
 
     extends: Relation[Block, Block]  # the first block equals or descends from the second
 
-    left: Relation[Node, View]  # this and the following relations cover honest nodes only
+    # The next four relations record only honest nodes.
+    left: Relation[Node, View]  # the node has voted for a proposal in a higher view
     prepare: Relation[Node, View, Block]
     precommit: Relation[Node, View, Block]
     commit: Relation[Node, View, Block]  # the sender is locked on the block
@@ -73,7 +75,7 @@ class HotStuff(Spec):
 
     @axiom(because="all but f share an honest node")
     def quorums_share_an_honest_node(self, p: Quorum, q: Quorum) -> Formula:
-        """Of n = 3f+1 nodes, any two sets of n-f share f+1, of which at most f are Byzantine."""
+        """Any two quorums share at least f+1 nodes, and so at least one honest node."""
         return exists(Node, lambda n: self.honest(n) & self.member(n, p) & self.member(n, q))
 
     def initial(self) -> tuple[Update, ...]:
@@ -98,7 +100,7 @@ class HotStuff(Spec):
 
     @action
     def send_prepare(self, n: Node, w: View, b: Block, v: View, c: Block, q: Quorum) -> Action:
-        """Vote for a proposal, one per view, if it is safe (HS Algorithm 2, prepare phase)."""
+        """Vote for a safe proposal, at most once per view (HS Algorithm 2, prepare phase)."""
         return when(
             self.honest(n),
             ~self.left(n, w),
@@ -143,7 +145,7 @@ class HotStuff(Spec):
 
     @safety
     def agreement(self, u: View, w: View, b: Block, x: Block) -> Formula:
-        """Any two blocks decided are on one branch."""
+        """Any two decided blocks are on the same branch."""
         return implies(
             self.decision(u, b) & self.decision(w, x), self.extends(b, x) | self.extends(x, b)
         )
@@ -206,7 +208,7 @@ class HotStuff(Spec):
         *("send_commit", "send_commit", "decide"),
     )
     def decides_in_two_views(self, u: View, w: View, b: Block, x: Block) -> Formula:
-        """A block is decided, and in a later view one that extends it."""
+        """A block is decided, and a block that extends it is decided in a later view."""
         return (
             self.quorums_have_two_honest_nodes()
             & (u < w)

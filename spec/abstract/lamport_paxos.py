@@ -1,11 +1,11 @@
-"""Paxos with votes in promises, step by step as in Lamport's TLA+ module Paxos.
+"""Paxos in which promises carry votes, following Lamport's TLA+ module Paxos action by action.
 
-In :mod:`~paxiom.spec.abstract.paxos`, proposers read the votes themselves. Here they only see what
-promises report: the highest vote of each acceptor at the time of its promise. The proof shows that
-this is enough. The states correspond one to one to those of the TLA+ module: a ballot number such
-as maxBal is represented by the set of all rounds up to that number, and maxVBal and maxVal are the
-acceptor's highest vote. As in the TLA+ module, there are no learners; a value is chosen if a quorum
-has voted for it.
+In :mod:`~paxiom.spec.abstract.paxos`, proposers read the votes themselves. Here they see only what
+the promises report: the highest vote of each acceptor at the time of its promise. The proof shows
+that this is enough. The states are in one-to-one correspondence with those of the TLA+ module: a
+ballot number such as maxBal is represented by the set of all rounds up to that number, and maxVBal
+and maxVal are the round and value of the acceptor's highest vote. As in the TLA+ module, there are
+no learners; a value is chosen if a quorum has voted for it in one round.
 
 Sources: Lamport, the TLA+ modules Paxos and Voting (github.com/tlaplus/Examples,
 specifications/Paxos); the invariants follow Padon, Losa, Sagiv, Shoham, "Paxos Made EPR", OOPSLA
@@ -170,7 +170,7 @@ class LamportPaxos(Spec):
         *("prepare", "report", "report", "propose", "cast", "cast"),
     )
     def chosen_in_two_rounds(self, p: Quorum, q: Quorum, r: Round, s: Round, v: Value) -> Formula:
-        """A value is chosen in two rounds; every quorum has at least two acceptors."""
+        """A value is chosen in two rounds, in an instance whose quorums have at least two nodes."""
         nontrivial_quorums = forall(
             Quorum, Node, lambda p, n: exists(Node, lambda m: self.member(m, p) & (m != n))
         )

@@ -1,7 +1,7 @@
-"""Flexible Multi-Paxos: a log in which Paxos decides each index.
+"""Flexible Multi-Paxos: a log in which an instance of Paxos decides each entry.
 
-A round is prepared and promised once for all indexes, while phase 2 runs for each index. So once a
-quorum has promised its round, a proposer continues with phase 2 alone. As in
+Phase 1 runs once per round and covers all indexes, while phase 2 runs separately for each index. So
+once a quorum has promised a proposer's round, the proposer needs to run only phase 2. As in
 :mod:`~paxiom.spec.abstract.paxos`, promises carry no votes: the proposer reads the votes from
 ``vote``. Not modelled: the choice of a proposer and of its next index, and the execution of
 commands.
@@ -18,7 +18,7 @@ from paxiom.spec.logic.system import Action, action, invariant, reachable, safet
 
 
 class FlexibleMultiPaxos(PaxosBase):
-    """Multi-Paxos with its own quorums for each phase; classically they are the same."""
+    """Multi-Paxos with separate quorums for the two phases; classically they are the same."""
 
     proposal: Relation[Index, Round, Value]  # 2a
     vote: Relation[Node, Index, Round, Value]  # 2b
@@ -102,6 +102,9 @@ class FlexibleMultiPaxos(PaxosBase):
         *("propose", "cast", "cast", "decide"),
     )
     def two_indexes_in_one_round(self, i: Index, j: Index, r: Round, v: Value, w: Value) -> Formula:
-        """One round decides two indexes after a single phase 1; quorums have two or more nodes."""
+        """Two indexes are decided in one round, after a single phase 1.
+
+        The instance must be one in which every quorum has at least two nodes.
+        """
         both_decided = self.decision(i, r, v) & self.decision(j, r, w)
         return self.quorums_have_two_nodes() & (i != j) & (v != w) & both_decided

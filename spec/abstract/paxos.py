@@ -1,9 +1,11 @@
-"""Flexible Paxos: one value, any number of nodes, rounds and values.
+"""Single-decree Flexible Paxos, for any number of nodes, rounds and values.
 
-Models the protocol of "Paxos Made Simple" (PMS). Ballots are rounds. Messages are relations that
-only grow, so they may be lost, duplicated and reordered. A node has ``left`` a round once it has
-promised a higher one. Promises carry no votes; the proposer reads the votes directly from ``vote``.
-This is sound because a node's votes in a round cannot change once it has left that round.
+The spec models the protocol of "Paxos Made Simple" (PMS). Ballots are called rounds. Sent messages
+are recorded in relations that only grow, so a message may be lost, duplicated or reordered. A node
+has ``left`` a round once it has promised a higher one. Promises carry no votes; the proposer reads
+the votes directly from ``vote``. This is sound because a node's votes in a round cannot change once
+it has left that round.
+
 :mod:`~paxiom.spec.abstract.lamport_paxos` shows that the votes carried by promises suffice. Not
 modelled: learners' messages, retransmission and the choice of proposers.
 
@@ -61,7 +63,7 @@ class PaxosBase(Spec):
 
     promises: Rigid[Node, Phase1]  # the node is a member of the phase 1 quorum
     votes: Rigid[Node, Phase2]  # the node is a member of the phase 2 quorum
-    none: Round  # a sentinel: the round of the highest vote, if there is no vote
+    none: Round  # a sentinel that stands in for the round of the highest vote if there is no vote
 
     prepared: Relation[Round]  # 1a
     promised: Relation[Node, Round]  # 1b
@@ -79,7 +81,7 @@ class PaxosBase(Spec):
 
     @action
     def promise(self, n: Node, r: Round) -> Action:
-        """Phase 1b: leave all lower rounds."""
+        """Phase 1b: promise round ``r``, and so leave all lower rounds."""
         return when(r != self.none, self.prepared(r), ~self.left(n, r)).then(
             self.promised.add(n, r),
             self.left.add_where(lambda m, lower: (m == n) & (lower < r)),
@@ -99,7 +101,7 @@ class PaxosBase(Spec):
 
 
 class FlexiblePaxos(PaxosBase):
-    """Paxos with its own quorums for each phase; in classic Paxos they are the same."""
+    """Paxos with separate quorums for the two phases; in classic Paxos they are the same."""
 
     proposal: Relation[Round, Value]  # 2a
     vote: Relation[Node, Round, Value]  # 2b
@@ -178,6 +180,6 @@ class FlexiblePaxos(PaxosBase):
         *("prepare", "promise", "promise", "propose", "cast", "cast", "decide"),
     )
     def two_decisions(self, r: Round, s: Round, v: Value) -> Formula:
-        """Two rounds decide; every quorum has at least two nodes."""
+        """A value is decided in two rounds, in an instance whose quorums have two or more nodes."""
         both_decided = self.decision(r, v) & self.decision(s, v)
         return self.quorums_have_two_nodes() & (r < s) & both_decided

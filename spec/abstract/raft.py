@@ -16,7 +16,8 @@ class Raft(RaftProtocol):
 
     # Guards that the safety proof does not need. A vote in a term that the voter has left is
     # harmless: the voter's log is still checked. A leader already has every entry that it could
-    # receive in its own term. An entry may be applied from any log if the leader has that entry.
+    # receive in its own term. A server could safely apply a committed entry that is in the leader's
+    # log even if its own log lacked that entry.
     unneeded: ClassVar = {"grant": (0,), "store": (1,), "apply": (0,)}
 
     # --- safety
@@ -30,7 +31,7 @@ class Raft(RaftProtocol):
     def log_matching(
         self, n: Node, m: Node, i: Index, t: Term, v: Value, w: Value, j: Index, u: Term, x: Value
     ) -> Formula:
-        """Two logs with entries of one term at an index are identical up to that index."""
+        """If two logs have entries of the same term at an index, they are identical up to it."""
         same = iff(self.log(n, j, u, x), self.log(m, j, u, x))
         return implies(self.log(n, i, t, v) & self.log(m, i, t, w) & (j <= i), same)
 
@@ -46,7 +47,7 @@ class Raft(RaftProtocol):
     def state_machine_safety(
         self, n: Node, m: Node, t: Term, u: Term, i: Index, x: Term, v: Value, y: Term, w: Value
     ) -> Formula:
-        """If a server has applied an entry at an index, no other applies a different one there."""
+        """If a server has applied an entry at an index, no server applies a different one there."""
         both = self.applied(n, t, i, x, v) & self.applied(m, u, i, y, w)
         return implies(both, (x == y) & (v == w))
 

@@ -3,8 +3,9 @@
 The protocol and the sources are in :mod:`paxiom.spec.abstract.raft_membership_protocol`. The proof
 holds for any number of servers, terms, entries and changes.
 
-Call a log *passed* before term t if an entry beyond the log's end was committed in a term below t.
-The configuration of a passed log may be stale, so its quorums need not intersect the current ones.
+A log is *passed* before term t if some entry that is later than the log's last entry was committed
+in a term below t. The configuration of a passed log may be stale, so its quorums need not intersect
+the current ones. Two configurations are *adjacent* if a single change leads from one to the other.
 The proof has two key invariants:
 
 1. The configurations of two logs that were not passed are equal or adjacent, so their quorums
@@ -12,19 +13,20 @@ The proof has two key invariants:
    term before it reconfigures, so by then every log whose last entry has a lower term is passed.
 2. Every quorum of a passed log's configuration contains a server that acknowledged the entry which
    passed the log (``quorums of a passed log have a bound server``). That server is *bound*: its
-   log is more up-to-date, so it denies its vote.
+   log is more up-to-date, so it denies its vote to a candidate with the passed log.
 
-The names of the invariants use these terms too. A log is *newer* than another if it is more
-up-to-date in Raft's sense, and *older* if it is less so. Two logs *agree* on an entry if both
+Hence only a candidate that has every committed entry can win an election.
+
+The names of the invariants also use the following terms. A log is *newer* than another if it is
+more up-to-date in Raft's sense, and *older* if it is less so. Two logs *agree* on an entry if both
 contain it or neither does. The *electors* of a term and its *deposers* are the quorums in the ghost
 relations ``elected`` and ``deposed``; a term with deposers is *deposed*.
 
-Hence only a candidate with every committed entry can win. The proof is by induction over steps
-only. It needs no induction over the number of changes, unlike Honoré et al., "Adore: Atomic
-Distributed Objects with Certified Reconfiguration", PLDI 2022. Schultz, Dardik and Tripakis
-likewise prove that stale configurations are deactivated in MongoDB ("Formal Verification of a
-Distributed Dynamic Reconfiguration Protocol", CPP 2022). MongoDB keeps configurations outside the
-log, and their spec treats elections as atomic.
+The proof is by induction over steps only. It needs no induction over the number of changes, unlike
+the proof by Honoré et al., "Adore: Atomic Distributed Objects with Certified Reconfiguration", PLDI
+2022. Schultz, Dardik and Tripakis likewise prove that stale configurations are deactivated in
+MongoDB ("Formal Verification of a Distributed Dynamic Reconfiguration Protocol", CPP 2022). MongoDB
+keeps configurations outside the log, and their spec treats elections as atomic.
 """
 
 from typing import ClassVar
@@ -39,8 +41,9 @@ class RaftMembership(RaftMembershipLogs):
     """Raft with membership changes, its safety properties and invariants."""
 
     # Guards that the safety proof does not need. A vote in a term that the voter has left is
-    # harmless: the voter's log is still checked. A server with a quorum of votes may lead, even if
-    # it cannot commit. A committed entry may be applied from any log.
+    # harmless: the voter's log is still checked. A server with a quorum of votes could safely
+    # become leader of a term that it has left. A server could safely apply a committed entry even
+    # if its own log lacked that entry.
     unneeded: ClassVar = {"grant": (0,), "elect": (0,), "apply": (2, 3)}
 
     # --- safety
@@ -58,7 +61,7 @@ class RaftMembership(RaftMembershipLogs):
 
     @safety
     def state_machine_safety(self, n: Node, m: Node, d: Entry, e: Entry) -> Formula:
-        """All applied entries lie in one log, so no two have the same index."""
+        """All applied entries lie in one log, so no two different ones have the same index."""
         both = self.applied(n, d) & self.applied(m, e)
         return implies(both, self.contains(d, e) | self.contains(e, d))
 
@@ -205,7 +208,7 @@ class RaftMembership(RaftMembershipLogs):
     def passed_leader_has_a_bound_quorum(
         self, t: Term, end: Entry, a: Entry, m: Members, u: Term, e: Entry
     ) -> Formula:
-        """If a leader whose log was passed may reconfigure, one of its quorums is all bound."""
+        """If a leader with a passed log may reconfigure, it has a quorum of bound servers."""
         may_change = self.settled(e) & (self.term(e) == t) & (a <= e)
         bound = exists(
             Quorum,
@@ -323,7 +326,7 @@ class RaftMembership(RaftMembershipLogs):
         *("change", "store", "acknowledge", "commit", "apply"),
     )
     def a_server_joins(self, n: Node, new: Node, e: Entry, m: Members) -> Formula:
-        """A server is added, and every quorum then needs it."""
+        """A server is added, and every quorum of the new configuration contains it."""
         joined = self.members(e, m) & self.committed(e) & self.applied(new, e)
         return (
             (n != new)

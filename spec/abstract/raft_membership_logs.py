@@ -2,7 +2,8 @@
 
 The invariants about configurations are in :mod:`paxiom.spec.abstract.raft_membership`, which
 explains the proof and the terms *passed*, *newer* and *older*. An entry is *settled* if it is
-committed, directly or by a later entry, and *lost* if it can no longer be committed in its term.
+committed, either directly or indirectly through the commitment of a later entry. It is *lost* if it
+can no longer be committed in its own term.
 """
 
 from paxiom.spec.abstract.raft_membership_protocol import (
@@ -44,7 +45,7 @@ class RaftMembershipLogs(RaftMembershipProtocol):
 
     @invariant
     def campaigns_once_per_term(self, n: Node, t: Term, e: Entry, d: Entry) -> Formula:
-        """A server campaigns at most once per term, with a log from earlier terms."""
+        """A server campaigns at most once per term, and its last entry is of an earlier term."""
         return implies(
             self.campaigned(n, t, e) & self.campaigned(n, t, d),
             (d == e) & self.seen(n, t) & (self.term(e) < t) & self.exists_in_a_log(e),
@@ -125,7 +126,7 @@ class RaftMembershipLogs(RaftMembershipProtocol):
             (d == e) & self.exists_in_a_log(e) & self.seen(n, self.term(e)),
         )
 
-    # --- acknowledged entries: kept, or never committed in their term
+    # --- an acknowledged entry is either kept or never committed in its term
 
     @invariant
     def acks_are_cumulative(self, n: Node, e: Entry, d: Entry) -> Formula:
@@ -208,7 +209,7 @@ class RaftMembershipLogs(RaftMembershipProtocol):
     def passing_a_leader_passes_its_whole_term(
         self, t: Term, end: Entry, u: Term, e: Entry
     ) -> Formula:
-        """If the log of the leader of ``t`` is passed, so is every log that ends by term ``t``."""
+        """If the log of term ``t``'s leader is passed, so is every log with no later-term entry."""
         passed = self.term_end(t, end) & self.passed(end, u)
         return implies(passed & (self.term(e) <= t), self.passed(e, u) & (t < u))
 

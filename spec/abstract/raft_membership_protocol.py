@@ -1,18 +1,19 @@
 """Raft with membership changes: elections, replication and reconfiguration.
 
-Extends :mod:`~paxiom.spec.abstract.raft_protocol` with configuration entries, which take effect as
-soon as they are appended. A leader appends a configuration entry only after committing both the
-previous configuration entry and an entry of its own term. The quorums of consecutive configurations
-must intersect: a change adds or removes one server, or enters or leaves joint consensus.
+This spec extends :mod:`~paxiom.spec.abstract.raft_protocol` with configuration entries, which take
+effect as soon as they are appended. A leader appends a configuration entry only after committing
+both the previous configuration entry and an entry of its own term. The quorums of consecutive
+configurations must intersect, so a change either adds or removes one server, or enters or leaves
+joint consensus.
 
 An entry is identified by its term and index; its command matters only if it is a configuration.
-Entries are totally ordered, because logs are compared by their last entries. An entry determines
-the log that ends with it. This is the Log Matching property, which
-:mod:`~paxiom.spec.abstract.raft` proves without using quorum intersection.
+Entries are totally ordered by term and then by index, the order in which Raft compares the last
+entries of two logs. An entry determines the log that ends with it. This is the Log Matching
+property, which :mod:`~paxiom.spec.abstract.raft` proves without using quorum intersection.
 
-Messages are represented by their contents, so they may be lost, duplicated and reordered. Not
-modelled: which servers the leader replicates to; learners; when a removed server steps down;
-compaction; reads.
+There is no explicit network: an action reads the contents of a message from the sender's relations,
+so messages may be lost, duplicated and reordered. Not modelled: which servers the leader replicates
+to; learners; when a removed server steps down; compaction; reads.
 
 Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)",
 2014 (RAFT), section 6; Ongaro's thesis, 2014 (OD), section 4.1; Ongaro, "Bug in single-server
@@ -60,7 +61,7 @@ class RaftMembershipProtocol(Spec):
 
     member: Rigid[Node, Quorum]
     quorum_of: Rigid[Quorum, Members]
-    one_apart: Rigid[Members, Members]  # they differ by at most one server
+    one_apart: Rigid[Members, Members]  # the configurations differ by at most one server
     joint_of: Rigid[Members, Members]  # the first is a joint configuration that includes the second
     term: Function[Entry, Term]
     term_0: Term  # the initial term, without a leader
@@ -69,7 +70,7 @@ class RaftMembershipProtocol(Spec):
 
     seen: Relation[Node, Term]  # the server's term is this one or a later one
     left: Relation[Node, Term]  # the server's term is a later one
-    campaigned: Relation[Node, Term, Entry]  # requested votes, with this last entry
+    campaigned: Relation[Node, Term, Entry]  # the server requested votes, with this last entry
     vote: Relation[Node, Term, Node]
     leader: Relation[Node, Term]
     end: Relation[Node, Entry]  # the last entry of the server's log
@@ -78,17 +79,17 @@ class RaftMembershipProtocol(Spec):
     last_change: Relation[Entry, Entry]  # a log's last entry, and its latest configuration entry
     members: Relation[Entry, Members]  # the configuration that the entry sets
     acked: Relation[Node, Entry]  # the server acknowledged the entry in the entry's term
-    committed: Relation[Entry]  # directly, by the leader of its term
+    committed: Relation[Entry]  # the leader of the entry's term committed it directly
     applied: Relation[Node, Entry]
 
     # Ghost state, used only by the proof.
-    settled: Relation[Entry]  # committed, directly or by a later entry
+    settled: Relation[Entry]  # the entry is committed, directly or through a later entry
     passed: Relation[Entry, Term]  # a later entry was committed in a term below this one
     # The server acknowledged a later entry that was committed in a term below this one.
     bound: Relation[Node, Entry, Term]
-    # The quorum elected a leader of this or a later term, whose log ended in an earlier term.
+    # The quorum elected a leader of this or a later term, whose log ended in a term below this one.
     elected: Relation[Term, Quorum]
-    # The quorum elected a leader of a later term, whose log ended in this or an earlier term.
+    # The quorum elected a leader of a later term, whose log ended in this term or below it.
     deposed: Relation[Term, Quorum]
 
     @axiom(because="majorities intersect")
@@ -174,7 +175,7 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def campaign(self, n: Node, t: Term, e: Entry) -> Action:
-        """Start a term, vote for itself and request votes with its last entry (RAFT 5.2)."""
+        """The server starts a new term, votes for itself and requests votes (RAFT 5.2)."""
         return when(~self.seen(n, t), self.end(n, e)).then(
             *self.moves_to(n, t), self.campaigned.add(n, t, e), self.vote.add(n, t, n)
         )
@@ -192,7 +193,7 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def elect(self, n: Node, t: Term, e: Entry, a: Entry, m: Members, q: Quorum) -> Action:
-        """Become leader with the votes of a quorum of its latest configuration (RAFT 5.2, 6)."""
+        """Become leader with the votes of a quorum of the latest configuration (RAFT 5.2, 6)."""
         return when(
             ~self.left(n, t),
             ~self.leader(n, t),
@@ -216,7 +217,7 @@ class RaftMembershipProtocol(Spec):
         return (*leads, self.term_end(t, end), end < e, self.term(e) == t)
 
     def extend(self, n: Node, t: Term, end: Entry, e: Entry) -> tuple[Update, ...]:
-        """Append an entry to the leader's log; this counts as its acknowledgement (RAFT 5.3)."""
+        """Append an entry to the leader's log; the leader thereby acknowledges it (RAFT 5.3)."""
         return (
             self.contains.add_where(lambda x, d: (x == e) & ((d == e) | self.contains(end, d))),
             self.term_end.becomes(lambda u, x: either(u == t, x == e, self.term_end(u, x))),
@@ -284,7 +285,7 @@ class RaftMembershipProtocol(Spec):
 
     @action
     def apply(self, n: Node, e: Entry, k: Entry, own_end: Entry) -> Action:
-        """Apply a stored entry that is committed, directly or by a later one (RAFT 5.3)."""
+        """Apply a stored entry that is committed, directly or through a later one (RAFT 5.3)."""
         return when(
             self.committed(k), self.contains(k, e), self.end(n, own_end), self.contains(own_end, e)
         ).then(self.applied.add(n, e))
