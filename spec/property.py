@@ -1,8 +1,8 @@
 """Invariants, action properties and temporal properties.
 
-Properties do not read an implementation's state. They are predicates over *observations*, the part
-of each node's state that the model exposes, and over the *history*, a history variable that a
-monitor maintains.
+Properties do not read an implementation's state. They are predicates over *observations* and over
+the *history*. An observation is the part of a node's state that the model exposes. The history is a
+history variable that a monitor maintains.
 """
 
 from collections.abc import Callable, Hashable, Iterator
@@ -158,7 +158,7 @@ class Property:
     Calling a property evaluates its predicate.
 
     Attributes:
-        name: The name that results print.
+        name: The name under which the property appears in results.
         description: The property in one sentence.
         kind: The temporal operator.
         subject: What the predicate receives.
@@ -205,11 +205,11 @@ class Property:
 
 
 def truth(value: object) -> bool:
-    """Return ``value`` as a bool. Reject other types: a generator, for one, is always truthy."""
+    """Return ``value`` as a bool. Reject other types, such as generators, which are truthy."""
     if value is None:
         raise TypeError("None is neither true nor false; is a return statement missing?")
     kind = type(value).__name__
-    if kind not in {"bool", "bool_"}:  # the second is NumPy's
+    if kind not in {"bool", "bool_"}:  # bool_ is NumPy's Boolean type
         raise TypeError(
             f"a value of type {kind} is neither true nor false; is bool(), all() or any() missing?"
         )
@@ -386,7 +386,7 @@ def always_eventually(subject: Subject) -> Callable[[Callable[..., bool]], Prope
 
 
 def eventually_always(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
-    """Declare ``<>[]P``: in every fair behaviour, the predicate holds from some state on.
+    """Declare ``<>[]P``: in every fair behaviour, the predicate eventually holds forever.
 
     Args:
         subject: What the predicate receives.
@@ -445,8 +445,8 @@ def leads_to(
 def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
     """Declare ``AG EF P``: a state that satisfies the predicate is reachable from every state.
 
-    The path to that state may use only fair steps and client requests: no faults, message loss,
-    duplicates or Byzantine nodes.
+    The path to that state may use only fair steps and client requests. It may not use faults,
+    message loss, duplicate deliveries or steps of Byzantine nodes.
 
     Args:
         subject: What the predicate receives.
@@ -473,10 +473,11 @@ def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Propert
 
 
 def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
-    """Declare the valid terminal states, like Spin's end states. Any other is a deadlock.
+    """Declare the valid terminal states, like Spin's valid end states.
 
-    A state is terminal if no fair step and no client request changes it. Faults, message loss and
-    steps of Byzantine nodes are not subject to fairness, so they do not count.
+    A terminal state in which the predicate is false is a deadlock. A state is terminal if no fair
+    step and no client request changes it. Faults, message loss and steps of Byzantine nodes are not
+    subject to fairness, so they do not count.
 
     Args:
         subject: What the predicate receives.

@@ -1,20 +1,21 @@
 """Raft: leaders elected by votes, one log per term, entries committed by quorums.
 
-Models terms, which a server may learn of at any time and which never decrease; candidates, whose
-vote requests describe their last log entry; votes, one per term; leaders, which append to their
-logs and never overwrite entries; followers, which accept any number of entries at once if their log
-matches the leader's at the preceding index, and delete entries only on conflict; acknowledgements;
-a commit index per term; and the application of committed entries. Crashes are stuttering steps,
-because term, vote and log survive them.
+A server may learn of a higher term at any time, and its term never decreases. A candidate's vote
+request describes its last log entry, and each server votes at most once per term. A leader appends
+to its log and never overwrites an entry. A follower accepts any number of entries at once if its
+log matches the leader's at the preceding index, and it deletes entries only on a conflict. The spec
+also models acknowledgements, a commit index for each term, and the application of committed
+entries. Crashes are stuttering steps, because the term, the vote and the log survive them.
 
-Messages are represented by their contents. A vote request is ``campaigned``. An append request is a
-segment of ``term_log``, which only grows within its term, so an old request remains valid; the
-request's commit index is ``commit_index``. Messages may therefore be lost, duplicated and
+There is no explicit network: an action reads the contents of a message from the sender's relations.
+A RequestVote request is a tuple of ``campaigned``. An AppendEntries request is a segment of
+``term_log``, which only grows within its term, so an old request remains valid. The commit index in
+that request is read from ``commit_index``. Messages may therefore be lost, duplicated and
 reordered.
 
-Not modelled: rejections and ``nextIndex``, which only affect progress; that a leader's first entry
-is a no-op; that entries are applied in order and once; reads; membership changes; compaction. A
-server may remain candidate or leader after a crash.
+Not modelled: rejections and ``nextIndex``, which affect only liveness; the no-op that a new leader
+appends; the in-order, exactly-once application of entries; reads; membership changes; compaction.
+In this spec, a server may remain candidate or leader after a crash.
 
 Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)",
 2014 (RAFT); each action names its sections. The safety properties are four of the five in Figure 3;
@@ -65,11 +66,11 @@ class RaftProtocol(Spec):
 
     member: Rigid[Node, Quorum]
     term_0: Term  # the initial term, without a leader
-    index_0: Index  # before the first entry
+    index_0: Index  # the index before the first entry
 
     seen: Relation[Node, Term]  # the server's term is this one or a later one
     left: Relation[Node, Term]  # the server's term is a later one
-    campaigned: Relation[Node, Term, Index, Term]  # requested votes, with this last entry
+    campaigned: Relation[Node, Term, Index, Term]  # the server's RequestVote, with its last entry
     vote: Relation[Node, Term, Node]
     leader: Relation[Node, Term]
     log: Relation[Node, Index, Term, Value]
@@ -77,7 +78,8 @@ class RaftProtocol(Spec):
     filled: Relation[Term, Index]  # the indexes at which that log has an entry
     acked: Relation[Node, Term, Index]  # the server has acknowledged the entry
     commit_index: Relation[Term, Index]  # the commit index of the term's leader
-    applied: Relation[Node, Term, Index, Term, Value]  # node, term of the commit, index, entry
+    # The columns are the server, the term of the commit, the index, and the entry's term and value.
+    applied: Relation[Node, Term, Index, Term, Value]
 
     @axiom(because="majorities intersect")
     def quorums_intersect(self, p: Quorum, q: Quorum) -> Formula:
@@ -106,7 +108,7 @@ class RaftProtocol(Spec):
         )
 
     def ends_at(self, n: Node, i: Index, u: Term) -> Formula:
-        """The last entry of the server's log is at ``i``, of term ``u``."""
+        """The last entry of the server's log has index ``i`` and term ``u``."""
         is_empty = forall(Index, Term, Value, lambda j, x, v: ~self.log(n, j, x, v))
         last = exists(Value, lambda v: self.log(n, i, u, v)) & forall(
             Index, Term, Value, lambda j, x, v: implies(self.log(n, j, x, v), j <= i)
@@ -139,7 +141,7 @@ class RaftProtocol(Spec):
 
     @action
     def campaign(self, n: Node, t: Term, i: Index, u: Term) -> Action:
-        """Start a term, vote for itself and request votes with its last entry (RAFT 5.2)."""
+        """The server starts a new term, votes for itself and requests votes (RAFT 5.2)."""
         return when(~self.seen(n, t), self.ends_at(n, i, u)).then(
             *self.moves_to(n, t), self.campaigned.add(n, t, i, u), self.vote.add(n, t, n)
         )
@@ -162,7 +164,7 @@ class RaftProtocol(Spec):
 
     @action
     def elect(self, n: Node, t: Term, q: Quorum) -> Action:
-        """Become leader with a quorum of votes; its log becomes the term's log (RAFT 5.2)."""
+        """A server with a quorum of votes leads; its log becomes the term's log (RAFT 5.2)."""
 
         def has_entry_at(j: Index) -> Formula:
             return exists(Term, Value, lambda x, v: self.log(n, j, x, v))
@@ -183,7 +185,7 @@ class RaftProtocol(Spec):
 
     @action
     def append(self, n: Node, t: Term, i: Index, v: Value) -> Action:
-        """Leader: append an entry to the log; this counts as its acknowledgement (RAFT 5.3)."""
+        """Leader: append an entry to the log, and thereby acknowledge it (RAFT 5.3)."""
         return when(
             self.leader(n, t),
             ~self.left(n, t),

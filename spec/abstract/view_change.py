@@ -3,8 +3,8 @@
 A view (an epoch in Zab) has one primary and one log, to which only the primary appends. A replica
 joins a view by adopting the log with which the view started, and then acknowledges entries in
 order. An entry is committed once a quorum has acknowledged it in one view. A view starts once a
-quorum has left all lower views, and takes the most up-to-date log in that quorum: the longest log
-from the latest view in which any member had normal status.
+quorum has left all lower views. Its initial log is the most up-to-date log in that quorum: the
+longest log from the latest view in which any member had normal status.
 
 Messages are represented by the state that they report. A replica that has seen view ``v`` no longer
 joins or acknowledges anything in a lower view, so what it reported about lower views during the
@@ -12,9 +12,9 @@ view change stays true.
 
 Not modelled: crashes and VR's recovery without a disk (replicas forget nothing here); state
 transfer within a view; reconfiguration; how Zab finds the number and the leader of a new epoch
-(``primary`` assigns a primary to each view); that a Zab leader waits until a quorum has its history
-before it broadcasts, which safety does not require. All replicas learn of a commit at once;
-the delay with which backups really learn of it is irrelevant to safety.
+(``primary`` assigns a primary to each view). A Zab leader waits until a quorum has its history
+before it broadcasts; safety does not require this, so the spec omits it. All replicas learn of a
+commit at once; the delay with which backups really learn of it is irrelevant to safety.
 
 Sources: Liskov, Cowling, "Viewstamped Replication Revisited", MIT-CSAIL-TR-2012-021 (VRR), section
 4.1 normal operation, 4.2 view changes, cited by step number; Junqueira, Reed, Serafini, "Zab:
@@ -61,7 +61,7 @@ class View(Ordered):
 
 
 class Index(Ordered):
-    """A position in the log: VR's op-number, the counter in Zab's zxid."""
+    """A position in the log: the op-number in VR, or the counter of a zxid in Zab."""
 
 
 class Value(Sort):
@@ -75,14 +75,15 @@ class Quorum(Sort):
 class ViewChange(Spec):
     """A replicated log under a succession of views."""
 
-    # Guards that no proof of safety needs. A primary may append in a view that it has left: only
-    # nodes that have not left the view acknowledge the entry. Entries may be committed in any
-    # order, and without checking their values: safety covers the log up to a committed index.
+    # Guards that no proof of safety needs. A primary could safely append in a view that it has
+    # left, because only nodes that have not left the view acknowledge the entry. Entries could be
+    # committed in any order and without checking their values, because the safety property covers
+    # the whole log up to any committed index.
     unneeded: ClassVar = {"append": (1,), "commit": (1, 2)}
 
     member: Rigid[Node, Quorum]
     primary: Function[View, Node]
-    first: View  # the initial view, in which all replicas are normal
+    first: View  # the initial view, in which all replicas have normal status
 
     seen: Relation[Node, View]  # the replica's view is this one or a later one
     left: Relation[Node, View]  # the replica's view is a later one
@@ -104,7 +105,7 @@ class ViewChange(Spec):
         return self.first <= v
 
     def initial(self) -> tuple[Update, ...]:
-        """All replicas are normal in the first view, whose log is empty."""
+        """All replicas have normal status in the first view, whose log is empty."""
         return (
             self.started.becomes(lambda v: v == self.first),
             self.normal.becomes(lambda _, v: v == self.first),
@@ -151,7 +152,7 @@ class ViewChange(Spec):
         )
 
     def is_latest_normal_view(self, q: Quorum, v: View, latest: View) -> Formula:
-        """No member of ``q`` was normal in a view between ``latest`` and ``v``."""
+        """No member of ``q`` had normal status in a view between ``latest`` and ``v``."""
         return forall(
             Node,
             View,
@@ -277,7 +278,7 @@ class ViewChange(Spec):
 
     @invariant
     def view_has_quorum(self, v: View) -> Formula:
-        """A quorum has left the views below each started view, except the first."""
+        """For each started view other than the first, a quorum has left all lower views."""
         seen = exists(
             Quorum,
             lambda q: forall(Node, lambda n: implies(self.member(n, q), self.seen(n, v))),
@@ -309,7 +310,10 @@ class ViewChange(Spec):
         *("append", "acknowledge", "acknowledge", "commit", "commit"),
     )
     def commits_in_two_views(self, u: View, v: View, i: Index, j: Index) -> Formula:
-        """Two views commit, the later at a higher index; every quorum has at least two replicas."""
+        """Two views each commit an entry, and the later view does so at a higher index.
+
+        The instance must be one in which every quorum has at least two replicas.
+        """
         nontrivial_quorums = forall(
             Quorum,
             Node,

@@ -48,7 +48,7 @@ class Abstraction:
     def translate(
         self, formula: Formula, substitution: Mapping[Sort, Sort] | None = None
     ) -> Formula:
-        """Translate a formula on ``abstract`` into the concrete spec."""
+        """Translate a formula of ``abstract`` into the vocabulary of the concrete spec."""
         updates = {each.relation: each for each in self.relations}
         return rewritten(formula, terms=substitution, updates=updates, sorts=self.sorts)
 

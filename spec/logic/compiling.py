@@ -29,7 +29,7 @@ from paxiom.spec.logic.rewriting import free_variables
 Row = tuple[int, ...]
 Rows = frozenset[Row]
 Compiled = Callable[..., Any]
-Unbound = dict[int, Sort]  # variables that a loop has yet to bind, by identity
+Unbound = dict[int, Sort]  # the variables that no loop has bound yet, keyed by id()
 
 
 class Compiler:
@@ -52,7 +52,7 @@ class Compiler:
         return self._function(parameters, lambda: self._formula(formula))
 
     def rows(self, parameters: Terms, variables: Terms, formula: Formula) -> Compiled:
-        """Compile to a function that returns the values of ``variables`` that satisfy a formula."""
+        """Compile a formula to a function that returns the satisfying values of ``variables``."""
         return self._function(parameters, lambda: self._rows(variables, formula))
 
     def _function(self, parameters: Terms, body: Callable[[], str]) -> Compiled:
@@ -120,7 +120,7 @@ class Compiler:
         return " | ".join(sets) or "set()"
 
     def _loops(self, variables: Terms, parts: Sequence[Formula]) -> str:
-        """Loop over the values of ``variables`` that satisfy all ``parts``."""
+        """Return the code that loops over the values of ``variables`` satisfying all ``parts``."""
         code, remaining = " for _ in (0,)", list(parts)
         unbound: Unbound = {id(each): each for each in variables}
         while True:

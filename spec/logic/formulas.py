@@ -3,8 +3,8 @@
 A sort is a class, and its instances are the terms of that sort, so that a type checker catches a
 node passed in place of a round. Formulas are values, built with ``&``, ``|``, ``~``, ``==``,
 ``implies``, ``iff``, ``forall`` and ``exists``; ``and``, ``or``, ``not``, ``if`` and chained
-comparisons raise :class:`LogicError`. (No operator stands for implication: ``>>`` binds tighter
-than ``&``.)
+comparisons raise :class:`LogicError`. There is no operator for implication, because the obvious
+candidate, ``>>``, binds more tightly than ``&``.
 """
 
 from collections.abc import Callable
@@ -130,7 +130,7 @@ class Rigid(Symbol, Generic[*Ts]):
         sorts: The sorts of its arguments.
 
     Raises:
-        LogicError: If it is applied to terms of the wrong number or sorts.
+        LogicError: If it is applied to the wrong number of terms, or to terms of the wrong sorts.
 
     Example:
         >>> from paxiom.logic import Formula, Rigid, Sort
@@ -157,7 +157,7 @@ class Relation(Symbol, Generic[*Ts]):
         sorts: The sorts of its arguments.
 
     Raises:
-        LogicError: If it is applied to terms of the wrong number or sorts.
+        LogicError: If it is applied to the wrong number of terms, or to terms of the wrong sorts.
 
     Example:
         >>> from paxiom.logic import Relation, Sort, when
@@ -211,7 +211,7 @@ class Function(Generic[*Ts, R]):
         result: The sort of its result.
 
     Raises:
-        LogicError: If it is applied to terms of the wrong number or sorts.
+        LogicError: If it is applied to the wrong number of terms, or to terms of the wrong sorts.
 
     Example:
         >>> from paxiom.logic import Function, Sort
@@ -234,14 +234,17 @@ class Function(Generic[*Ts, R]):
 
 @dataclass(frozen=True, eq=False)
 class Update:
-    """A relation's new value: the ``variables`` tuples that satisfy ``body`` in the pre-state."""
+    """The new value of a relation.
+
+    Its tuples are the values of ``variables`` that satisfy ``body`` in the pre-state.
+    """
 
     relation: str
     variables: Terms
     body: "Formula"
 
 
-LE = ".le"  # suffix of the name of a sort's order
+LE = ".le"  # appended to the name of an ordered sort to name its order relation
 
 
 def order_of(sort: type[Sort]) -> Rigid[Sort, Sort]:

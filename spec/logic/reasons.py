@@ -43,7 +43,7 @@ class Reasons:
         )
 
     def of(self, formula: Formula, assignment: Assignment) -> tuple[Reason, ...]:
-        """Return why a formula is true or false.
+        """Return the reasons why a formula is true or false.
 
         A quantified formula with no single witness or counterexample, such as "no node voted", is
         its own reason.
@@ -53,7 +53,8 @@ class Reasons:
                 return self.of(body, assignment)
             case And(parts) | Or(parts):
                 values = [self.holds(part, assignment) for part in parts]
-                deciding = isinstance(formula, Or)  # one part with this value decides the result
+                # One true part makes a disjunction true; one false part makes a conjunction false.
+                deciding = isinstance(formula, Or)
                 if deciding in values:
                     candidates = (
                         self.of(p, assignment)

@@ -102,7 +102,7 @@ def rewritten(
     """Apply substitutions to the variables, relations, sorts and relation names of a formula.
 
     With the ``updates`` of an action, the result is the weakest precondition: it holds before the
-    action where ``formula`` holds after it. Bound variables are renamed to avoid capture.
+    action if and only if ``formula`` holds after it. Bound variables are renamed to avoid capture.
     """
     return _Rewriting(terms or {}, updates or {}, sorts or {}, names or {}).formula(formula)
 

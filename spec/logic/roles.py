@@ -24,7 +24,7 @@ class SpecType(type):
 
 
 def marked(role: str) -> Callable[[Method], Method]:
-    """Make the decorator of a role."""
+    """Return a decorator that marks a method as having ``role``."""
 
     def mark(method: Method) -> Method:
         if other := getattr(method, ROLE, None):

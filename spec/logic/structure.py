@@ -38,10 +38,10 @@ class FalseAxiomError(LogicError):
 class Scope:
     """A finite instance of a spec: the size of each sort, and the interpretation of rigid symbols.
 
-    ``rigid`` lists the tuples of each rigid relation except orders; ``functions`` maps each
-    function's arguments to its results; a constant has the single key ``()``. ``names`` lists what
-    the elements of each sort stand for in a model. Raises LogicError if a symbol is missing or
-    unknown.
+    ``rigid`` lists the tuples of each rigid relation except orders. ``functions`` maps each
+    function's arguments to its results; a constant has the single key ``()``. ``names`` lists, for
+    each sort, the values in the model that its elements stand for. The constructor raises
+    LogicError if a symbol is missing or unknown.
     """
 
     system: System
@@ -96,7 +96,7 @@ class Scope:
         return self.rows_where(update.variables, update.body, parameters)
 
     def rows_where(self, variables: Terms, formula: Formula, parameters: Terms = ()) -> Compiled:
-        """Compile to a function that returns the values of ``variables`` that satisfy a formula."""
+        """Compile a formula to a function that returns the satisfying values of ``variables``."""
         return self._compiler().rows(parameters, variables, formula)
 
     def _compiler(self) -> Compiler:
@@ -105,7 +105,7 @@ class Scope:
 
 
 class GroundAction:
-    """An action in a scope."""
+    """An action, compiled for a finite scope."""
 
     def __init__(self, scope: Scope, action: Action) -> None:
         self.action = action
@@ -119,7 +119,7 @@ class GroundAction:
         ]
 
     def rows_enabled(self, state: State) -> list[Row]:
-        """Return the parameters for which all guards hold."""
+        """Return the parameter values for which all guards hold."""
         return sorted(self._enabled(state))
 
     def apply(self, state: State, row: Row) -> State:

@@ -117,7 +117,7 @@ def when(*guards: Formula) -> Action:
 
 @dataclass(frozen=True, eq=False)
 class Scenario:
-    """A reachability claim: these actions in order, with some parameters, lead to ``goal``."""
+    """The claim that the actions ``steps``, in order and with some arguments, lead to ``goal``."""
 
     steps: tuple[str, ...]
     goal: Formula
@@ -132,18 +132,19 @@ class System:
     sorts: tuple[type[Sort], ...]
     relations: Mapping[str, Relation[Any]]
     rigid: Mapping[str, Rigid[Any]]  # includes the order relation of each ordered sort
-    functions: Mapping[str, Function[Any]]  # constants take no arguments
+    functions: Mapping[str, Function[Any]]  # a constant is a function without arguments
     axioms: Mapping[str, Formula]
     initial: Mapping[str, Update]  # the initial value of every relation
     actions: Mapping[str, Action]
     safety: Mapping[str, Formula]
-    invariants: Mapping[str, Formula]  # together with safety, they are inductive
+    invariants: Mapping[str, Formula]  # inductive together with the safety properties
     scenarios: Mapping[str, Scenario] = field(default_factory=dict)
-    theorems: Mapping[str, str] = field(default_factory=dict)  # axiom -> what it follows from
+    # Maps the name of each axiom to the theorem that it follows from.
+    theorems: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def inductive(self) -> Mapping[str, Formula]:
-        """The formulas proved by induction: safety and invariants."""
+        """The formulas proved by induction: the safety properties and the invariants."""
         return {**self.safety, **self.invariants}
 
     @property
@@ -320,8 +321,8 @@ class Spec(metaclass=SpecType):
     Generalization", PLDI 2016.
 
     Attributes:
-        unneeded: For each action, the positions of the guards that no proof needs. The audit
-            checks this list.
+        unneeded: For each action, the positions of the guards that no proof needs. This list is
+            checked by ``paxiom prove --audit``.
 
     Raises:
         LogicError: If the spec is not well formed. Most checks run on first use of :attr:`system`.
@@ -453,7 +454,8 @@ class Spec(metaclass=SpecType):
 
     def _actions(self) -> dict[str, Action]:
         actions = {name: self._action(name) for name in methods(type(self), "action")}
-        for name, indices in vars(type(self)).get("unneeded", {}).items():  # skip inherited entries
+        # Validate ``unneeded`` only if this class defines it, not if it is inherited.
+        for name, indices in vars(type(self)).get("unneeded", {}).items():
             count = len(actions[name].guards) if name in actions else 0
             if absent := [index for index in indices if index not in range(count)]:
                 reason = (

@@ -23,11 +23,11 @@ from paxiom.spec.logic.system import Action, System
 
 # Precedence; a subformula of lower precedence is put in parentheses.
 QUANTIFIER, IFF, IMPLIES, OR, AND, ATOM = range(6)
-OR_SIGN = " \N{LOGICAL OR} "  # easily mistaken for a letter
+OR_SIGN = " \N{LOGICAL OR} "  # written by name, because the sign looks like the letter v
 
 
 def text(formula: Formula) -> str:
-    """Return a formula on one line: ∀ n: Node, r: Round. vote(n, r) → ¬left(n, r)."""
+    """Format a formula on one line, as in "∀ n: Node, r: Round. vote(n, r) → ¬left(n, r)"."""
     return _text(formula, QUANTIFIER)
 
 
@@ -85,13 +85,13 @@ def _declared(variables: Terms) -> str:
 
 
 def element(sort: type[Sort], number: int) -> str:
-    """Return the name of an element: round0, phase1_0."""
+    """Return the name of an element, such as "round0" or "phase1_0"."""
     name = sort.__name__.lower()
     return f"{name}_{number}" if name[-1].isdigit() else f"{name}{number}"
 
 
 def action_lines(action: Action) -> Iterator[str]:
-    """Yield an action: its parameters, then a line for each guard and each update."""
+    """Yield the lines of an action: its signature, then one line for each guard and update."""
     yield f"{action.name}({_declared(action.parameters)})"
     for guard in action.guards:
         yield f"  when  {text(guard)}"
@@ -100,7 +100,7 @@ def action_lines(action: Action) -> Iterator[str]:
 
 
 def update_line(update: Update) -> str:
-    """Return an update: chosen(v) := ∃ r: Round. decision(r, v)."""
+    """Format an update, as in "chosen(v) := ∃ r: Round. decision(r, v)"."""
     variables, body = _named_apart(update.variables, update.body)
     return f"{update.relation}({', '.join(map(repr, variables))}) := {text(body)}"
 

@@ -1,4 +1,4 @@
-"""Checks that a spec is well formed: nothing is silently ignored or misinterpreted."""
+"""Well-formedness checks, which ensure that no part of a spec is ignored or misinterpreted."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping

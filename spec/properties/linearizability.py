@@ -1,9 +1,9 @@
 """Linearizability: each call appears to take effect atomically while it is pending.
 
-After Maurice Herlihy and Jeannette Wing, "Linearizability: A Correctness Condition for Concurrent
-Objects", ACM TOPLAS 12(3), 1990: a history is linearizable if its calls have a total order that
-satisfies the sequential specification and respects real-time order. A pending call may or may not
-have taken effect.
+The definition is that of Maurice Herlihy and Jeannette Wing, "Linearizability: A Correctness
+Condition for Concurrent Objects", ACM TOPLAS 12(3), 1990. A history is linearizable if its calls
+have a total order that satisfies the sequential specification and respects real-time order. A
+pending call may or may not have taken effect.
 
 The search is that of Jeannette Wing and Chun Gong, "Testing and Verifying Concurrent Objects", JPDC
 17, 1993: try every call that real-time order allows next, and memoize visited configurations.
@@ -107,14 +107,15 @@ class Register:
     initial: Hashable = None
 
     def apply(self, state: Hashable, operation: Hashable) -> tuple[Hashable, Hashable]:
-        """Write or read."""
+        """Execute a Write or a Read, and return the next state and the result."""
         return (operation.value, None) if isinstance(operation, Write) else (state, state)
 
 
 def linearization(calls: Calls, specification: SequentialObject) -> tuple[ClientCall, ...] | None:
     """Return a linearization of ``calls``, or None if there is none.
 
-    ``linearized`` counts, per client, the calls linearized so far.
+    A configuration of the search consists of the object's state and ``linearized``, the number of
+    each client's calls that have been linearized so far.
     """
     clients = sorted(calls.of, key=lambda client: str(client[0]))
     returned = [
@@ -166,7 +167,7 @@ def _describe(client: Hashable, call: ClientCall) -> str:
 
 
 def _not_linearizable(calls: Calls) -> Explanation:
-    """List all calls, ordered by how many had returned before them."""
+    """List all calls, each ranked by the number of calls that had returned when it was made."""
     each = [
         (at + sum(number for _, number in call.before), str(client), _describe(client, call))
         for client, client_calls in calls.of

@@ -1,9 +1,9 @@
 """Multi-Paxos's properties: one command per slot, applied in order and never lost.
 
-After Lamport, "Paxos Made Simple" (2001), section 3, and van Renesse and Altinbuken, "Paxos Made
+Sources: Lamport, "Paxos Made Simple" (2001), section 3; van Renesse and Altinbuken, "Paxos Made
 Moderately Complex" (2015), which states these properties as invariants of acceptors, commanders and
-replicas. Applied commands are recorded in the history of :mod:`.replicated_log`, with ballot rounds
-as terms.
+replicas. Applied commands are recorded in the history of :mod:`.replicated_log`, where the round of
+a ballot plays the role of a term.
 """
 
 from collections.abc import Hashable
@@ -19,12 +19,12 @@ from paxiom.spec.properties.replicated_log import (
 )
 from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
 
-Commands = frozenset[tuple[int, Hashable]]  # slot, command; a no-op is None
+Commands = frozenset[tuple[int, Hashable]]  # (slot, command) pairs; a no-op is None
 
 
 @dataclass(frozen=True, slots=True)
 class Leadership:
-    """A leader's round, its next slot, and its open proposals."""
+    """A leader's round, its next slot, and its proposals that are not yet decided."""
 
     round: int
     next: int
@@ -33,7 +33,7 @@ class Leadership:
 
 @dataclass(frozen=True, slots=True)
 class MultiPaxosReplica:
-    """The observation of a node. ``promised`` is a value ordered like ballots, or None."""
+    """The observation of a node. ``promised`` is None or a value that compares like its ballot."""
 
     promised: Any
     decided: Commands
@@ -74,7 +74,7 @@ def _skipped(names: Names, replica: MultiPaxosReplica) -> Explanation:
 
 @always(Subject.NODE, explain=_skipped)
 def applied_without_gaps(replica: MultiPaxosReplica) -> bool:
-    """A node applies a slot only when it and all earlier slots are decided."""
+    """A node applies a slot only when that slot and all earlier slots are decided."""
     return set(range(1, replica.applied + 1)) <= {slot for slot, _ in replica.decided}
 
 

@@ -1,6 +1,6 @@
 """PBFT's properties, over the sequence of requests that each replica has executed.
 
-After Castro and Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999, section 3: honest
+Source: Castro and Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999, section 3. Honest
 replicas execute the same requests in the same order, each exactly once.
 """
 

@@ -1,8 +1,8 @@
 """Raft's properties: the guarantees of the paper, and invariants on indices.
 
-After Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)"
-(2014), Figure 3; the invariants on indices were violated by published bugs (etcd, PySyncObj,
-RaftOS, WRaft: see the bug zoo).
+The guarantees are those of Ongaro and Ousterhout, "In Search of an Understandable Consensus
+Algorithm (Extended Version)" (2014), Figure 3. The invariants on indices catch published bugs in
+etcd, PySyncObj, RaftOS and WRaft; see docs/reference/zoo.md.
 """
 
 from collections.abc import Hashable
@@ -181,7 +181,7 @@ def all_followers_catch_up(replicas: tuple[RaftReplica | None, ...]) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Transferring(RaftReplica):
-    """A replica that supports leadership transfer; ``transferee`` was sent TimeoutNow."""
+    """A replica that supports leadership transfer; it has sent TimeoutNow to ``transferee``."""
 
     name: Hashable = None
     leaving: bool = False

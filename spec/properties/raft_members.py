@@ -1,8 +1,8 @@
 """Safety and liveness of Raft's membership changes.
 
-After Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)"
-(2014), section 6. The properties of :mod:`paxiom.spec.properties.raft` carry over, with majorities
-taken among the voters.
+Source: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended
+Version)" (2014), section 6. The properties of :mod:`paxiom.spec.properties.raft` carry over, except
+that ``electable_nodes_are_complete`` replaces ``durability``, which assumes a fixed set of voters.
 """
 
 from collections.abc import Hashable, Iterator
@@ -12,7 +12,7 @@ from paxiom.spec.properties import raft
 from paxiom.spec.properties.replicated_log import CommittedEntry, LogHistory, Names, durability, has
 from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
 
-Voters = tuple[frozenset[Hashable], ...]  # a majority of each set is needed
+Voters = tuple[frozenset[Hashable], ...]  # a quorum needs a majority of each set
 
 
 @dataclass(frozen=True, slots=True)

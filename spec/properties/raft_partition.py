@@ -3,11 +3,11 @@
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Property, Subject, always, reachable
 
-Replicas = tuple[RaftReplica | None, ...]  # None is a witness, which stores no data
+Replicas = tuple[RaftReplica | None, ...]  # None stands for a witness, which stores no data
 
 
 def cut_off_write(reached: int) -> Property:
-    """Return the property that a leader in a minority of ``reached`` nodes cannot commit."""
+    """Return the goal that a write is stored, but not committed, on ``reached`` nodes."""
 
     @reachable(Subject.NODES)
     def a_write_is_stuck(replicas: Replicas) -> bool:

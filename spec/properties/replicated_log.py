@@ -1,8 +1,9 @@
 """Properties shared by all protocols that replicate a log.
 
-The state machine approach: Fred Schneider, "Implementing Fault-Tolerant Services Using the State
-Machine Approach", ACM Computing Surveys 22(4), 1990. The names are those of Ongaro and Ousterhout,
-"In Search of an Understandable Consensus Algorithm (Extended Version)" (2014), Figure 3.
+State machine replication is described in Fred Schneider, "Implementing Fault-Tolerant Services
+Using the State Machine Approach", ACM Computing Surveys 22(4), 1990. The names of the properties
+are those of Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended
+Version)" (2014), Figure 3.
 """
 
 from abc import ABC, abstractmethod
@@ -52,7 +53,7 @@ class LoggedCalls(Calls):
 class LogHistory:
     """All leaders, requested commands and applied entries, including those of crashed nodes."""
 
-    leaders: frozenset[tuple[int, Hashable]] = frozenset()  # term, node
+    leaders: frozenset[tuple[int, Hashable]] = frozenset()  # (term, node) pairs
     proposed: frozenset[Hashable] = frozenset()
     committed: frozenset[CommittedEntry] = frozenset()
     misapplied: Misapplied | None = None  # the first entry applied out of order
@@ -101,7 +102,7 @@ def _out_of_order(history: LogHistory | LoggedCalls) -> Explanation:
 def applied_in_order(history: LogHistory | LoggedCalls) -> bool:
     """Each node applies entries in index order, without gaps or repetitions.
 
-    A node starts at index 1, also after a restart. If it restores a snapshot, it continues with the
+    A node starts at index 1, even after a restart. If it restores a snapshot, it continues with the
     first entry after the snapshot.
     """
     return history.misapplied is None
@@ -169,7 +170,7 @@ def entry_at(log: Log, index: int) -> str:
 
 
 def first_difference(one: Log, other: Log) -> int:
-    """Index of the first entry in which two logs differ, or that one of them lacks."""
+    """Return the first index at which two logs differ, or at which one of them has no entry."""
     pairs = enumerate(zip(one, other, strict=False), start=1)
     return next((at for at, (a, b) in pairs if a != b), min(len(one), len(other)) + 1)
 

@@ -1,6 +1,6 @@
 """Replicated services: replicas agree, and retried requests take effect exactly once.
 
-After Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, chapter
+Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, chapter
 6. The service is a :class:`Queue`, whose state and responses reveal every operation applied.
 """
 
@@ -38,7 +38,8 @@ class Sent:
 class ServiceReplica:
     """The observation of a node: the ``state`` of its service after ``index`` log entries.
 
-    ``requests`` lists the requests in those entries, and ``queue`` the operations that took effect.
+    ``requests`` lists the requests in those entries. ``queue`` lists the operations that took
+    effect.
     """
 
     index: int

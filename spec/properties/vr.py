@@ -1,8 +1,8 @@
-"""Viewstamped Replication's properties: those of any replicated log, plus views.
+"""Viewstamped Replication's properties: those of any replicated log, and some about views.
 
-After Liskov and Cowling, "Viewstamped Replication Revisited", MIT-CSAIL-TR-2012-021 (2012), section
-8. Views correspond to terms, and primaries to leaders. Entries carry no view number: a replica's
-log belongs to the last view in which its status was normal.
+Source: Liskov and Cowling, "Viewstamped Replication Revisited", MIT-CSAIL-TR-2012-021 (2012),
+section 8. Views correspond to terms, and primaries to leaders. Entries carry no view number: a
+replica's log belongs to the last view in which its status was normal.
 """
 
 from dataclasses import dataclass
@@ -84,7 +84,7 @@ def executed_once(history: LogHistory) -> bool:
 
 @reachable(Subject.HISTORY)
 def a_commit_in_a_later_view(history: LogHistory) -> bool:
-    """A request is first known to be committed in a view after the first."""
+    """Some request is not applied until after a view change."""
     return any(each.term > 0 for each in history.committed)
 
 

@@ -1,6 +1,6 @@
 """Zab's properties: transactions are delivered in a total order that respects primary order.
 
-After Junqueira, Reed and Serafini, "Zab: High-performance broadcast for primary-backup systems",
+Source: Junqueira, Reed and Serafini, "Zab: High-performance broadcast for primary-backup systems",
 DSN 2011, which requires integrity, total order, agreement, local primary order, global primary
 order and primary integrity. Deliveries are recorded as commits in the history of
 :mod:`.replicated_log`, with epochs as terms. Total order and agreement then mean that no two nodes
@@ -144,7 +144,7 @@ def global_primary_order(replica: ZabReplica) -> bool:
 
 
 def _inherited(replica: ZabReplica) -> int:
-    """Return the length of the history that precedes the replica's own epoch."""
+    """Return the number of transactions in the replica's history that precede its current epoch."""
     own_positions = (at for at, each in enumerate(replica.log) if each.epoch == replica.term)
     return next(own_positions, len(replica.log))
 
@@ -154,7 +154,7 @@ def _has_broadcast(replica: ZabReplica) -> bool:
 
 
 def _missed(replica: ZabReplica, history: LogHistory) -> list[CommittedEntry]:
-    """Return the earlier epochs' delivered transactions that this primary has not delivered."""
+    """Return the transactions of earlier epochs that some node delivered, but not this primary."""
     delivered = replica.log[: min(_inherited(replica), replica.applied)]
     return [
         each
@@ -287,4 +287,4 @@ def an_epoch_begins(replicas: tuple[ZabReplica | None, ...]) -> bool:
     )
 
 
-LATER = (delivered_in_a_later_epoch, history_carried_over)  # reachable with two epochs
+LATER = (delivered_in_a_later_epoch, history_carried_over)  # these goals require two epochs
