@@ -6,15 +6,16 @@ Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts", FTCS 1
 writers).
 
 Every node is a replica and a client. A call has two phases. First the client *queries* the replicas
-until a quorum has returned their latest values and *timestamps*. Then it *stores*: a writer stores
-its value with a higher timestamp, and a reader writes back the value that it is about to return.
-When a quorum has stored it, the call returns. A replica keeps the value with the highest timestamp.
+until a quorum has returned their latest values and *timestamps*. Then it *stores* a value on the
+replicas: a writer stores its value with a higher timestamp, and a reader writes back the value that
+it is about to return. When a quorum has stored the value, the call returns. A replica keeps the
+value with the highest timestamp.
 
 Why it is linearizable: the quorum that a call queries intersects the quorum on which any earlier
 call stored its value, so timestamps never decrease from one call to the next. Write quorums need
 not intersect each other, because writers query too.
 
-Departures: only the names differ. Left out: recovery; faults are crash-stop.
+Departures: only the names differ. Left out: recovery, since faults are crash-stop.
 """
 
 from collections.abc import Hashable
@@ -64,7 +65,7 @@ def newest(responses: Responses) -> Stamped:
 
 @dataclass(frozen=True, slots=True)
 class Query:
-    """Client to replicas: a request for the stored value; ``call`` numbers the client's calls."""
+    """Client to replicas: a request for the stored value; ``call`` is the call's number."""
 
     call: int
 
@@ -108,7 +109,7 @@ class Querying:
 
 @dataclass(frozen=True, slots=True)
 class Storing:
-    """The second phase of a call, which then returns ``result``."""
+    """The second phase of a call. When it completes, the call returns ``result``."""
 
     stamped: Stamped
     result: Hashable
@@ -166,7 +167,7 @@ class QuorumRegister(Protocol[Server, Message]):
     # Client.
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Start a call, unless one is pending: query all replicas."""
+        """Start a call by querying all replicas, unless another call is pending."""
         if state.call is not None or not isinstance(command, Write | Read):
             return None
         if isinstance(command, Write) and self.writers and state.id not in self.writers:
@@ -177,7 +178,7 @@ class QuorumRegister(Protocol[Server, Message]):
     def on_response(
         self, server: Server, source: NodeId, response: QueryResponse
     ) -> Step[Server] | None:
-        """With responses from a quorum, store the value to write or to return."""
+        """Once a quorum has responded, store the new value, or write back the value read."""
         if response.call != server.calls or not isinstance(server.call, Querying):
             return None
         call = replace(server.call, responses=server.call.responses | {(source, response.stored)})

@@ -30,7 +30,7 @@ class Request:
 
 
 Nodes = frozenset[NodeId]
-Members = tuple[tuple[NodeId, str], ...]  # with their addresses, where known
+Members = tuple[tuple[NodeId, str], ...]  # (name, address) pairs; the address is empty if unknown
 
 
 @dataclass(frozen=True, slots=True)

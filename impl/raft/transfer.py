@@ -4,8 +4,8 @@ Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Sta
 3.10 (cited as OD).
 
 During a transfer, the leader accepts no requests. It sends TimeoutNow to the first server that has
-caught up, the *transferee*, which campaigns immediately. The others vote despite having a live
-leader, because the vote request is marked as permitted (OD §4.2.3).
+caught up, the *transferee*, which campaigns immediately. The other servers may vote for it even
+though they have a live leader, because the vote request is marked as permitted (OD §4.2.3).
 
 Departure. In OD, a leader resumes if the transfer does not complete within an election timeout. But
 a delayed TimeoutNow could depose it at any later time, for example while it holds a lease
@@ -75,7 +75,7 @@ class TransferRaft(PreVoteRaft):
         return self.start_election(server, PermittedRequestVote)
 
     def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        """Vote for a transferee despite a live leader, which has permitted it (OD §4.2.3)."""
+        """Vote for a transferee despite a live leader: the leader has permitted it (OD §4.2.3)."""
         permitted = isinstance(request, PermittedRequestVote)
         return not permitted and super().is_disruptive(server, candidate, request)
 
@@ -96,7 +96,8 @@ class TransferRaft(PreVoteRaft):
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""
-        return super().receive(state, source, message)  # type: ignore[arg-type]  # reads its term
+        # The base method reads only the term; ``dispatch`` handles the additional message types.
+        return super().receive(state, source, message)  # type: ignore[arg-type]
 
     def dispatch(self, server: Server, source: NodeId, message: Any) -> Step[Server] | None:
         """Call the handler of a message."""
@@ -121,7 +122,7 @@ class TransferRaft(PreVoteRaft):
         return Step(replace(after, transferee=source), effects)
 
     def check_quorum(self, server: Server) -> Step[Server]:
-        """Abort the transfer if no transferee was chosen; otherwise step down."""
+        """Step down if a transferee was chosen; otherwise abort any transfer and check quorum."""
         leader = as_transfer_server(server)
         if not self.may_resume(leader):
             return Step(self.step_down(server))

@@ -4,9 +4,10 @@ Source: Jehan-François Pâris, "Voting with Witnesses: A Consistency Scheme for
 ICDCS 1986, where a witness stores a version number instead of a file; here it stores the terms of
 entries.
 
-With servers split evenly between two data centres, neither has a majority during a partition or
-after the loss of the other. A witness at a third site breaks the tie. It needs little storage and
-bandwidth, because it receives the terms of entries without their commands.
+If the servers are split evenly between two data centres, neither data centre has a majority on its
+own, so a partition or the loss of one site stops the cluster. A witness at a third site breaks the
+tie. It needs little storage and bandwidth, because it receives the terms of entries without their
+commands.
 
 Why it is safe: votes and acknowledgements depend only on terms and indexes. The cost is
 availability: if the only data server that stores a committed entry fails, the witnesses' logs are
@@ -56,7 +57,7 @@ class WitnessedRaft(Raft):
         return timers if self.may_campaign(state) else set(timers) - {Timer.ELECTION}
 
     def replicate_to(self, server: Server, peer: Peer) -> Send:
-        """Send a witness no commands."""
+        """Strip the commands from the entries that are sent to a witness."""
         send = super().replicate_to(server, peer)
         if peer.node not in self.witnesses or not isinstance(send.message, AppendEntries):
             return send
@@ -82,7 +83,7 @@ class WitnessSnapshotRaft(SnapshotRaft, WitnessedRaft):
     def receive_chunk(
         self, server: SnapshotServer, source: NodeId, install: InstallSnapshot
     ) -> Step[Server]:
-        """A witness needs the index and term of a snapshot, which are in the leader's offer."""
+        """A witness needs no chunks: the leader's offer has the snapshot's index and term."""
         if server.id not in self.witnesses:
             return super().receive_chunk(server, source, install)
         snapshot = Snapshot(install.index, install.last_term, None, install.members)

@@ -41,7 +41,7 @@ from paxiom.impl.service import Failure, Service
 
 
 class OperationError(Exception):
-    """The operation has failed and changed nothing: ``apply`` raised, or it was rejected.
+    """The operation was rejected, or ``apply`` raised an exception. Nothing has changed.
 
     ``failure`` has the exception's type name and message.
 
@@ -69,7 +69,7 @@ class Channel:
         self.dial_tasks: set[asyncio.Task[None]] = set()
 
     def fail(self, error: Exception) -> None:
-        """Fail all pending calls with an unexpected exception, so that none waits forever."""
+        """After an unexpected exception, fail all pending calls so that none waits forever."""
         for call in list(self.core.calls.values()):
             self.core.finish(call, error=error)
 
@@ -106,9 +106,9 @@ class Channel:
         """End a connection."""
         self.connections[address].close()
 
-    def receive(self, address: str, content: bytes) -> None:
+    def receive(self, address: str, payload: bytes) -> None:
         """Pass a message to the core, or close the connection if the handshake has failed."""
-        message = self.decode(content)
+        message = self.decode(payload)
         if isinstance(message, Refusal):
             self.connections[address].close(message.reason)
         elif isinstance(message, Welcome) and (
@@ -155,10 +155,10 @@ class Channel:
 
 
 class AsyncClient:
-    """A client for ``async with``; see :func:`connect`. Calls may be concurrent.
+    """A client to use in an ``async with`` statement; see :func:`connect`. Calls may be concurrent.
 
-    Given the ``service``, the client computes the group of each operation itself; otherwise a node
-    redirects it to the right group.
+    If ``service`` is given, the client computes the group of each operation itself; otherwise a
+    node redirects the client to the right group.
     """
 
     def __init__(
@@ -175,7 +175,8 @@ class AsyncClient:
             parse(address)
         self.codec, self.nodes, self.certificates = codec, nodes, certificates
         self.timeout, self.service, self.follower_reads = timeout, service, follower_reads
-        # A forked child must share neither sessions nor sockets with its parent, nor close them.
+        # Channels are kept per process: a forked child must not use or close its parent's sessions
+        # and sockets.
         self.by_process: dict[tuple[int, asyncio.AbstractEventLoop], dict[int, Channel]] = {}
 
     @property
@@ -301,7 +302,7 @@ class AsyncClient:
 
 
 class BlockingClient:
-    """A client for ``with``; see :func:`connect`. It is thread-safe, and survives a fork.
+    """A thread-safe, fork-safe client to use in a ``with`` statement; see :func:`connect`.
 
     Each concurrent call borrows an event loop from a pool. Each loop has its own sessions and
     connections.
@@ -309,7 +310,7 @@ class BlockingClient:
 
     def __init__(self, client: AsyncClient) -> None:
         self.client, self.is_closed = client, False
-        self.pools: dict[int, list[asyncio.Runner]] = {}  # of idle loops, by process
+        self.pools: dict[int, list[asyncio.Runner]] = {}  # the idle event loops of each process
 
     def call(self, operation: Any, *, stale: bool = False) -> Any:
         """The blocking version of :meth:`AsyncClient.call`."""
@@ -319,7 +320,7 @@ class BlockingClient:
         pool = self.pools.setdefault(os.getpid(), [])
         try:
             runner = pool.pop()
-        except IndexError:  # use poll: a forked child would share an epoll instance
+        except IndexError:  # use poll, not epoll, whose instance a forked child would share
             runner = asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(PollSelector()))
         try:
             return runner.run(self.client.call(operation, stale=stale))
@@ -345,7 +346,7 @@ def connect(
     timeout: float = 10.0,
     follower_reads: bool = False,
 ) -> AsyncClient:
-    """Return a client of a replicated service, for ``with`` or ``async with``.
+    """Return a client of a replicated service, to use in ``with`` or ``async with``.
 
     Args:
         service: The service or its class, whose type hints define the operations and results.
@@ -353,7 +354,8 @@ def connect(
         *others: Addresses to try if that node is down.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
         timeout: The seconds that a call may take, retries included.
-        follower_reads: Send read-only operations to all nodes in turn; they stay linearizable.
+        follower_reads: Send read-only operations to all nodes in turn; the reads are still
+            linearizable.
 
     Raises:
         RefusedError: An address or the certificates are invalid.

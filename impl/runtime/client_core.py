@@ -28,15 +28,15 @@ from paxiom.impl.runtime.messages import (
 from paxiom.impl.runtime.ports import Clock
 from paxiom.impl.service import Close, Open, Response, SessionExpired, read_only
 
-ATTEMPT = 1.0  # seconds until another node is tried, on a fast network
-BACKOFF = 1.5  # the factor by which that time grows with each attempt
+ATTEMPT = 1.0  # seconds to wait for a response before trying another node, plus two round trips
+BACKOFF = 1.5  # the factor by which that timeout grows with each attempt
 PAUSE = 0.02  # seconds before a retry, and between checks of the deadlines
 
 Done = Callable[[Any, Exception | None], object]  # called with a result or an error
 
 
 class UnknownOutcome(Exception):  # noqa: N818 - not necessarily an error
-    """The call timed out. The operation may have been executed, or may still be.
+    """The call timed out. The operation may have been executed, or may be executed later.
 
     Example:
         >>> import asyncio
@@ -57,10 +57,13 @@ class UnknownOutcome(Exception):  # noqa: N818 - not necessarily an error
 
 
 class Transport(Protocol):
-    """Connections to nodes, which call the core's ``receive`` and ``disconnected`` later."""
+    """Connections to nodes. They report back through ``receive`` and ``disconnected``.
+
+    Both are methods of the core, and are called asynchronously.
+    """
 
     def connect(self, address: str) -> None:
-        """Open a connection. A Welcome follows, or else ``disconnected``."""
+        """Open a connection. The core later receives a Welcome, or a call to ``disconnected``."""
         ...
 
     def send(self, address: str, message: Hashable) -> None:
@@ -68,7 +71,7 @@ class Transport(Protocol):
         ...
 
     def close(self, address: str) -> None:
-        """End a connection; ``disconnected`` follows."""
+        """Close a connection. The core later receives a call to ``disconnected``."""
         ...
 
 
@@ -76,7 +79,8 @@ class Transport(Protocol):
 class ClientSession:
     """A session, which carries one request at a time.
 
-    ``number`` is the sequence number of its last request, and ``last_used`` the time of sending.
+    ``number`` is the sequence number of its last request, and ``last_used`` is when that request
+    was sent.
     """
 
     client: Client
@@ -126,8 +130,8 @@ class ClientCore:
 
     Args:
         nodes: The addresses of some nodes; the client discovers the others.
-        clock: The time, and timers.
-        transport: The connections.
+        clock: Provides the time and timers.
+        transport: Provides the connections to the nodes.
         token: Returns a random string that no other client uses.
         follower_reads: Send read-only operations to all nodes in turn.
     """
@@ -208,7 +212,10 @@ class ClientCore:
         self.execute(call, operation)
 
     def on_response(self, call: Call, operation: Any, response: Response) -> None:
-        """Finish a call; if its session has expired, retry it unless it may have written."""
+        """Finish a call, or retry it if its session has expired and a retry is safe.
+
+        A retry is unsafe for a write that an earlier attempt may have executed.
+        """
         if not isinstance(response.value, SessionExpired):
             self.finish(call, response.value)
             return
@@ -271,7 +278,7 @@ class ClientCore:
         self.attempt(call)
 
     def attempt(self, call: Call) -> None:
-        """Send the message of a call, or connect first."""
+        """Send a call's current message; if there is no connection yet, open one instead."""
         now, address = self.clock.now(), call.address
         call.is_sent, call.is_paused, call.retry_at = False, False, now + call.attempt_timeout
         if address in self.connected:
@@ -283,7 +290,7 @@ class ClientCore:
             self.transport.connect(address)
 
     def retry(self, call: Call, leader: NodeId | None = None) -> None:
-        """Try ``leader`` at once, or else the next node after a pause."""
+        """Try ``leader`` at once if it is known; otherwise try the next node after a pause."""
         is_redirected = self.redirect(call.address, leader)
         call.address = self.preferred
         if is_redirected:
@@ -292,7 +299,7 @@ class ClientCore:
             call.is_sent, call.is_paused, call.retry_at = False, True, self.clock.now() + PAUSE
 
     def redirect(self, address: str, leader: NodeId | None) -> bool:
-        """Stop preferring ``address``: prefer ``leader`` if its address is known, or the next node.
+        """Switch from ``address`` to the leader, or to the next node if the leader is unknown.
 
         Return whether the leader is known to be at another address.
         """
@@ -355,7 +362,7 @@ class ClientCore:
                     call.on_reply(message)
 
     def on_welcome(self, address: str, welcome: Welcome) -> None:
-        """Learn the members, and send the messages that waited for the connection."""
+        """Record the members, and send the messages that were waiting for this connection."""
         self.round_trip = self.clock.now() - self.connecting.pop(address)
         self.connected.add(address)
         self.welcome, self.addresses = welcome, dict(welcome.nodes)

@@ -68,7 +68,7 @@ class Cluster:
 
     @cached_property
     def replicated(self) -> Replicated:
-        """The protocol whose nodes are replicas of the service, with sessions for its clients."""
+        """The protocol that nodes run: the log, combined with the service and client sessions."""
         validated = ValidatedService(self.service, self.codec_of_service)
         return DigestedReplicated(
             log=self.log, service=self.sessions(service=validated, lifetime=LIFETIME)
@@ -110,7 +110,7 @@ class Cluster:
     @cached_property
     def code(self) -> str:
         """The fingerprint of the service."""
-        self.codec_of_service  # noqa: B018 - rejects an invalid service
+        self.codec_of_service  # noqa: B018 - evaluated to validate the service
         return fingerprint(self.service)
 
 

@@ -29,7 +29,7 @@ CONTAINERS = tuple, frozenset, Mapping
 def digest(value: Any, seed: int = 0) -> int:
     """Return a 64-bit digest of a value that the codec accepts; ``seed`` encodes its position."""
     if isinstance(value, str):
-        return crc32(value.encode(), seed) ** 2  # squared, because a CRC is linear
+        return crc32(value.encode(), seed) ** 2  # a CRC is linear, so square it before summing
     match value:
         case None:
             content = b"\xffnone"
@@ -71,7 +71,7 @@ def _sum_of_parts(cls: type, parts: Mapping[Any, Any], seed: int) -> int:
 
 
 def _position(key: Any, seed: int) -> int:
-    return digest(key, seed) % (2**32 - 5)  # a prime, so that all 64 bits count
+    return digest(key, seed) % (2**32 - 5)  # a prime modulus, so that all 64 bits matter
 
 
 @cache
@@ -90,7 +90,7 @@ class PeriodEnd(Effect):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DigestedReplicated(Replicated):
-    """A replicated service, with sessions, whose state is reported at the end of each period."""
+    """A replicated service that reports its state at the end of each period."""
 
     def after_entry(self, index: int, machine: Any) -> tuple[Effect, ...]:
         """Report the state after every ``PERIOD`` entries."""
@@ -137,7 +137,7 @@ class Digests:
             self.results_digest = _position(value, self.results_digest)
 
     def restore(self, state: Any) -> None:
-        """Note that a snapshot has replaced the state."""
+        """Reset the digests after a snapshot has replaced the state."""
         self.state, self.state_digest, self.results_digest = state, digest(state), None
 
     def end_period(self, period: PeriodEnd) -> Digest | None:
@@ -149,7 +149,7 @@ class Digests:
         return Digest(period.index, (self.state_digest + self.results_digest) % MODULUS)
 
     def compare(self, node: NodeId, reported: Digest) -> None:
-        """Note the digest of ``node``; raise DivergedError if half the replicas disagree."""
+        """Record ``node``'s digest; raise DivergedError if half the replicas disagree with ours."""
         values = self.reports.setdefault(reported.index, {})
         values[node] = reported.value
         if self.node in values:

@@ -65,14 +65,14 @@ Event = Receive | ClientCommand | TimerFired | Tick
 
 @dataclass(frozen=True, slots=True)
 class Ignored(Effect):
-    """The protocol has ignored a client's ``command``, as when this node does not lead."""
+    """The protocol has ignored a client's ``command``, as a follower does, for example."""
 
     command: Hashable
 
 
 @dataclass(frozen=True, slots=True)
 class LeaderChanged(Effect):
-    """The node's view of the leader has changed to ``leader``: perhaps itself, or None."""
+    """The node's view of the leader has changed to ``leader``, which may be itself or None."""
 
     leader: NodeId | None
 
@@ -122,12 +122,14 @@ class Driver(Generic[State]):
         self.events: list[Event] = []
         self.deadlines: dict[Hashable, float] = {}
         self.next_alarm = math.inf
-        self.effects: deque[tuple[int, Effect]] = deque()  # each with the write it waits for
+        # Each pending effect is paired with the number of the write that it waits for.
+        self.effects: deque[tuple[int, Effect]] = deque()
         self.queued_cumulative: dict[NodeId, Hashable] = {}  # the latest message for each peer
         self.in_flight: dict[NodeId, InFlight] = {}
         self.numbers = count()
         self.record: Hashable = None  # the latest record, which may not be written yet
-        self.records: list[Hashable] = []  # unwritten; several only if one step persists several
+        # The unwritten records. There is more than one only if a step has several Persist effects.
+        self.records: list[Hashable] = []
         self.started_writes = self.synced_writes = 0
         self.required_write = 0  # the write that the next effect waits for
         self.has_space = True
@@ -141,7 +143,7 @@ class Driver(Generic[State]):
             clock.call_at(self.next_tick, self.tick)
 
     def restart(self) -> None:
-        """Start or recover from the journal's record."""
+        """Start the node if the journal is new; otherwise recover it from the journal's record."""
         self.record = self.journal.record
         if self.journal.is_new:
             self.apply_step(self.protocol.start(self.node))
@@ -173,7 +175,7 @@ class Driver(Generic[State]):
         self.clock.call_at(self.next_tick, self.tick)
 
     def deliver_ticks(self) -> None:
-        """Deliver all overdue ticks: the process may have been paused."""
+        """Deliver all overdue ticks; there may be many if the process was paused."""
         while self.next_tick <= self.clock.now():
             self.next_tick += self.timing.tick
             self.process(Tick())
@@ -226,7 +228,8 @@ class Driver(Generic[State]):
     def apply_step(self, step: Step[State]) -> None:
         """Adopt a step's state, and queue its records and effects."""
         self.state = step.state
-        position = -1  # a record supersedes the last queued one, except within a step
+        # The step's first record replaces the last queued one; its further records are appended.
+        position = -1
         for effect in step.effects:
             if isinstance(effect, Persist):
                 self.record = effect.record
@@ -291,7 +294,7 @@ class Driver(Generic[State]):
                 self.network.send(node, Probe(sent.number))
 
     def acknowledge(self, node: NodeId) -> None:
-        """Note that ``node`` has received the last cumulative message."""
+        """Record that ``node`` has received the last cumulative message."""
         sent = self.in_flight.pop(node, None)
         if sent and sent.has_data:
             self.queued_cumulative.pop(node, None)  # it would repeat the acknowledged data
@@ -299,8 +302,8 @@ class Driver(Generic[State]):
     def on_probe(self, source: NodeId, probe: Probe | ProbeReply) -> None:
         """Handle a probe or its reply.
 
-        A reply is sent after all earlier messages. So if the probed message is still unacknowledged
-        when the reply arrives, it counts as lost.
+        A node sends its reply only after all earlier messages, including acknowledgements. So if
+        the probed message is still unacknowledged when the reply arrives, it counts as lost.
         """
         sent = self.in_flight.get(source)
         if isinstance(probe, Probe):
@@ -343,7 +346,7 @@ class Driver(Generic[State]):
         self.deadlines = {each: when for each, when in self.deadlines.items() if each in regular}
 
     def set_timers(self) -> None:
-        """Start the timers that have become enabled, and cancel the others."""
+        """Start the timers that have become enabled, and cancel those that no longer are."""
         now = self.clock.now()
         self.deadlines = {
             timer: self.deadlines.get(timer) or now + self.timing.duration(timer, self.random)

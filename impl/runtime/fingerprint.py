@@ -1,9 +1,9 @@
 """The fingerprint of a service: it changes when the service may behave differently.
 
-It covers the service's initial state, its instance attributes, and the syntax trees of the modules
-that define the service, including the modules that they import from the same project. Comments,
-docstrings and layout do not count. Installed libraries, environment variables and data files are
-not covered.
+The fingerprint covers the service's initial state, its instance attributes, and the syntax trees of
+the modules that define the service, including the modules that they import from the same project.
+Comments, docstrings and layout do not count. Installed libraries, environment variables and data
+files are not covered.
 """
 
 import ast
@@ -49,7 +49,10 @@ def fingerprint(service: Service) -> str:
 
 
 def _frozen(value: Any) -> Any:
-    """Convert a setting to a value that ``digest`` accepts; other objects (loggers) become None."""
+    """Convert an attribute to a value that ``digest`` accepts.
+
+    An unsupported object, such as a logger, becomes None.
+    """
     match value:
         case Enum() | int() | float() | str() | bytes():
             return value
@@ -72,7 +75,7 @@ def _source_files(cls: type) -> set[Path]:
     """Return the source files of ``cls`` and its bases, and the project files that they import."""
     if _file_of(cls.__module__) is None:
         raise RefusedError(
-            f"the source of {cls.__name__} cannot be read, so a change of it would go unnoticed; "
+            f"the source of {cls.__name__} cannot be read, so a change to it would go unnoticed; "
             "define the service in a .py file"
         )
     package = cls.__module__.partition(".")[0]
@@ -94,7 +97,7 @@ def _file_of(name: str) -> Path | None:
     """Return the source file of a module, without importing it."""
     if name in sys.modules:
         file = Path(getattr(sys.modules[name], "__file__", None) or "")
-    else:  # imported inside a function
+    else:  # not imported yet, as when the import is inside a function
         parent, _, last = name.rpartition(".")
         package = _file_of(parent) if parent else None
         if parent and not (package and package.stem == "__init__"):

@@ -11,7 +11,8 @@ def group_of(service: Service | None, operation: Any, groups: int) -> int | Fail
     if groups == 1 or service is None:
         return 0
     try:
-        key = service.key(operation)  # type: ignore[attr-defined]  # checked by paxiom cluster start
+        # ``paxiom cluster start`` has checked that a sharded service defines ``key``.
+        key = service.key(operation)  # type: ignore[attr-defined]
     except Exception as error:  # noqa: BLE001 - the user's code may raise anything
         return Failure.of(error)
     match key:

@@ -35,7 +35,7 @@ class EmbeddedNode:
         return self._node.status()
 
     async def wait(self) -> None:
-        """Wait until the node fails, and raise the reason."""
+        """Wait until the node fails, and raise the exception that stopped it."""
         await asyncio.shield(self._task)
 
 
@@ -52,10 +52,11 @@ async def serve(
     insecure: bool = False,
     upgrade: bool = False,
 ) -> AsyncIterator[EmbeddedNode]:
-    """Run one Raft node of a replicated service on the running event loop, for ``async with``.
+    """Run one Raft node of a replicated service on the running event loop.
 
-    The node installs no signal or exception handler, and leaves no task, timer or thread behind.
-    ``apply`` runs on the loop; blocking the loop for half a second may cause an election.
+    Use this in an ``async with`` statement. The node installs no signal or exception handler, and
+    leaves no task, timer or thread behind. ``apply`` runs on the loop; blocking the loop for half a
+    second may cause an election.
 
     Args:
         service: The service, or its class.
@@ -113,7 +114,7 @@ async def serve(
     task = asyncio.create_task(node.run())
     task.add_done_callback(log_failure)
     try:
-        while not (node.is_listening.is_set() or task.done()):  # noqa: ASYNC110 - two events
+        while not (node.is_listening.is_set() or task.done()):  # noqa: ASYNC110 - two conditions
             await asyncio.sleep(0.005)
         if task.done():
             await task
@@ -124,7 +125,7 @@ async def serve(
 
 
 def service_name(cls: type) -> str:
-    """Name a service as the command line does, so that both accept the same data directory."""
+    """Return the name that the CLI gives a service, so that data directories work with both."""
     module = sys.modules[cls.__module__]
     file = Path(getattr(module, "__file__", ""))
     return file.stem if module.__name__.startswith("paxiom.") else f"{file.name}:{cls.__name__}"
@@ -133,10 +134,11 @@ def service_name(cls: type) -> str:
 async def find_initial_members(
     config: NodeConfig, join: str | None
 ) -> tuple[tuple[NodeId, ...], NodeConfig]:
-    """Return the cluster's initial members, and ``config`` with the current members if joining.
+    """Return the cluster's initial members, and the configuration to use.
 
     The initial members are read from the data directory. If the directory is new, they are fetched
-    from the node at ``join``; without ``join``, they are ``config.peers``.
+    from the node at ``join``; without ``join``, they are ``config.peers``. For a joining node, the
+    returned configuration also lists the current members.
     """
     if stored := read_initial_members(config.data):
         return stored, config

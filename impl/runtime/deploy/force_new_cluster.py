@@ -31,7 +31,7 @@ async def force_new_cluster(
 ) -> int:
     """Make ``config.node`` the only member of ``new``; return the total length of its logs.
 
-    ``report`` gets a line for each node that was probed.
+    ``report`` is called with one line of text for each node that was probed.
 
     Raises:
         RefusedError: The old cluster may still have a majority, or another node has more data.
@@ -64,7 +64,9 @@ async def force_new_cluster(
             require_quorum_loss(
                 old.log, server, {node: each for node, each in statuses.items() if each}
             )
-        directory.update(  # first, so that after a crash here the node cannot lead the old cluster
+        # Change the identity before the journal. Otherwise, after a crash between the two writes,
+        # the node could restart as the leader of the old cluster.
+        directory.update(
             cluster=str(new),
             incarnation=token_hex(8),
             known=dict.fromkeys(others, LOST),
@@ -118,8 +120,8 @@ def require_quorum_loss(log: Membership, server: Server, alive: Mapping[NodeId, 
         status.leader not in (None, server.id) for status in alive.values() if not status.is_witness
     ):
         raise RefusedError(
-            f"{names} responded, so the old cluster may have a quorum: replace the failed nodes "
-            "with paxiom cluster member instead"
+            f"{names} responded, so the old cluster may have a quorum: instead, run "
+            "`paxiom cluster member` to replace the failed nodes"
         )
     for node, status in alive.items():
         if status.applied > server.last_index and not status.is_witness:

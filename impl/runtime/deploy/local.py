@@ -13,13 +13,15 @@ from paxiom.impl.names import NodeId
 
 MAIN = "from paxiom.model_check.cli.main import main; main()"
 FIXED_HASH_SEED = {"PYTHONHASHSEED": "0"}  # fixes the iteration order of sets across replicas
-PARENT = "PAXIOM_PARENT"  # holds the parent's PID; a node exits when its parent does
-GRACE_PERIOD = 5.0  # seconds until a stopping node is killed, and between checks of the parent
+PARENT = "PAXIOM_PARENT"  # the variable with the parent's PID; a node exits when its parent does
+# Seconds to wait for a node to stop before killing it; also the interval at which a node checks
+# that its parent is alive.
+GRACE_PERIOD = 5.0
 
 
 @dataclass
 class Processes:
-    """Runs ``paxiom cluster start`` with ``args`` for each node, at its address.
+    """Runs ``paxiom cluster start`` with ``args`` once per node, on that node's address.
 
     The nodes' directories are in ``data``. ``prelude`` is Python code that each node runs first.
     """
@@ -62,5 +64,5 @@ def command(*args: str, prelude: str = "") -> list[str]:
 async def wait_for_parent_exit() -> None:
     """Wait until the parent process has died without stopping this node."""
     parent = os.environ.get(PARENT)
-    while parent in (None, str(os.getppid())):  # noqa: ASYNC110 - there is no event
+    while parent in (None, str(os.getppid())):  # noqa: ASYNC110 - no event signals this
         await asyncio.sleep(GRACE_PERIOD)

@@ -38,7 +38,7 @@ class Preset:
 
 
 def has_data(message: raft.AppendEntries | InstallSnapshot) -> bool:
-    """Return whether a message of Raft's leader carries entries or a chunk of a snapshot."""
+    """Return whether a message from a Raft leader carries entries or a chunk of a snapshot."""
     return bool(message.chunk if isinstance(message, InstallSnapshot) else message.entries)
 
 
@@ -60,7 +60,7 @@ RAFT = Preset(
     TransferLeadership(),
 )
 TICK = 0.05  # seconds
-LEASE = {"lease_ticks": 10, "margin": 2}  # ticks: see docs/tutorial/cluster.md
+LEASE = {"lease_ticks": 10, "margin": 2}  # both in ticks; see docs/tutorial/cluster.md
 
 PROTOCOLS = {
     "raft": RAFT,

@@ -80,7 +80,7 @@ class DataDirectory:
                     cluster, node, token_hex(8), initial_members=initial_members
                 )
                 self.check(cluster, node)
-                with suppress(PermissionError):  # another user owns it; the files are still 0600
+                with suppress(PermissionError):  # owned by another user; the files are still 0600
                     path.chmod(0o700)
                 if not stored:
                     self.update()
@@ -102,13 +102,13 @@ class DataDirectory:
             raise RefusedError(f"{self.path} has the data of {self.identity.node}, not of {node}")
 
     def update(self, **changes: Any) -> None:
-        """Change fields of the identity, durably."""
+        """Change fields of the identity, and sync it to disk."""
         identity = replace(self.identity, **changes)
         replace_file(self.file, json.encode(identity, enc_hook=str))
         self.identity = identity
 
     def is_same_incarnation(self, node: NodeId, incarnation: str) -> bool:
-        """Return whether ``node`` has the data directory that it had at its first contact."""
+        """Return whether ``node`` still has the same data directory as when it first connected."""
         if node not in self.identity.known:
             self.update(known={**self.identity.known, node: incarnation})
         return self.identity.known[node] == incarnation
@@ -141,6 +141,6 @@ def read_identity(path: Path) -> NodeIdentity | None:
 
 
 def read_initial_members(path: Path) -> tuple[NodeId, ...]:
-    """Return the initial members of a directory's cluster; none if the directory is new."""
+    """Return the initial members of a directory's cluster, or () if the directory is new."""
     identity = read_identity(path)
     return tuple(map(NodeId, identity.initial_members)) if identity else ()

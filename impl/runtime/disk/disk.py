@@ -1,6 +1,6 @@
 """The journal's file, on a real disk.
 
-A thread writes and syncs, so that a node with a slow disk still receives messages.
+Writes and syncs run in a separate thread, so that a node with a slow disk still receives messages.
 """
 
 import fcntl
@@ -56,7 +56,7 @@ class FileDisk:
         return os.open(self.path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
 
     def read(self) -> bytes:
-        """Return the content."""
+        """Return the content of the file."""
         return self.path.read_bytes()
 
     def has_space(self) -> bool:

@@ -1,13 +1,13 @@
-"""The journal, a write-ahead log: one file that holds the last record that a node has persisted.
+"""The journal, a write-ahead log: a single file that holds a node's latest persisted record.
 
 The file starts with a full record, followed by :mod:`differences
 <paxiom.impl.runtime.encoding.differences>`. Once the file has grown to two or three times its
 initial size, it is replaced by a new file that contains only the latest record.
 
-An entry is a header (length, sequence number, checksum of the content), a checksum of the header,
-and the content. If the file ends inside an entry, that entry is a *torn write*: it was never
-acknowledged, and is dropped. Nothing else counts as a torn write. A wrong checksum, even in the
-last entry, means that acknowledged data may be corrupt, so the node must not start.
+An entry consists of a header (payload length, sequence number and payload checksum), a checksum of
+the header, and the payload. If the file ends inside an entry, that entry is a *torn write*: it was
+never acknowledged, and is dropped. Nothing else counts as a torn write. A wrong checksum, even in
+the last entry, means that acknowledged data may be corrupt, so the node must not start.
 """
 
 import logging
@@ -25,7 +25,7 @@ log = logging.getLogger("paxiom")
 
 FORMAT = b"paxiom journal 3"
 HEADER, CHECKSUM = struct.Struct("<QQI"), struct.Struct("<I")
-MAX_SMALL_ENTRY = 1 << 8  # bytes: an entry that fits into the reserve of a full disk
+MAX_SMALL_ENTRY = 1 << 8  # bytes; on a full disk, only smaller entries may use the reserve
 
 
 class DamagedJournalError(Exception):
@@ -49,7 +49,7 @@ class Journal:
         self.disk, self.codec = disk, codec
         self.record: Any = None
         self.growth_factor = random.uniform(2, 3)  # so that nodes take snapshots at different times
-        self.size = self.limit = self.sequence = 0  # at its limit, the file is replaced
+        self.size = self.limit = self.sequence = 0  # the file is replaced once size reaches limit
         content = disk.read()
         self.is_new = not content
         if content:
@@ -92,9 +92,9 @@ class Journal:
 
     def entry(self, value: Hashable) -> bytes:
         """Encode ``value`` as the next entry, with its header and checksums."""
-        content = self.codec.encode(value)
-        header = HEADER.pack(len(content), self.sequence + 1, crc32(content))
-        return header + CHECKSUM.pack(crc32(header)) + content
+        payload = self.codec.encode(value)
+        header = HEADER.pack(len(payload), self.sequence + 1, crc32(payload))
+        return header + CHECKSUM.pack(crc32(header)) + payload
 
     def limit_after(self, size: int) -> int:
         """Return the size at which to replace a file whose initial size is ``size`` bytes."""
@@ -103,21 +103,21 @@ class Journal:
     # Recovery.
 
     def recover(self, file: bytes) -> None:
-        """Apply the entries, and drop a torn one at the end."""
+        """Replay the entries, and drop a torn write at the end."""
         if not file.startswith(FORMAT):
             raise DamagedJournalError("its header is corrupt, or from another version of paxiom")
         self.size, decode = len(FORMAT), self.codec.decoder(Any)
-        while (content := self.read_entry(file)) is not None:
-            self.record = patch(self.record, decode(content))
+        while (payload := self.read_entry(file)) is not None:
+            self.record = patch(self.record, decode(payload))
             self.limit = self.limit or self.limit_after(self.size)
-        if not self.limit:  # the first entry is written atomically
+        if not self.limit:  # the first entry is written atomically, so it cannot be torn
             raise DamagedJournalError("its first entry is incomplete")
         if torn_bytes := len(file) - self.size:
             log.warning("dropping a torn write of %d bytes at the end of the journal", torn_bytes)
             self.limit = 0  # the next write replaces the file
 
     def read_entry(self, file: bytes) -> bytes | None:
-        """Advance over the next entry and return its content, or None if the file ends first."""
+        """Consume the next entry and return its payload, or None if the file ends first."""
         start = self.size + HEADER.size + CHECKSUM.size
         if start > len(file):
             return None
@@ -126,8 +126,8 @@ class Journal:
         is_intact = file[start - CHECKSUM.size : start] == CHECKSUM.pack(crc32(header))
         if is_intact and start + length > len(file):
             return None
-        content = file[start : start + length]
-        if not is_intact or crc32(content) != checksum or self.sequence not in (0, sequence - 1):
+        payload = file[start : start + length]
+        if not is_intact or crc32(payload) != checksum or self.sequence not in (0, sequence - 1):
             raise DamagedJournalError(f"the entry at byte {self.size} of {len(file)} is corrupt")
         self.size, self.sequence = start + length, sequence
-        return content
+        return payload

@@ -69,7 +69,7 @@ class GroupJournal:
 
     @property
     def record(self) -> Any:
-        """The last record of this group that was written."""
+        """The last record that was written for this group."""
         return None if self.is_new else self.shared.journal.record[self.group]
 
     @property
@@ -79,7 +79,7 @@ class GroupJournal:
 
     @property
     def is_full(self) -> bool:
-        """Return whether this group should take a snapshot: once for each new file."""
+        """Return whether this group should take a snapshot, as it does once per journal file."""
         return self.shared.journal.is_full or self.snapshot_file < self.shared.file_count
 
     def write(self, record: Hashable, done: Done) -> None:

@@ -16,7 +16,7 @@ Children = Mapping[Any, Any]
 
 @cache
 def field_names(cls: type) -> tuple[str, ...]:
-    """Return the field names of a dataclass, and none for any other class."""
+    """Return the field names of a dataclass, or () for any other class."""
     return tuple(each.name for each in fields(cls)) if is_dataclass(cls) else ()
 
 
@@ -51,5 +51,5 @@ def changes(old: Any, new: Any) -> tuple[Children, Children]:
 
 
 def _unshared(parts: Children, other_parts: Children) -> Children:
-    keys = set(map(id, other_parts))  # equal keys may differ in type
+    keys = set(map(id, other_parts))  # by identity: equal keys, like 1 and True, may differ in type
     return {k: v for k, v in parts.items() if id(k) not in keys or other_parts[k] is not v}

@@ -16,7 +16,7 @@ class Chunks:
         self.last: tuple[Any, Sequence[bytes]] = None, ()
 
     def cut(self, state: Any) -> Sequence[bytes]:
-        """Return the chunks of ``state``; they are cached, since each is requested separately."""
+        """Return the chunks of ``state``; cache them, since they are requested one by one."""
         if state is not self.last[0]:
             content = self.codec.encode(state)
             self.last = (

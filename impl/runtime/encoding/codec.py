@@ -32,7 +32,8 @@ TUPLE, SET, BIG = "()", "{}", "int"  # kinds that are not classes
 MAPS = {frozendict: "{:}", Map: "map"}
 PLAIN: frozenset[type] = frozenset({str, bytes, float, bool, int, NoneType})
 NATIVE_INTEGERS = range(-(2**63), 2**64)  # the integers that MessagePack can represent
-MAX_DEPTH = 64  # of nesting, so that no recursion over a value reaches Python's limit
+# Maximum nesting depth, so that traversing a value stays within Python's recursion limit.
+MAX_DEPTH = 64
 REMEDY = (
     "use numbers, strings, bytes, None, tuples, frozensets, frozendicts, Maps, and frozen "
     "dataclasses and enums that type hints name"
@@ -64,8 +65,9 @@ class Codec:
     """Encodes and decodes the types that ``hints`` and ``unchecked`` name.
 
     Decoding enforces the field types of the classes in ``hints``. A field of a class in
-    ``unchecked`` may hold any value of the closed set. Python does not enforce hints either, and a
-    service's state must be read back as it was written, even if it contradicts its hints.
+    ``unchecked`` may hold any value of the closed set. This is needed because Python does not
+    enforce type hints, and a service's state must be read back as it was written, even if it
+    contradicts them.
 
     Raises:
         UnsupportedTypeError: A hint names a mutable or unknown type.
@@ -115,7 +117,7 @@ class Codec:
     def check(self, value: Any, valid: Any = ABSENT, depth: int = 0) -> None:
         """Raise UnsupportedTypeError unless ``value`` survives an encoding round trip.
 
-        Parts that it shares with ``valid``, a value that has passed this check, are skipped.
+        ``valid`` is a value that has already passed this check; parts shared with it are skipped.
         """
         cls = type(value)
         if value is valid or value is None or cls is int or (cls is str and value.isascii()):
@@ -148,7 +150,7 @@ class Codec:
                     raise
                 where = f"{cls.__name__}.{key}"
                 raise UnsupportedTypeError(error.what, error.remedy, where) from None
-        if hasattr(cls, "__post_init__") and field_names(cls):  # decoding will call it again
+        if hasattr(cls, "__post_init__") and field_names(cls):  # decoding reruns __post_init__
             pairs = zip(*(each.values() for each in changes(value, replace(value))), strict=True)
             if any(self.encode(old) != self.encode(new) for old, new in pairs):
                 raise UnsupportedTypeError(cls.__name__, "its __post_init__ must be idempotent")
@@ -157,10 +159,10 @@ class Codec:
 
     def kinds(self, hint: Any) -> Kinds:
         """Return a decoding function for each kind of value that ``hint`` allows."""
-        hint = getattr(hint, "__value__", hint)  # type X = ...
+        hint = getattr(hint, "__value__", hint)  # unwrap an alias made by a ``type`` statement
         hint = NoneType if hint is None else hint  # as in tuple[int, None]
-        hint = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
-        hint = NoneType if hint is None else hint  # get_type_hints leaves it in tuple[State, None]
+        hint = getattr(hint, "__supertype__", hint)  # unwrap a NewType, such as Round
+        hint = NoneType if hint is None else hint  # get_type_hints keeps a nested None as is
         origin, arguments = get_origin(hint) or hint, get_args(hint)
         if origin in (Any, Hashable, object) or isinstance(origin, TypeVar):
             return self.all_kinds
@@ -190,7 +192,7 @@ class Codec:
         return merged
 
     def kinds_of_collection(self, origin: Any, arguments: tuple[Any, ...]) -> Kinds:
-        """Return how to unpack a tuple, a set or a map."""
+        """Return the decoding functions for a tuple, a set or a map."""
         tables = [self.kinds(each) for each in arguments if each is not ...] or [self.all_kinds] * 2
         if origin is frozenset:
             return {SET: lambda packed: frozenset(_unpack_all(tables[0], packed[1:]))}
@@ -205,16 +207,15 @@ class Codec:
         return {TUPLE: lambda packed: tuple(_unpack_all(tables[0], packed[1:]))}
 
     def kinds_of_class(self, cls: type) -> Kinds:
-        """Return how to unpack an instance of ``cls``, which joins the closed set."""
+        """Return the decoding functions for ``cls``, and add it to the closed set if it is new."""
         kind = wire_name(cls)
         if cls not in self.packers:
             if kind in self.all_kinds:
                 raise UnsupportedTypeError(f"two types called {cls.__name__}", "rename one of them")
             self.add_class(kind, cls)
         kinds = {kind: self.all_kinds[kind]}
-        return (
-            {**kinds, str: cls} if issubclass(cls, Label) else kinds
-        )  # in a field, a label is encoded as a plain string
+        # In a field, a label is encoded as a plain string.
+        return {**kinds, str: cls} if issubclass(cls, Label) else kinds
 
     def add_class(self, kind: str, cls: Any) -> None:
         """Add ``cls`` to the closed set."""
@@ -241,7 +242,7 @@ def wire_name(cls: type) -> str:
 
 
 def incompatibility(old: Iterable[Schema], new: Iterable[Schema]) -> str | None:
-    """Return why the ``new`` classes would misread values of the ``old`` ones, if they would."""
+    """Return why the ``new`` classes would misread values of the ``old`` ones, or None."""
     names_by_kind = {each.kind: each.names for each in new}
     for each in old:
         new_names = names_by_kind.get(each.kind, each.names)
@@ -260,11 +261,12 @@ def _schema(cls: type) -> Schema | None:
 
 
 def _field_hints(cls: Any) -> dict[str, Any]:
-    """Return the type hints of a dataclass that is immutable and determined by its fields."""
+    """Return a dataclass's type hints; raise unless it is frozen and determined by its fields."""
     name, options = cls.__name__, cls.__dataclass_params__
     if not (options.frozen and options.eq and "__dataclass_params__" in vars(cls)):
         raise UnsupportedTypeError(name, "declare it with @dataclass(frozen=True)")
-    if not cls.__eq__.__code__.co_filename.startswith("<"):  # Maps and digests use the fields
+    # Maps and digests compare values by their fields, which a custom __eq__ could contradict.
+    if not cls.__eq__.__code__.co_filename.startswith("<"):
         raise UnsupportedTypeError(
             name, "it needs the generated __eq__: remove the custom one, and normalize the fields"
         )
@@ -301,8 +303,9 @@ def _pack_member(kind: str, member: Enum) -> list[str]:
     return [kind, member.name]
 
 
-# Message handling spends much of its time here, so each dataclass gets generated functions,
-# like its ``__init__``. They are several times as fast as a loop over the fields.
+# Message handling spends much of its time here, so code is generated for each dataclass, just as
+# ``dataclasses`` generates ``__init__``. The generated functions are several times as fast as a
+# loop over the fields.
 
 
 def _packer(kind: str, field_kinds: dict[Field[Any], Kinds], packers: _Packers) -> Convert:
@@ -342,7 +345,7 @@ def _unpacker(cls: type, field_kinds: dict[Field[Any], Kinds]) -> Convert:
 
 def _compile(*lines: str, **names: Any) -> Convert:
     source = "\n ".join(("def convert(value):", *lines))
-    exec(source, names)  # noqa: S102 - made of the names of classes and fields alone
+    exec(source, names)  # noqa: S102 - the source contains only class and field names
     function: Convert = names["convert"]
     return function
 
@@ -382,7 +385,10 @@ def _one_of(literals: tuple[Any, ...], unpack: Convert, packed: Any) -> Any:
 
 
 def _with_big_numbers(packed: Any) -> Any:
-    """Encode integers too large for MessagePack in hex; Python limits the length of decimals."""
+    """Replace the integers that are too large for MessagePack with hexadecimal strings.
+
+    Decimal strings would not work, because Python limits their length.
+    """
     if isinstance(packed, list):
         return [_with_big_numbers(each) for each in packed]
     return (

@@ -10,20 +10,21 @@ from typing import Any
 from paxiom.impl.requests import Request
 from paxiom.impl.service import Table
 
-# Never stored as deltas: a service may distinguish values that compare equal, such as 1 and True.
+# These types are never stored as deltas, because a service may distinguish values that compare
+# equal, such as 1 and True.
 OPAQUE = Request | Table
 
 
 @dataclass(frozen=True, slots=True)
 class Fields:
-    """A dataclass with some fields changed: the delta of each, by name."""
+    """The delta of a dataclass: the deltas of its changed fields, by name."""
 
     changed: tuple[tuple[str, Any], ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Tail:
-    """The first ``kept`` items of the old tuple, followed by ``items``."""
+    """The delta of a resized tuple: keep the first ``kept`` items, and append ``items``."""
 
     kept: int
     items: tuple[Any, ...]
@@ -31,14 +32,14 @@ class Tail:
 
 @dataclass(frozen=True, slots=True)
 class Items:
-    """A tuple of unchanged length: the deltas of its changed items, by index."""
+    """The delta of a tuple of unchanged length: the deltas of its changed items, by index."""
 
     changed: tuple[tuple[int, Any], ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Exchange:
-    """The old set without the items ``removed``, but with those ``added``."""
+    """The delta of a set: the items that were ``removed`` and those that were ``added``."""
 
     removed: frozenset[Any]
     added: frozenset[Any]
