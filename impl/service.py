@@ -9,7 +9,7 @@ same order, so they return the same results.
 
 :class:`Sessions` wraps a service to deduplicate requests. A client that gets no response cannot
 tell whether its request was executed, and retries, perhaps at another leader. The client's session
-ensures that the request is executed once, and repeats the cached response.
+ensures that the request is executed only once; a retry receives the cached response.
 """
 
 from collections.abc import Hashable, Iterable
@@ -75,7 +75,8 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
         )
     except KeyboardInterrupt:
         raise
-    except SystemExit as error:  # from the service or a signal handler: a retry shows which
+    except SystemExit as error:
+        # Either the service or a signal handler raised this. Only the service would do so again.
         try:
             with suppress(Exception):
                 service.apply(state, operation)
@@ -97,7 +98,7 @@ class Batch:
     size: int = 0
 
     def __hash__(self) -> int:
-        """Return a cheap hash: the enclosing request's client and number already identify it."""
+        """Return a cheap hash; the enclosing request's client and number identify the batch."""
         return len(self.requests)
 
 
@@ -221,7 +222,7 @@ class Replicated(LogProtocol[Replica, Any]):
         return self.log.leader_hint(state.server)
 
     def follow(self, replica: Replica, step: Step[Any]) -> Step[Replica]:
-        """Apply the entries that a step of the log protocol commits, and reply."""
+        """Apply the entries committed by a step of the log protocol, and emit the replies."""
         machine, applied = replica.machine, replica.applied
         effects: list[Effect] = []
         commands: list[Hashable] = []
@@ -325,7 +326,8 @@ class Sessions:
 
     Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014,
     section 6.3 (cited as OD). A client numbers its requests, and sends the next one only after the
-    previous one has completed or timed out. A session expires ``lifetime`` after its last request.
+    previous one has completed or timed out. A session expires ``lifetime`` seconds after its last
+    request.
     """
 
     service: Service
@@ -333,7 +335,7 @@ class Sessions:
 
     @property
     def initial(self) -> Table:
-        """No sessions."""
+        """The initial state of the wrapped service, with no sessions."""
         return Table(self.service.initial, Map())
 
     # Rules.

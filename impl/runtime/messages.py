@@ -9,7 +9,7 @@ from paxiom.impl.runtime.encoding.codec import Schema
 from paxiom.impl.service import Response
 
 VERSION = 3  # of the wire format
-MAX_OPERATION, MAX_RESULT = 1 << 20, 1 << 23  # bytes, encoded
+MAX_OPERATION, MAX_RESULT = 1 << 20, 1 << 23  # maximum encoded sizes, in bytes
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,7 +17,8 @@ class Hello:
     """The first message on every connection; ``node`` is None if the sender is a client.
 
     ``cluster`` and ``incarnation`` identify the node's data, and ``code`` is the fingerprint of its
-    service. Other nodes reach the sender at ``address``. The connection serves one ``group``.
+    service. Other nodes reach the sender at ``address``. Each connection carries the messages of
+    one ``group``.
     """
 
     version: int = VERSION
@@ -56,10 +57,11 @@ class Welcome:
 
 @dataclass(frozen=True, slots=True)
 class SyncStamp:
-    """Accompanies each message between nodes, so that a rolled-back disk is detected.
+    """Accompanies each message between nodes, so that peers can detect a rolled-back disk.
 
     ``boot`` is a random ID that the sender draws each time it starts. ``recovered`` is the sequence
-    number of its write-ahead log at that start, and ``synced`` is the current sequence number.
+    number that its write-ahead log had when it started, and ``synced`` is the current sequence
+    number.
     """
 
     boot: int
@@ -69,7 +71,7 @@ class SyncStamp:
 
 @dataclass(frozen=True, slots=True)
 class Ping:
-    """A keepalive message, with the ``members`` that the sender knows."""
+    """A keepalive message, with the sender's current list of ``members``."""
 
     members: Members
 
@@ -100,7 +102,7 @@ class ProbeReply:
 
 @dataclass(frozen=True, slots=True)
 class NotLeader:
-    """Tells a client to retry, at ``leader`` if known. The request may have been executed."""
+    """Tells a client to retry, with ``leader`` if known. The request may have been executed."""
 
     client: Client
     number: int
@@ -145,14 +147,14 @@ class StatusRequest:
 
 @dataclass(frozen=True, slots=True)
 class Status:
-    """The status of a node. Counters start at 0 with the process; times are in seconds."""
+    """The status of a node. Counters reset when the process restarts; times are in seconds."""
 
     node: NodeId
     leader: NodeId | None
     term: int
     applied: int  # the index of the last applied entry
     waiting: int  # the number of pending requests
-    completed_requests: int  # applied or redirected
+    completed_requests: int  # requests that were applied or redirected
     elections_won: int
     leader_changes: int
     lost_messages: int  # messages dropped because a peer could not be reached

@@ -1,4 +1,4 @@
-"""A node's metrics, in Prometheus's text format."""
+"""A node's metrics, in the Prometheus exposition format."""
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
@@ -20,7 +20,7 @@ COUNTERS = {
     "elections_won": "Elections that this node has won.",
     "leader_changes": "Leader changes that this node has seen.",
     "lost_messages": "Messages to nodes that could not be reached.",
-    "busy": "Seconds spent on handling events.",
+    "busy": "Seconds spent handling events.",
 }
 
 
@@ -32,7 +32,7 @@ class Histogram:
     counts: list[int] = field(default_factory=lambda: [0] * (len(BUCKET_BOUNDS) + 1))
 
     def observe(self, duration: float) -> None:
-        """Count a duration."""
+        """Record a duration."""
         self.seconds += duration
         self.counts[bisect_left(BUCKET_BOUNDS, duration)] += 1
 
@@ -46,7 +46,7 @@ class Histogram:
 
 
 def exposition(groups: Sequence[Status], syncs: Histogram) -> str:
-    """Return the metrics of a node, labelled if it has several groups."""
+    """Return the metrics of a node, with a group label if it has several groups."""
     lines: list[str] = []
 
     def describe(name: str, kind: str, text: str) -> None:

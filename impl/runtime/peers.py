@@ -2,8 +2,9 @@
 
 Consensus assumes that a synced record is never lost. A node restored from a backup, or whose
 write-ahead log was truncated, breaks that assumption and cannot detect this by itself. So each
-message carries the sequence number of the sender's log, and a peer that sees the number decrease
-across a restart ignores the node and tells it to stop. This evidence is kept in memory only.
+message carries the sequence number of the sender's write-ahead log. If a peer sees that number
+decrease across a restart, it ignores the node and tells it to stop. This evidence is kept in memory
+only.
 """
 
 import logging
@@ -21,9 +22,10 @@ class RolledBackError(Exception):
 
 
 class Peers:
-    """A :class:`~paxiom.impl.runtime.ports.Network` that sends (stamp, message) on ``network``.
+    """A :class:`~paxiom.impl.runtime.ports.Network` that adds a SyncStamp to each message.
 
-    ``synced`` returns the sequence number of this node's write-ahead log.
+    The (stamp, message) pairs are sent on ``network``. ``synced`` returns the sequence number of
+    this node's write-ahead log.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""The ports through which a node reaches its environment: clock, network, disk, randomness.
+"""The ports through which a node reaches its environment: clock, network, disk and randomness.
 
 A :class:`~paxiom.impl.runtime.driver.Driver` uses nothing else, so the same code runs in the
 deterministic simulator.
@@ -18,11 +18,11 @@ class Clock(Protocol):
         ...
 
     def date(self) -> float:
-        """Return the wall-clock time since 1970, which may jump."""
+        """Return the wall-clock time as Unix time. Unlike ``now``, it may jump."""
         ...
 
     def call_at(self, when: float, action: Callable[[], object]) -> None:
-        """Schedule ``action`` for ``when``. It never runs synchronously, even if that is past."""
+        """Schedule ``action`` for ``when``. It never runs synchronously, even if already due."""
         ...
 
 
@@ -30,7 +30,7 @@ class Network(Protocol):
     """Connections to the other nodes."""
 
     def send(self, to: NodeId, message: Hashable) -> None:
-        """Send ``message`` to another node; it may be late or lost."""
+        """Send ``message`` to another node; it may be delayed or lost."""
         ...
 
 
@@ -45,7 +45,7 @@ class Disk(Protocol):
     """
 
     def read(self) -> bytes:
-        """Return the content; it is empty at the first start."""
+        """Return the content of the file, which is empty when the node first starts."""
         ...
 
     def has_space(self) -> bool:

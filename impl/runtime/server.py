@@ -1,4 +1,4 @@
-"""A replica with its clients: it batches their requests, and responds or redirects.
+"""A replica that serves clients: it batches their requests, and answers or redirects each one.
 
 Like the driver, it does I/O only through ports.
 """
@@ -52,7 +52,7 @@ Respond = Callable[[Any, Response | NotLeader], object]
 
 
 class Pending(NamedTuple):
-    """A request of ``size`` bytes was proposed at ``time``; its client waits on ``connection``."""
+    """A request of ``size`` bytes, proposed at ``time``, whose client waits on ``connection``."""
 
     connection: Any
     size: int
@@ -62,9 +62,9 @@ class Pending(NamedTuple):
 class Server:
     """Runs ``node`` of ``cluster``, whose service has sessions.
 
-    ``respond`` is called with each response and its request's connection (None after
-    ``disconnect``), ``on_members`` with each new configuration, and ``on_peer_members`` with the
-    members that a peer reports.
+    ``respond`` is called with each response and the connection on which the request arrived (None
+    after ``disconnect``). ``on_members`` is called with each new configuration, and
+    ``on_peer_members`` with the members that a peer reports.
     """
 
     def __init__(
@@ -118,10 +118,11 @@ class Server:
         return len(self.waiting) >= self.max_pending or self.waiting_bytes >= MAX_WAITING_BYTES
 
     def request(self, request: Request, connection: Any, size: int = 0) -> None:
-        """Execute ``request``, of ``size`` bytes, once, and respond on ``connection``."""
+        """Execute ``request`` at most once, and respond on ``connection``; ``size`` is in bytes."""
         key, now = (request.client, request.number), self.clock.now()
         pending = self.waiting.get(key)
-        # Release the old connection, on which the request would otherwise stay unanswered forever.
+        # If this is a retry on a new connection, respond on the old one. Otherwise the request
+        # would count as unanswered there forever.
         if pending and pending.connection != connection:
             self.respond(pending.connection, NotLeader(*key, self.leader))
         if pending and now < pending.time + REPROPOSE_AFTER:
@@ -136,9 +137,9 @@ class Server:
     def submit(self) -> None:
         """Submit the queued writes in as few log entries as possible, and the reads in batches.
 
-        Sessions expire by the wall-clock time in the log. The first batch of writes carries the
-        time if no time has been logged for a minute, or if this node may have just become the
-        leader.
+        Session expiry is based on the wall-clock time recorded in the log. The first batch of
+        writes carries the time if no time has been logged for a minute, or if this node may have
+        just become the leader.
         """
         reads: list[tuple[Request, int]] = []
         writes: list[tuple[Request, int]] = []
@@ -167,7 +168,10 @@ class Server:
         return ConfChangeResponse(self.leader, rejection)
 
     def quorum_loss_rejection(self, change: ConfChange) -> Rejection | None:
-        """Reject a change unless a majority of the new voters was heard from since its request."""
+        """Reject a change that would leave the cluster without a live quorum.
+
+        A majority of the new voters must have been heard from since the change was first requested.
+        """
         log: Any = self.cluster.log  # a protocol with fixed membership never gets here
         voters = log.members_of(self.driver.state.server).after(change).voters
         now = self.clock.now()
@@ -247,7 +251,7 @@ class Server:
                     self.publish(digest)
             case Restore(index, table):
                 self.applied = index
-                self.digests.restore(getattr(table, "machine", None))  # a witness has none
+                self.digests.restore(getattr(table, "machine", None))  # a witness has no state
             case OwnReply(Response() as response):
                 self.complete(response)
             case Reply(Response() as response):
@@ -293,7 +297,7 @@ class Server:
             self.respond(pending.connection, response)
 
     def adjust_max_pending(self) -> None:
-        """Limit the pending requests to what the service can apply in a heartbeat interval.
+        """Limit the pending requests to as many as can be applied in a heartbeat interval.
 
         All pending requests may be applied in one batch, during which the node sends no heartbeats.
         """
@@ -310,7 +314,10 @@ class Server:
 
 
 def batches(requests: Iterable[tuple[Request, int]]) -> Iterator[Batch]:
-    """Group (request, size) pairs into batches of at most BATCH_BYTES, or of one request."""
+    """Group (request, size) pairs into batches of at most BATCH_BYTES.
+
+    A larger request forms a batch of its own.
+    """
     batch: list[Request] = []
     total = 0
     for request, size in requests:

@@ -1,7 +1,8 @@
 """Timer durations and flow control for a protocol.
 
-The model checker fires each enabled timer at any time, so any setting is safe. A bad setting costs
-availability: an election timeout shorter than the heartbeat interval disrupts healthy leaders.
+The model checker allows each enabled timer to fire at any time, so any timeout is safe. A bad
+setting only reduces availability: an election timeout shorter than the heartbeat interval disrupts
+healthy leaders.
 """
 
 from collections.abc import Callable, Hashable
@@ -14,19 +15,19 @@ from paxiom.impl.runtime.ports import Random
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Timing:
-    """Timers in ``regular`` fire every ``interval``, the others after the election timeout.
+    """Timers in ``regular`` fire every ``interval``; all others use the election timeout.
 
-    Each message from the leader resets the election timeout, except ``non_heartbeats``, which only
-    a former leader sends. The timeout is randomized to avoid split votes (RAFT §5.2). All times are
-    in seconds.
+    A message from the leader resets the election timeout, unless its type is in ``non_heartbeats``:
+    such a message shows that its sender no longer leads. The timeout is randomized to avoid split
+    votes (RAFT §5.2). All times are in seconds.
 
     Flow control is stop-and-wait. A message of a type in ``cumulative`` supersedes earlier ones to
-    the same node, so only the latest is sent, once that node has responded to the previous one with
-    one of the ``acknowledgements``. The protocol must tolerate message loss. ``has_data`` returns
-    whether a cumulative message carries data, unlike a heartbeat. When such a message is
-    acknowledged, the protocol must send any remaining data.
+    the same node, so only the latest one is kept. It is sent once that node has acknowledged the
+    previous message with a type in ``acknowledgements``. The protocol must tolerate message loss.
+    ``has_data`` returns whether a cumulative message carries data, as opposed to being a heartbeat.
+    When a message with data is acknowledged, the protocol must send any remaining data.
 
-    Protocols that measure time count ticks, which occur every ``tick`` seconds.
+    A protocol that needs a clock receives a tick every ``tick`` seconds.
     """
 
     regular: frozenset[Hashable]
@@ -39,5 +40,5 @@ class Timing:
     tick: float = inf
 
     def duration(self, timer: Hashable, random: Random) -> float:
-        """Return how long ``timer`` runs this time."""
+        """Return a duration for ``timer``; an election timeout is drawn at random on each call."""
         return self.interval if timer in self.regular else random.uniform(*self.election_timeout)

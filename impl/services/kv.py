@@ -24,7 +24,10 @@ class Put:
 
 @dataclass(frozen=True, slots=True)
 class Cas:
-    """Set ``key`` to ``new`` if its value is ``old`` (None: absent); return whether it matched."""
+    """Compare-and-set: set ``key`` to ``new`` if its value is ``old``, and return whether it was.
+
+    If ``old`` is None, the key must be absent.
+    """
 
     key: str
     old: str | None

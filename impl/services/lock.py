@@ -29,13 +29,16 @@ class Acquire:
 
 @dataclass(frozen=True, slots=True)
 class Release:
-    """Release ``lock`` if ``token`` is current, on behalf of its holder or after a timeout."""
+    """Release ``lock`` if ``token`` is current.
+
+    The holder sends this, or another client does so after a timeout.
+    """
 
     lock: str
     token: int
 
 
-Locks = tuple[Map[str, Held], int]  # the locks held, and the last token given out
+Locks = tuple[Map[str, Held], int]  # the locks that are held, and the last token issued
 
 
 class LockService:

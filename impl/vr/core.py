@@ -4,11 +4,11 @@ Source: Barbara Liskov and James Cowling, "Viewstamped Replication Revisited",
 MIT-CSAIL-TR-2012-021, 2012 (cited as VRR).
 
 Replicas move through *views*; the number of a view determines its primary. The *primary* appends
-requests to its log, and the backups *prepare* them in order. A request in the logs of a quorum is
-*committed*; committed requests are *executed* in order. When the primary times out, the replicas
-start the next view with the best log of a quorum: the longest log among those from the latest view.
-A replica that has missed messages catches up by *state transfer*; a replica that has crashed
-*recovers*.
+requests to its log, and the backups *prepare* them in order. A request is *committed* once it is in
+the logs of a quorum; committed requests are *executed* in order. When the replicas suspect the
+primary, they start the next view with the most up-to-date log in a quorum: the longest log among
+those from the latest view. A replica that has missed messages catches up by *state transfer*; a
+replica that has crashed *recovers*.
 
 Why it is safe: a quorum stores the log of a view up to its last committed request, and any quorum
 that starts a later view intersects that quorum. A replica that has left a view prepares no more
@@ -132,7 +132,7 @@ class Recovery:
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """What a recovering replica receives from the primary."""
+    """The log and commit-number that a recovering replica receives from the primary."""
 
     log: Log
     commit: int
@@ -162,7 +162,7 @@ Message = (
 
 
 class Timer(Enum):
-    """A backup's view-change timeout; a primary's heartbeat; a recovering replica's retry."""
+    """A backup's view-change timeout, a primary's heartbeat, and a recovering replica's retry."""
 
     VIEW_CHANGE = "view change"
     COMMIT = "commit"
@@ -174,7 +174,7 @@ class Timer(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Stable:
-    """What survives a crash: the view, and the number of recoveries, but not the log."""
+    """The state that survives a crash: the view and the number of recoveries, but not the log."""
 
     view: Round = 0
     recoveries: int = 0
@@ -189,7 +189,7 @@ class Normal:
 
 @dataclass(frozen=True, slots=True)
 class ViewChange:
-    """Waits for its view to start; the primary of that view collects the other replicas' logs."""
+    """Status *view-change*; the primary of the new view collects the other replicas' logs."""
 
     ready: frozenset[NodeId] = frozenset()  # the replicas that sent StartViewChange
     logs: frozenset[tuple[NodeId, DoViewChange]] = frozenset()
@@ -197,14 +197,14 @@ class ViewChange:
 
 @dataclass(frozen=True, slots=True)
 class Recovering:
-    """Has lost its log in a crash, and collects recovery responses."""
+    """Status *recovering*: the replica has lost its log, and collects recovery responses."""
 
     responses: frozenset[tuple[NodeId, RecoveryResponse]] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
 class Retired:
-    """Has lost its disk, and with it its view and nonces; it no longer participates."""
+    """The status of a replica that has lost its disk, and so its view and nonces. It is silent."""
 
 
 Status = Normal | ViewChange | Recovering | Retired
@@ -311,12 +311,12 @@ class Replication(LogProtocol[Replica, Message]):
     # Events.
 
     def start(self, node: NodeId) -> Step[Replica]:
-        """Boot in view 0, and persist it: a missing record then means a lost disk."""
+        """Boot in view 0, and persist the view, so that a missing record indicates a lost disk."""
         lead = (Lead(0),) if node == self.primary(0) else ()
         return Step(Replica(node), (Persist(Stable()), *lead))
 
     def timers(self, state: Replica) -> Iterable[Timer]:
-        """A backup may time out at any time, also during a view change."""
+        """A backup may time out at any time, even during a view change."""
         match state.status:
             case Normal():
                 return (Timer.COMMIT if self.is_primary(state) else Timer.VIEW_CHANGE,)
@@ -429,7 +429,7 @@ class Replication(LogProtocol[Replica, Message]):
     def on_prepare_ok(
         self, replica: Replica, source: NodeId, ok: PrepareOk
     ) -> Step[Replica] | None:
-        """Primary: record what a backup has prepared; commit what a quorum has (4.1, step 5)."""
+        """Primary: record a backup's progress, and advance the commit-number (4.1, step 5)."""
         status = replica.status
         if not self.is_primary(replica) or not self.is_current_ack(replica, ok):
             return None
@@ -468,7 +468,7 @@ class Replication(LogProtocol[Replica, Message]):
     def on_start_view_change(
         self, replica: Replica, source: NodeId, change: StartViewChange
     ) -> Step[Replica] | None:
-        """Join the view change; with f others, send DoViewChange (VRR 4.2, steps 1 and 2)."""
+        """Join the view change; once f others have, send DoViewChange (VRR 4.2, steps 1 and 2)."""
         if change.view > replica.view:
             step = self.change_view(replica, change.view)
             return followed_by(step, self.on_start_view_change(step.state, source, change))
@@ -506,7 +506,7 @@ class Replication(LogProtocol[Replica, Message]):
         return self.collect_log(replica, source, change)
 
     def collect_log(self, replica: Replica, source: NodeId, change: DoViewChange) -> Step[Replica]:
-        """Record a log, and start the view if there are enough."""
+        """Record a replica's log, and start the view if enough logs have arrived."""
         status = replica.status
         assert isinstance(status, ViewChange), f"{replica.id} is not in a view change"
         status = replace(status, logs=status.logs | {(source, change)})
@@ -530,7 +530,7 @@ class Replication(LogProtocol[Replica, Message]):
         return self.enter_view(replica, start.view, start.log, start.commit)
 
     def enter_view(self, replica: Replica, view: int, log: Log, commit: int) -> Step[Replica]:
-        """Enter a view with its log, and acknowledge what is not committed (VRR 4.2, step 5)."""
+        """Adopt a view's log, and acknowledge its uncommitted requests (VRR 4.2, step 5)."""
         stable = replace(replica.stable, view=view)
         replica = replace(replica, stable=stable, status=Normal(), normal=view, log=log)
         replica = replace(replica, commit=self.backup_commit(replica, commit))
@@ -566,5 +566,5 @@ class Replication(LogProtocol[Replica, Message]):
 
 
 def followed_by(step: Step[Replica], then: Step[Replica] | None) -> Step[Replica]:
-    """Return ``step`` followed by another, if there is one."""
+    """Combine ``step`` with the subsequent step ``then``, unless that is None."""
     return Step(then.state, (*step.effects, *then.effects)) if then else step

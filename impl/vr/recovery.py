@@ -1,15 +1,16 @@
 """Recovery: a replica that has crashed gets its log from the others, since no log is on disk.
 
 In VRR 4.3 nothing is on disk, so a crash makes a replica forget which views it has left. A view
-change takes two rounds of messages so that one of f + 1 replicas remembers the new view (VRR 8.2).
-That fails if replicas crash and recover one after another: all of them may forget the new view,
-while the messages that they sent before crashing still help to start it (Michael, Ports, Sharma,
-Szekeres,
-"Recovering Shared Objects Without Stable Storage", DISC 2017). Here a replica persists its view
-before it sends messages in it, as in the original Viewstamped Replication (VRR 8.2), and never
-recovers into an earlier view: if the others are still in an earlier view, it resumes the view
-change. Nonces are a persisted counter, as VRR 4.3 suggests. Only the view and this counter survive
-a crash. A replica that has lost its disk has no fresh nonce, and no longer participates.
+change takes two rounds of messages, so that at least one of any f + 1 replicas remembers the new
+view (VRR 8.2). That argument fails if replicas crash and recover one after another: all of them may
+forget the new view, while the messages that they sent before crashing still help to start it
+(Michael, Ports, Sharma, Szekeres, "Recovering Shared Objects Without Stable Storage", DISC 2017).
+
+Here a replica persists its view before it sends messages in it, as in the original Viewstamped
+Replication (VRR 8.2), and never recovers into an earlier view: if the others are still in an
+earlier view, it resumes the view change. Nonces come from a persisted counter, as VRR 4.3 suggests.
+Only the view and this counter survive a crash. A replica that has lost its disk has no fresh nonce,
+and no longer participates.
 """
 
 from collections.abc import Hashable, Iterable
@@ -145,7 +146,7 @@ class ViewstampedReplication(Replication):
         return self.rejoin(replica, adopted.view, adopted.state)
 
     def rejoin(self, replica: Replica, view: int, state: State) -> Step[Replica]:
-        """Enter the current view, or resume the change to a later one."""
+        """Enter the current view, or resume the view change to a later, persisted view."""
         target_view = self.view_to_rejoin(replica, view)
         if target_view == view:
             return self.enter_view(replica, view, state.log, state.commit)

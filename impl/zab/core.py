@@ -8,14 +8,15 @@ Each primary has its own *epoch* and numbers its transactions: (epoch, counter) 
 leader oracle, which may be wrong, tells each node whom to follow. *Discovery*: followers send the
 leader the last epoch that they have promised (CEPOCH); the leader proposes a higher one (NEWEPOCH);
 the followers promise to ignore lower epochs, and send their histories (ACK-E). *Synchronization*:
-the new epoch starts with the longest history of the latest epoch among these (NEWLEADER); once a
-quorum has adopted it (ACK-LD), it is committed (COMMIT-LD). *Broadcast*: the leader proposes
-transactions (PROPOSE); a transaction that is stored on a quorum (ACK) is committed (COMMIT).
+among these histories, the leader takes the longest one from the latest epoch, and starts the new
+epoch with it (NEWLEADER); once a quorum has adopted it (ACK-LD), it is committed (COMMIT-LD).
+*Broadcast*: the leader proposes transactions (PROPOSE); a transaction that is stored on a quorum
+(ACK) is committed (COMMIT).
 
 Why it is safe:
-- An epoch has one leader: a node promises an epoch once, and quorums intersect.
+- An epoch has one leader: a node promises each epoch only once, and quorums intersect.
 - A transaction committed in an epoch was stored on a quorum. Any quorum that promises a later epoch
-  contains one of these nodes, so the history that the later epoch starts with has the transaction.
+  contains one of these nodes, so the initial history of the later epoch includes the transaction.
 - Within an epoch, all histories are prefixes of the leader's history: channels are FIFO, and a
   follower receives every proposal that follows the history it was sent.
 
@@ -176,7 +177,7 @@ class Stable:
 
 @dataclass(frozen=True, slots=True)
 class Looking:
-    """Waits for the oracle to name a leader."""
+    """The role of a node that waits for the oracle to name a leader."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,7 +197,7 @@ class Nominee:
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """The history of ``node``, and the epoch it is from, as sent with its promise."""
+    """The history of ``node`` and the epoch in which it was adopted, as reported in ACK-E."""
 
     node: NodeId
     current: Round
@@ -238,7 +239,7 @@ class Leader:
 
 @dataclass(frozen=True, slots=True)
 class Retired:
-    """Has lost its disk, and with it its promises and history; it no longer participates."""
+    """The role of a node that has lost its disk, and so its promises and history. It is silent."""
 
 
 Role = Looking | Follower | Nominee | Prospective | Leader | Retired
@@ -249,7 +250,8 @@ class Server:
     """One node: its persistent state, and the volatile state that a crash erases.
 
     The first ``delivered`` transactions were applied to the state machine. ``elections`` counts the
-    oracle's answers since the node started, like ZooKeeper's logical clock; only bounds read it.
+    oracle's answers since the node started, like ZooKeeper's logical clock; only the model's bounds
+    read it.
     """
 
     id: NodeId
@@ -271,7 +273,7 @@ class Server:
 class Zab(LogProtocol[Server, Message]):
     """Zab among ``nodes``, of which only ``leaders`` (default: all) can be elected.
 
-    Any two quorums must intersect; ``majority(nodes)`` is the usual choice. The ``network`` must
+    Any two quorums must intersect; ``majority(nodes)`` is the usual choice. The network must
     deliver messages between two nodes in order, and lose none.
     """
 
@@ -391,11 +393,11 @@ class Zab(LogProtocol[Server, Message]):
     # Events.
 
     def start(self, node: NodeId) -> Step[Server]:
-        """Boot with an empty history, and persist it: a missing record then means a lost disk."""
+        """Boot, and persist the empty state, so that a missing record indicates a lost disk."""
         return Step(Server(node), (Persist(Stable()),))
 
     def recover(self, node: NodeId, record: Hashable) -> Step[Server]:
-        """Restart from the persisted state; what is committed will be learned again."""
+        """Restart from the persisted state; the node relearns which transactions are committed."""
         if isinstance(record, Stable):
             return Step(Server(node, record))
         return Step(self.after_disk_loss(node))
@@ -412,7 +414,7 @@ class Zab(LogProtocol[Server, Message]):
         return self.finish_step(state, self.follow_oracle(state, timer.leader))
 
     def request(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Leader: broadcast a transaction (ZAB l.3.1); others ignore it."""
+        """Leader: broadcast a transaction (ZAB l.3.1). Other nodes ignore the command."""
         leader = state.role
         if not isinstance(leader, Leader) or not self.is_established(state, leader):
             return None
@@ -524,7 +526,7 @@ class Zab(LogProtocol[Server, Message]):
     def on_new_epoch(
         self, server: Server, leader: NodeId, message: NewEpoch
     ) -> Step[Server] | None:
-        """Promise, and send the history; or leave an outdated leader (ZAB phase 1, follower)."""
+        """Promise the epoch and send the history, or leave an outdated leader (ZAB phase 1)."""
         stable = server.stable
         if self.may_promise(server, message.epoch):
             ack = AckEpoch(message.epoch, self.epoch_to_report(stable), server.history)
@@ -549,7 +551,7 @@ class Zab(LogProtocol[Server, Message]):
     # Synchronization.
 
     def begin_epoch(self, server: Server, prospective: Prospective) -> Step[Server]:
-        """With a quorum of reports, choose the best history and send it (ZAB l.1.2, l.2.1)."""
+        """With a quorum of reports, send the most recent history (ZAB l.1.2, l.2.1)."""
         reports = prospective.reports
         if not self.may_choose_history(reports):
             return Step(replace(server, role=prospective))
@@ -584,7 +586,7 @@ class Zab(LogProtocol[Server, Message]):
         return Step(joined, (Send(leader, AckLeader(message.epoch, last_zxid(message.history))),))
 
     def on_ack_leader(self, server: Server, source: NodeId, ack: AckLeader) -> Step[Server] | None:
-        """Record that a follower has the history, and send it what is committed (ZAB l.2.2)."""
+        """Record that a follower has the history, and send it COMMIT-LD (ZAB l.2.2)."""
         before = server.role
         if not isinstance(before, Leader) or not self.is_current_ack(before, ack.epoch):
             return None
@@ -631,7 +633,7 @@ class Zab(LogProtocol[Server, Message]):
         return self.has_joined(server.role) and self.may_accept(server, epoch)
 
     def on_ack(self, server: Server, source: NodeId, ack: Ack) -> Step[Server] | None:
-        """Commit what a quorum stores, and announce it (ZAB l.3.2)."""
+        """Commit the transactions that a quorum stores, and announce them (ZAB l.3.2)."""
         before = server.role
         if not isinstance(before, Leader) or not self.is_current_ack(before, ack.epoch):
             return None
@@ -670,7 +672,7 @@ def has_history(peer: Peer) -> bool:
 
 
 def with_ack(leader: Leader, node: NodeId, index: int) -> Leader:
-    """Record how many transactions a follower stores, which never decreases in an epoch."""
+    """Record how many transactions a follower stores; within an epoch, the count only grows."""
     known = {peer.node: peer.acked for peer in leader.peers}
     known[node] = max(known.get(node) or 0, index)
     return replace(leader, peers=frozenset(Peer(*each) for each in known.items()))

@@ -106,7 +106,7 @@ def zoo_record() -> ZooRecord:
 
 
 def options(bug: Bug, arguments: Mapping[str, Any]) -> Options:
-    """Convert arguments of the bug's model to options, omitting fields that have their default."""
+    """Convert arguments of the bug's model to options, omitting fields with default values."""
     converted: Options = {}
     declared = options_of(bug.model)
     for option in declared:
@@ -141,7 +141,7 @@ class BugSearch:
 
     @cached_property
     def point_of_no_return(self) -> PointOfNoReturn | None:
-        """The step after which a violation always stays reachable; None for a temporal property."""
+        """The counterexample's point of no return, or None for a temporal property."""
         assert self.result.violation is not None
         if self.result.liveness:
             return None

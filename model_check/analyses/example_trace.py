@@ -28,7 +28,10 @@ class ExampleTrace:
 
 
 def example_trace(model: Model) -> ExampleTrace:
-    """Extend a trace to the nearest example of each property, taking post-GST properties last."""
+    """Build a trace by extending it to the nearest example of each property in turn.
+
+    Properties that apply after GST come last.
+    """
     prefix = _extend_to_examples(replace(model, after_gst=None), Trace(initial_state(model), ()))
     if not model.after_gst:
         return prefix

@@ -1,9 +1,9 @@
 """Shrink a counterexample to the smallest bounds: fewer nodes, terms, crashes and messages.
 
 Each option that bounds the model is called an *axis*. Along each axis, smaller values are tried in
-ascending order until one reproduces the violation, by replay of the known trace or by a search.
-Shrinking ends when no axis can be lowered. For each value below an axis's final value, the outcome
-is recorded: the property holds, or the search was incomplete.
+ascending order until one reproduces the violation, either when the known trace is replayed or in a
+new search. Shrinking ends when no axis can be lowered. For each value below an axis's final value,
+the outcome is recorded: the property holds, or the search was incomplete.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -34,7 +34,7 @@ class ShrinkError(UserError):
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """A value of an axis and its verdict, which is None if the value gives no valid model."""
+    """A value tried for an axis. ``verdict`` is None if the value gives no valid model."""
 
     value: object
     verdict: Verdict | None
@@ -62,7 +62,7 @@ class Shrinker:
 
     def __post_init__(self) -> None:
         self.values = dict(self.family.values)
-        self.is_shortest = False  # until a search confirms it
+        self.is_shortest = False  # true once a search has confirmed that the trace is shortest
 
     def run(self) -> None:
         """Lower the axes until none can be lowered: first by replay alone, then by search.

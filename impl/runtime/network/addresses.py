@@ -12,15 +12,16 @@ FILES = "ca.pem", "cert.pem", "key.pem"
 
 
 def parse(address: str) -> tuple[str, int]:
-    """Return host and port of an address such as ``127.0.0.1:7001`` or ``[::1]:7001``."""
+    """Return the host and port of an address such as ``127.0.0.1:7001`` or ``[::1]:7001``."""
     match = re.fullmatch(r"(?:\[([0-9a-fA-F:.]+)\]|([^\s:/\[\]]+)):(\d{1,5})", address)
-    if not match or int(match[3]) > 65_535:  # noqa: PLR2004 - the last port
+    if not match or int(match[3]) > 65_535:  # noqa: PLR2004 - the highest port number
         raise RefusedError(
             f"{address!r} is not an address: write HOST:PORT, such as 127.0.0.1:7001"
         )
     host = match[1] or match[2]
     try:
-        host.encode("idna")  # the resolver does this too, and its error is not an OSError
+        # The resolver encodes the name too, and would raise an error that is not an OSError.
+        host.encode("idna")
     except UnicodeError:
         raise RefusedError(f"{address!r} is not an address: its host name is invalid") from None
     return host, int(match[3])
@@ -62,7 +63,7 @@ class Certificates:
 
 
 def certified_name(transport: Any) -> str | None:
-    """Return the common name in the certificate of the other side, or None without TLS.
+    """Return the common name in the certificate of the remote end, or None without TLS.
 
     Only a certificate issued directly by ``ca.pem`` identifies a node. Otherwise a client with an
     intermediate CA certificate could claim any name.

@@ -1,4 +1,4 @@
-"""Authorizes connections, validates the messages of clients, and applies backpressure."""
+"""Authorizes connections, validates messages from clients, and applies backpressure."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -35,9 +35,9 @@ from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import CLOCK, Close, Failure, Open, Response, read_only
 
 MAX_CLIENT_FRAME, MAX_PEER_FRAME = MAX_OPERATION + MAX_HANDSHAKE_FRAME, 1 << 30  # bytes
-MAX_BUFFERED = 1 << 27  # bytes in the buffers of all clients
-WINDOW = 128  # requests of one connection that are unanswered, or whose responses are unsent
-MAX_NAME = 64  # characters in the name of a session
+MAX_BUFFERED = 1 << 27  # the limit on the total bytes buffered for all clients
+WINDOW = 128  # per connection: the limit on unanswered requests plus unsent responses
+MAX_NAME = 64  # the maximum length of a session's name
 
 decode_request = msgpack.Decoder(tuple[Literal["Request"], str, int, Raw]).decode
 decode_stale_read = msgpack.Decoder(tuple[Literal["StaleRead"], int, Raw]).decode
@@ -126,7 +126,7 @@ class Gateway:
         if hello.cluster != cluster:
             return f"{self.node} belongs to another cluster: {cluster}"
         if node not in self.nodes or node == self.node:
-            return f"{self.node} has no peer called {node}; use paxiom cluster member add"
+            return f"{self.node} has no peer called {node}; use `paxiom cluster member add`"
         if hello.code != self.cluster.code:
             return f"{self.node} runs another version of {self.cluster.name}: upgrade all nodes"
         if not self.directory.is_same_incarnation(node, hello.incarnation):
@@ -188,11 +188,11 @@ class GroupHandler:
         self.server.disconnect(connection)
 
     def from_node(self, node: NodeId, payload: bytes) -> None:
-        """Handle a message of a peer."""
+        """Handle a message from a peer."""
         self.server.receive(node, self.decode(payload))
 
     def from_client(self, connection: Connection, payload: bytes) -> None:
-        """Handle a message of a client."""
+        """Handle a message from a client."""
         try:
             _, name, number, operation = decode_request(payload)
         except MsgspecError:
@@ -214,7 +214,7 @@ class GroupHandler:
             self.server.request(Request(client, number, operation), connection, size)
 
     def validate_operation(self, payload: Raw) -> tuple[Any, OtherGroup | Failure | None]:
-        """Decode an operation; return it with the error or redirect to respond with, if any."""
+        """Decode an operation. Also return an error or a redirect if it cannot be executed here."""
         try:
             operation = self.decode_operation(payload)
             self.strict_codec.check(operation)
@@ -224,7 +224,8 @@ class GroupHandler:
             return None, Failure.of(error)
         if isinstance(operation, Open | Close):
             return operation, None
-        read_only(operation)  # so that any exception is raised here, not in the server
+        # This may run the user's code. Call it now, so that it raises here and not in the server.
+        read_only(operation)
         group = group_of(self.cluster.service, operation, self.cluster.groups)
         if isinstance(group, Failure):
             return None, group
@@ -259,7 +260,10 @@ class GroupHandler:
         return problem or self.server.read_stale(operation)
 
     def respond(self, connection: Connection | None, response: ToClient) -> None:
-        """Respond to a client. Encoding is deferred: many responses may share a large value."""
+        """Respond to a client.
+
+        Encoding is deferred to save memory, since many queued responses may share one large value.
+        """
         if isinstance(response, Response | NotLeader) and connection in self.clients:
             self.clients[connection].unanswered.discard((response.client, response.number))
         if connection:
@@ -274,7 +278,7 @@ class GroupHandler:
         if client is None:
             return
         if len(client.unanswered) + len(connection.outbox) >= WINDOW:
-            connection.pause()  # until a response has been written
+            connection.pause()  # resumed once a response has been written
         elif self.server.is_full:
             connection.pause()
             self.paused[connection] = None

@@ -24,8 +24,8 @@ decode_refusal = Codec(Refusal).decoder(Refusal)
 class Links:
     """The :class:`~paxiom.impl.runtime.ports.Network` of a node.
 
-    ``connect`` creates a link to a node. The first message to a node in ``addresses`` opens its
-    link.
+    ``connect`` creates a link to a node. The link to a node in ``addresses`` is opened when the
+    first message is sent to that node.
     """
 
     def __init__(
@@ -43,7 +43,7 @@ class Links:
     def send(self, to: NodeId, message: Hashable) -> None:
         """Send ``message``, unless there is no connection."""
         if link := self.link(to):
-            if message != self.last[0]:  # consecutive peers usually get the same message
+            if message != self.last[0]:  # encode a broadcast only once
                 self.last = message, self.codec.encode(message)
             link.send(self.last[1])
 
@@ -87,7 +87,10 @@ class Link:
         self.lost = 0  # the number of dropped messages
 
     def send(self, payload: bytes) -> None:
-        """Send a message, or drop it: the protocol tolerates that."""
+        """Send a message, or drop it if the connection is down or congested.
+
+        Dropping is safe, because the protocol tolerates message loss.
+        """
         if self.connection and self.connection.buffered <= MAX_UNSENT:
             self.connection.send(payload)
         else:
@@ -113,7 +116,7 @@ class Link:
             self.peer_connected.clear()
 
     async def connect(self) -> str:
-        """Connect once, and return why the connection has ended."""
+        """Connect once, wait until the connection ends, and return the reason."""
         try:
             async with asyncio.timeout(HANDSHAKE):
                 connection = await dial(parse(self.address), self.certificates)

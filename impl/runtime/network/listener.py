@@ -1,9 +1,9 @@
 """Accepting connections, within a budget of file descriptors.
 
-asyncio's own servers accept without limit, before any handshake. Here a connection is *pending*
-until its handshake succeeds. A pending connection has a deadline, and the oldest is closed to make
-room for a new one, so unauthenticated peers can neither exhaust the descriptors nor lock out new
-connections.
+asyncio's own servers accept any number of connections, even if none completes a handshake. Here a
+connection is *pending* until its handshake succeeds. A pending connection has a deadline, and the
+oldest is closed to make room for a new one, so unauthenticated peers can neither exhaust the
+descriptors nor lock out new connections.
 """
 
 import asyncio
@@ -20,14 +20,14 @@ from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.network.frames import MAX_HANDSHAKE_FRAME, Connection, tune
 
 MAX_PENDING, MAX_CLIENTS = 256, 1_000
-HANDSHAKE = 10.0  # seconds for TLS and the Hello
-PAUSE = 0.1  # seconds after accept has failed
+HANDSHAKE = 10.0  # seconds allowed for the TLS handshake and the Hello
+PAUSE = 0.1  # seconds to wait after ``accept`` has failed
 
 Admit = Callable[[], object]
 
 
 def share_of_descriptors(divisor: int, at_most: int) -> int:
-    """Return a fraction of the process's limit on open files, up to ``at_most``."""
+    """Return the process's limit on open files divided by ``divisor``, capped at ``at_most``."""
     limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     return at_most if limit == resource.RLIM_INFINITY else min(at_most, limit // divisor)
 
@@ -46,8 +46,8 @@ class Listener:
     ) -> None:
         """Listen on ``address``.
 
-        ``protocol`` creates each Connection. Its argument is a callback that admits the connection,
-        which is then no longer pending.
+        ``protocol`` creates each Connection. Its argument is a callback to call once the connection
+        is admitted, and so is no longer pending.
         """
         servers, problem = [], OSError()
         try:
@@ -57,7 +57,8 @@ class Listener:
                     servers.append(socket.create_server(at, family=family, backlog=1024))
                     self.sockets.append(servers[-1])
                 except OSError as error:
-                    if error.errno not in (EADDRNOTAVAIL, EAFNOSUPPORT):  # localhost without IPv6
+                    # Tolerate these two: localhost may resolve to ::1 on a host without IPv6.
+                    if error.errno not in (EADDRNOTAVAIL, EAFNOSUPPORT):
                         raise
                     problem = error
             if not servers:
@@ -72,7 +73,7 @@ class Listener:
     def accept(
         self, server: socket.socket, protocol: Callable[[Admit], Connection], tls: SSLContext | None
     ) -> None:
-        """Accept one connection; only one, so that an evicted one closes before the next call."""
+        """Accept a single connection, so that an evicted connection closes before the next call."""
         try:
             accepted, _ = server.accept()
         except (BlockingIOError, ConnectionError):
@@ -135,7 +136,10 @@ class Listener:
 
 
 class Scrape(Connection):
-    """Serves one HTTP request for ``/metrics`` with ``page()``; it is pending until it closes."""
+    """A connection that answers one HTTP request for ``/metrics`` with the result of ``page``.
+
+    The connection counts as pending until it closes.
+    """
 
     def __init__(self, page: Callable[[], str], admit: Admit) -> None:
         super().__init__()

@@ -16,7 +16,7 @@ from paxiom.proofs.quorum import THEOREMS, prove
 from paxiom.proofs.quorum.counting import Statement, format_conjunction
 from paxiom.proofs.solving import in_parallel
 
-QUORUM: Final = "quorum"  # the name of the theorems on the command line
+QUORUM: Final = "quorum"  # the command-line name for the collection of quorum theorems
 
 
 def prove_quorums(
@@ -48,7 +48,7 @@ def prove_quorums(
 
 
 def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
-    """Prove a theorem, and check that it is tight: false if any hypothesis is weakened by 1."""
+    """Prove a theorem, and check that it is tight: weakening any hypothesis by 1 falsifies it."""
     proof = prove(statement, cross_check=cross_check)
     looser = [_prove_weakened(statement, index) for index in range(len(statement.hypotheses))]
     outcomes = {each.outcome for each in looser}

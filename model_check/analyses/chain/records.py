@@ -14,7 +14,7 @@ from paxiom.model_check.traces.format import VERSION, paxiom_version
 
 
 class ProofVerdict(StrEnum):
-    """The verdict on a proof, a spec or a theorem, worst first."""
+    """The verdict on a proof, a spec or a theorem. Members are listed from worst to best."""
 
     REFUTED = "refuted"
     VACUOUS = "vacuous"  # proved, but only vacuously
@@ -26,7 +26,7 @@ class ProofVerdict(StrEnum):
 
 
 class ChainVerdict(StrEnum):
-    """The verdict on a chain or one of its links, worst first."""
+    """The verdict on a chain or one of its links. Members are listed from worst to best."""
 
     FAILED = "FAILED"
     INTERRUPTED = "INTERRUPTED"
@@ -51,7 +51,7 @@ class ProofRecord(Struct, frozen=True, kw_only=True):
 
     name: str
     verdict: ProofVerdict
-    cross_check: ProofVerdict | None  # of cvc5, if it was used
+    cross_check: ProofVerdict | None  # cvc5's result, if it was used
     seconds: float
     resources: int  # units of Z3's rlimit
     seeds: int  # the number of additional solver seeds with which it was proved
@@ -72,7 +72,7 @@ class VacuityRecord(Struct, frozen=True, kw_only=True):
     """A vacuity check: a formula that must be satisfiable for the proofs to be meaningful."""
 
     name: str
-    possible: bool | None  # None: the solver returned unknown
+    possible: bool | None  # None if the solver returned unknown
     trace: list[str]
 
 
@@ -82,7 +82,7 @@ class OmissionRecord(Struct, frozen=True, kw_only=True):
     kind: str
     name: str
     formula: str
-    needed: bool | None  # None: the solver returned unknown
+    needed: bool | None  # None if the solver returned unknown
     as_declared: bool
     breaks: str
 
@@ -122,9 +122,9 @@ class Theorem(Struct, frozen=True, kw_only=True):
     description: str
     statement: str
     source: str
-    outcome: ProofVerdict  # of Z3
-    verdict: ProofVerdict  # on the theorem and its variants with a weakened hypothesis
-    cross_check: ProofVerdict | None  # of cvc5, if it was used
+    outcome: ProofVerdict  # Z3's result
+    verdict: ProofVerdict  # combines the results for the theorem and its weakened variants
+    cross_check: ProofVerdict | None  # cvc5's result, if it was used
     seconds: float
     counterexample: str
     looser: list[WeakenedTheorem]
@@ -136,7 +136,7 @@ class Theorem(Struct, frozen=True, kw_only=True):
 
 
 class QuorumProofs(Struct, frozen=True, kw_only=True):
-    """The results for the quorum theorems; fewer than ``expected`` if interrupted."""
+    """The results for the quorum theorems. There are fewer than ``expected`` after Ctrl-C."""
 
     name: str
     verdict: ProofVerdict
@@ -184,7 +184,7 @@ class ChainLink(Struct, frozen=True, kw_only=True):
     search: ResultRecord | None = None
     proofs: SpecProofs | None = None
     axioms: list[Axiom] = []
-    definitions: list[str] = []  # of the relations of the abstract spec
+    definitions: list[str] = []  # the definitions of the abstract spec's relations
 
 
 class ChainRecord(Struct, frozen=True, kw_only=True):
