@@ -26,11 +26,11 @@ class PropertyRecord(Struct, frozen=True):
     description: str
     kind: str
     verdict: str
-    pending: int | None = None  # for a temporal property: the number of states where it is pending
+    pending: int | None = None  # the number of states in which a temporal property is pending
 
 
 class Walks(Struct, frozen=True, kw_only=True):
-    """The statistics that only a simulation has; see :class:`RandomWalkResult`."""
+    """The statistics that are specific to a simulation; see :class:`RandomWalkResult`."""
 
     walks: int
     limit: int
@@ -128,7 +128,8 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     violated = result.violation.name if result.violation else None
     complete = result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.INCONCLUSIVE)
     # Temporal properties are checked only after every state is visited, so a result for one of them
-    # shows that the search completed. With GST, only the second search, after GST, counts.
+    # shows that the search completed. A model with GST is searched twice, and only the second
+    # search (after GST) counts.
     final_model = model.after_gst or model
     complete |= any(
         result.liveness and each.name in result.liveness.properties
@@ -178,7 +179,7 @@ def warnings(model: Model, result: Result) -> list[str]:
         return []
     if result.verdict is Verdict.INCOMPLETE:
         return list(result.warnings)
-    messages = [] if __debug__ else ["Python ignores every assert of the model: run it without -O"]
+    messages = [] if __debug__ else ["Python skips the model's assertions: run it without -O"]
     if all(prop.kind is Kind.REACHABLE for prop in model.all_properties):
         messages.append("there is no property to check: only exceptions in handlers were checked")
     if isinstance(result, SweepResult):
@@ -194,7 +195,9 @@ def warnings(model: Model, result: Result) -> list[str]:
     if model.network.lossy and not any(kind.startswith("lose ") for kind in kinds):
         messages.append("the network may lose messages, but none was ever lost")
     messages += [
-        f"no step was ever taken: {name}" for name in model.expected_actions if name not in kinds
+        f"expected action never taken: {name}"
+        for name in model.expected_actions
+        if name not in kinds
     ]
     messages += [
         f"{action.split(', ')[0]} was always interrupted by a fault"

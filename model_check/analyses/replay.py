@@ -29,7 +29,7 @@ class ReplayComparison:
             and None if nothing differs.
         replacement: The replayed step at ``diverges_at``; None if the recorded event is disabled or
             the node ignores it.
-        changed: If all steps agree but no longer form a fair lasso, the reason; otherwise None.
+        changed: Why the trace is no longer a fair lasso although all steps agree, or None.
     """
 
     document: TraceDocument
@@ -42,8 +42,8 @@ class ReplayComparison:
 def replay(model: Model, recorded: TraceDocument) -> Violation | None:
     """Replay the recorded steps; return the violation if the same property is violated.
 
-    None means that every step was taken and the property held. An exception in a handler ends the
-    trace and is always a violation. The model's bounds apply; see
+    A result of None means that every step was taken and the property held. An exception in a
+    handler ends the trace and is always a violation. The model's bounds apply; to remove them, use
     :func:`~paxiom.model_check.model.unbounded.unbounded`.
 
     Raises:
@@ -77,7 +77,7 @@ def _check_lasso(model: Model, recorded: TraceDocument, result: Rerun, prop: Pro
     if prop.kind is Kind.STAYS_REACHABLE:
         raise TraceMismatchError(
             f"{prop.name!r} depends on all successors of a state, so it cannot be replayed: "
-            "use paxiom check"
+            "use `paxiom check`"
         )
     cycle = recorded.cycle
     first = None if cycle is None else sum(number < cycle.first for number in result.taken)
@@ -126,8 +126,8 @@ def compare_with_recorded(model: Model, recorded: TraceDocument, result: Rerun) 
 def outcome_of(step: StepRecord) -> tuple[object, ...]:
     """Return the parts of a step to compare.
 
-    The sends of a Byzantine node are excluded, because a trace records only the messages of
-    that node that are delivered.
+    The sends of a Byzantine node are excluded, because a trace records such a node's messages only
+    if they are delivered.
     """
     is_byzantine = step.after is not None and step.after.status is Status.BYZANTINE
     effects = None if is_byzantine else step.effects

@@ -28,7 +28,7 @@ from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug, UnknownNameError
 from paxiom.model_check.targets import models as load
 
-AnyProtocol = type[Any]  # or the class of a service
+AnyProtocol = type[Any]  # a protocol class or a service class
 HANDLERS = {*dir(LogProtocol), *dir(ByzantineProtocol), *dir(Service)}
 
 
@@ -52,13 +52,13 @@ class Rule:
 
     @property
     def location(self) -> str:
-        """File and line, relative to the current directory if the file is below it."""
+        """The rule's file and line; a path inside the current directory is made relative."""
         location = location_of(self.method or self.protocol, Path.cwd())
         return f"{location.file}:{location.line}" if location else "(source not available)"
 
     @property
     def bugs(self) -> tuple[Bug, ...]:
-        """The mutants of this rule: fast searches first, then by length of counterexample."""
+        """The mutants of this rule, sorted by counterexample length, with slow searches last."""
         return tuple(sorted(self._mutants_in(zoo.BUGS), key=_search_cost))
 
     @property
@@ -138,7 +138,8 @@ def _classes(protocol: AnyProtocol) -> list[type]:
 
 
 def _own_methods(cls: type) -> Iterator[str]:
-    fields = getattr(cls, "__dataclass_fields__", ())  # a default may be a function
+    # skipped: a field's default may be a function.
+    fields = getattr(cls, "__dataclass_fields__", ())
     for name, value in vars(cls).items():
         if inspect.isfunction(value) and not name.startswith("_") and name not in fields:
             yield name
@@ -177,8 +178,8 @@ def _hint(name: str, known: dict[str, AnyProtocol]) -> str:
     if matches:
         return f"did you mean {', '.join(dict.fromkeys(matches))}?"
     if owner in known:
-        return f"paxiom why {owner} lists the rules"
-    return f"paxiom why PROTOCOL lists the rules of a protocol: {', '.join(known)}"
+        return f"`paxiom why {owner}` lists the rules"
+    return f"`paxiom why PROTOCOL` lists the rules of a protocol: {', '.join(known)}"
 
 
 def without_overrides(model: Model) -> Model:

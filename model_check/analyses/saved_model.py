@@ -109,7 +109,7 @@ def _names_model(args: Sequence[str]) -> bool:
 
 
 def _recorded_bug(origin: Origin | None, args: Sequence[str]) -> Bug | None:
-    """Return the mutant of a trace, unless ``args`` name another model."""
+    """Return the mutant that a trace was recorded from, unless ``args`` name another model."""
     has_target = origin is not None and origin.target is not None
     bug = None if _names_model(args) or has_target else bug_of(origin)
     if bug and args:
@@ -118,7 +118,7 @@ def _recorded_bug(origin: Origin | None, args: Sequence[str]) -> Bug | None:
 
 
 def _target_and_options(origin: Origin | None, args: Sequence[str]) -> tuple[str, list[str]]:
-    """Return the target of a trace and its options; options in ``args`` take precedence."""
+    """Return a trace's model name and options; options in ``args`` take precedence."""
     has_model = _names_model(args)
     target = args[0] if has_model else _target_of(origin)
     if origin and origin.target == load.recorded_name(target):

@@ -19,7 +19,7 @@ class ShortJournal(Journal):
 
 
 def with_short_log(cluster: HasLog) -> HasLog:
-    """Return the cluster with few trailing entries, if its protocol has snapshots."""
+    """Configure the cluster to keep few entries after a snapshot, if it takes snapshots."""
     log: Any = cluster.log
     return (
         replace(cluster, log=replace(log, trailing_entries=TRAILING_ENTRIES))

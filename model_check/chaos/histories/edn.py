@@ -1,6 +1,6 @@
 """The subset of EDN, Clojure's data format, that recorded histories use.
 
-Two values are equal in Python if and only if they are equal in EDN.
+Values are represented so that two are equal in Python if and only if they are equal in EDN.
 """
 
 import json
@@ -17,7 +17,7 @@ CLOSED_BY = {"{": "}", "#{": "}", "[": "]", "(": ")"}
 
 @dataclass(frozen=True, slots=True)
 class Atom:
-    """A keyword, symbol, boolean or float, kept as text because Python has ``True == 1 == 1.0``."""
+    """A keyword, symbol, boolean or float, kept as text since in Python ``True == 1 == 1.0``."""
 
     text: str
 

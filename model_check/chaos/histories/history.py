@@ -160,7 +160,10 @@ def _json_object(pairs: list[tuple[str, Any]]) -> Mapping[str, Any]:
 
 
 def _json_value(value: Any) -> Any:
-    """Convert to the types of :func:`read_edn`. JSON does not distinguish 1 from 1.0."""
+    """Convert a JSON value to the types that :func:`read_edn` returns.
+
+    A whole-number float becomes an int, because JSON does not distinguish 1 from 1.0.
+    """
     match value:
         case list():
             return tuple(map(_json_value, value))
@@ -175,7 +178,8 @@ def _json_value(value: Any) -> Any:
 def _from_log(text: str) -> Iterator[tuple[int, Any]]:
     """Yield the events of a log.
 
-    Other lines must not resemble an event, except in Jepsen's final analysis, which quotes events.
+    A line that resembles an event but cannot be parsed is an error, except in Jepsen's final
+    analysis, which quotes events.
     """
     in_analysis = False
     for number, line in enumerate(text.split("\n"), 1):
@@ -199,7 +203,7 @@ def _from_log(text: str) -> Iterator[tuple[int, Any]]:
 
 
 def _log_columns(line: int, kind: str, text: str) -> dict[str, Any]:
-    """Return the value of a logged event, and its error, which may be free text."""
+    """Return the value and the error of a logged event; the error may be free text."""
     if kind in {"fail", "info"}:
         with suppress(ValueError):
             return dict(zip(("value", "error"), (each for _, each in read_edn(text)), strict=False))

@@ -29,7 +29,7 @@ EMPTY = ("", ())
 
 @dataclass(frozen=True, slots=True)
 class Function:
-    """An operation: the name ``f`` of one of FUNCTIONS, and its argument."""
+    """An operation: a function name ``f`` from FUNCTIONS, and its argument."""
 
     f: str
     value: Any = None
@@ -131,7 +131,10 @@ def _reject_read_arguments(history: History, events: dict[int, Event]) -> None:
 
 
 def _client_events(history: History) -> dict[int, Event]:
-    """Return the events of clients by position, with jepsen.independent's [key value] unpacked."""
+    """Return the events of clients, by position.
+
+    The ``[key value]`` pairs that ``jepsen.independent`` produces are split into key and value.
+    """
     events = {at: each for at, each in enumerate(history.events) if not is_nemesis(each)}
     for at, event in events.items():
         if event.f not in FUNCTIONS:
@@ -201,12 +204,12 @@ def _result(event: Event) -> Returned | None:
 
 
 def _written(call: Recorded) -> Any:
-    """Return what an operation writes or appends, or None."""
+    """Return the value that an operation writes or appends, or None."""
     return call.operation.value[1] if call.operation.f == "cas" else call.operation.value
 
 
 def _observed(call: Recorded) -> Any:
-    """Return what an operation reads or compares with, or UNSET."""
+    """Return the value that a read returned or that a cas expects, or UNSET."""
     if call.operation.f == "cas":
         return call.operation.value[0]
     return call.result.value if call.result and call.operation.f in READS else UNSET
@@ -221,7 +224,8 @@ Interpretations = Iterator[tuple[list[Recorded], HistoryError | None]]
 def _orders(history: History, calls: list[Recorded]) -> Interpretations:
     """Yield the calls in line order, then in time order and index order if those differ.
 
-    Jepsen's own files have small inversions, because clients read the clock before they log.
+    In Jepsen's own files, the timestamps are slightly out of order, because clients read the clock
+    before they log.
     """
     yield calls, None
     positions = sorted(int(at) for call in calls for at in (call.called, call.returned) if at < inf)
@@ -247,7 +251,7 @@ def _orders(history: History, calls: list[Recorded]) -> Interpretations:
 
 
 def _empty_values(history: History, calls: list[Recorded]) -> Interpretations:
-    """Yield the calls with empty values read as nil, and also unchanged if that is plausible.
+    """Yield the calls with empty values treated as nil and, if plausible, the original calls.
 
     In stores with get or append, such as Porcupine's, a missing key may read as empty.
     """
@@ -278,7 +282,8 @@ def _with_nil_for_empty(call: Recorded) -> Recorded:
 def _with_typed_appends(history: History, calls: list[Recorded]) -> list[Recorded]:
     """Infer from the other operations on each key whether appends extend a string or a list.
 
-    An element of a list is wrapped in a tuple, so that every append is a concatenation.
+    An element that is appended to a list is wrapped in a tuple, so that every append is a
+    concatenation.
     """
     types = defaultdict[Any, set[type]](set)
     for call in calls:
@@ -320,9 +325,10 @@ def _with_traced_appends(calls: Sequence[Recorded]) -> list[Recorded]:
 def _append_results(calls: Sequence[Recorded]) -> dict[Any, Returned]:
     """Infer the value of one key just after each append, from the reads of that key.
 
-    A *piece* is the argument of a write or append. If a piece is written exactly once, the value
-    after its append is the prefix of a read that ends with that piece. Nothing is inferred if one
-    piece is a prefix of another, because a read could then be split into pieces in several ways.
+    A *piece* is the argument of a write or append. If a piece is written exactly once and occurs in
+    the result of a read, then the value just after its append is that result, up to and including
+    the piece. Nothing is inferred if one piece is a prefix of another, because a read could then be
+    split into pieces in several ways.
     """
     pieces = Counter(filter(None, map(_written, calls)))
     sizes = set(map(len, pieces))

@@ -26,7 +26,7 @@ class NotLinearizableError(AssertionError):
 
 @dataclass(frozen=True, slots=True)
 class CatchingService:
-    """A ``service`` that returns its exceptions as results, as its clients see them."""
+    """A ``service`` that returns its exceptions as results, which is how clients see them."""
 
     service: Service
 
@@ -44,7 +44,7 @@ class Recorder:
     """Records the calls to a ``service``, both as Jepsen events and as operations.
 
     If the service has a method ``key``, operations with different keys are independent. If a
-    ``codec`` is given, an operation whose result it cannot encode is expected to fail, as it would
+    ``codec`` is given, an operation whose result cannot be encoded is expected to fail, as it would
     in a cluster.
     """
 

@@ -30,7 +30,7 @@ def verdict_on(calls: Sequence[Recorded], result: LinearizabilityResult) -> str:
 def history_lines(
     history: History, calls: Sequence[Recorded], result: LinearizabilityResult, width: int
 ) -> Iterator[Text]:
-    """Render the verdict on the ``calls`` of a history, what was skipped, and any violation."""
+    """Render the verdict on a history's ``calls``, the skipped input, and any violation."""
 
     def when(call: Recorded) -> str:
         if call.returned == inf:

@@ -29,9 +29,9 @@ from paxiom.spec.properties.histories import LinearizabilityResult, overlap
 
 CLIENTS = 5
 TIMEOUT = 3.0  # seconds until a client gives up
-PAUSE = 0.0, 0.1  # seconds between two calls of a client
-QUIET = 1.0, 3.0  # seconds from the end of a fault to the next one
-DURATION = 0.5, 4.0  # seconds that a fault lasts
+PAUSE = 0.0, 0.1  # the range of the delay between two calls of a client, in seconds
+QUIET = 1.0, 3.0  # the range of the delay between two faults, in seconds
+DURATION = 0.5, 4.0  # the range of a fault's duration, in seconds
 POLL_SECONDS = 0.2  # seconds between two status polls
 START_TIMEOUT = 30.0  # seconds to wait for the first leader
 PRELUDE = "from paxiom.model_check.chaos.live.faulty_node import install; install(); "
@@ -77,7 +77,7 @@ class Chaos:
         report: Callable[[str], object],
     ) -> None:
         self.cluster, self.service = cluster, cluster.service
-        self.random = Random(seed)  # noqa: S311 - the same for the same seed
+        self.random = Random(seed)  # noqa: S311 - must be reproducible
         self.addresses = {
             node: f"{HOST}:{port}" for node, port in zip(node_ids(3), free_ports(3), strict=True)
         }
@@ -177,7 +177,7 @@ class Chaos:
     # Faults.
 
     async def inject_faults(self, seconds: float) -> None:
-        """Inject faults one at a time, preferring the leader."""
+        """Inject faults one at a time, targeting the leader more often than the other nodes."""
         faults = self.faults()
         order: list[str] = []
         while self.now < seconds:

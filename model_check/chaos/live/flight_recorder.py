@@ -40,7 +40,7 @@ class FlightRecorder(Server):
         watch(self.driver, lambda event, _: self.note(event))
 
     def note(self, event: driver.Event | None) -> None:
-        """Record an event; None records a restart, with the state recovered from disk."""
+        """Record an event. If ``event`` is None, record a restart and the recovered state."""
         record: tuple[Hashable, ...]
         match event:
             case driver.Receive(source, message):
@@ -60,7 +60,7 @@ class FlightRecorder(Server):
 
 
 def replay_recordings(cluster: Cluster, data: Path, times: Sequence[float]) -> list[NodeStep]:
-    """Return the steps of all nodes with directories in ``data``, in time order.
+    """Return the steps of all nodes in time order; their data directories are in ``data``.
 
     ``times`` are the times of the events in the clients' history.
     """
@@ -111,7 +111,7 @@ def replay_node(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[fl
 
 
 def read_records(file: Path, codec: Codec) -> Iterator[Any]:
-    """Read a node's recorded events; the last one may be torn."""
+    """Read a node's recorded events; skip the last one if it is a torn write."""
     content, decode, at = file.read_bytes(), codec.decoder(Any), 0
     while at + SIZE.size <= len(content):
         (size,) = SIZE.unpack_from(content, at)

@@ -52,7 +52,7 @@ class Proxy:
         writer.close()
 
     def cut(self) -> None:
-        """Close all connections, and close new ones at once until the link is healed."""
+        """Close all connections, and reject new ones until the link is healed."""
         self.is_cut = True
         self.close_all()
 
@@ -75,7 +75,7 @@ class Proxies:
         }
 
     async def open(self) -> dict[NodeId, dict[NodeId, str]]:
-        """Start all proxies, and return each node's addresses for its peers."""
+        """Start all proxies, and return the addresses at which each node reaches its peers."""
         addresses: dict[NodeId, dict[NodeId, str]] = {source: {} for source, _ in self.between}
         for (source, to), proxy in self.between.items():
             addresses[source][to] = await proxy.open()

@@ -1,4 +1,4 @@
-"""The transport of a simulated client, whose logic is the real client's ``ClientCore``."""
+"""The transport of a simulated client, which runs the same ``ClientCore`` as a real client."""
 
 from collections.abc import Hashable
 from dataclasses import dataclass
@@ -58,7 +58,7 @@ class SimulatedClient:
 
 @dataclass(eq=False)
 class SimulatedConnection:
-    """A connection that, unlike TCP, also loses and reorders messages after its handshake."""
+    """A connection that, unlike TCP, may lose and reorder messages once it is established."""
 
     client: SimulatedClient
     machine: "Machine"
@@ -77,7 +77,7 @@ class SimulatedConnection:
         self.respond(Welcome(self.client.simulation.cluster.name, members))
 
     def request(self, request: Request, server: Server) -> None:
-        """Pass a request to the server with its size, as the real ``GroupHandler`` does."""
+        """Pass a request and its size to the server, as the real ``GroupHandler`` does."""
         if self.is_open:
             operation = self.client.simulation.cluster.codec.encode(request.operation)
             server.request(request, self, len(operation) + len(request.client))

@@ -24,10 +24,11 @@ from paxiom.model_check.chaos.simulated.world import Action, Process, SimulatedD
 
 DELAY, SYNC = (0.0002, 0.005), (0.001, 0.03)  # ranges of the mean latencies, in seconds
 STEP = 0.1  # seconds between two checks of a condition
-LOSS_RATE, DISTURBED_LOSS_RATE = 0.01, 0.3  # fractions of messages
+LOSS_RATE, DISTURBED_LOSS_RATE = 0.01, 0.3  # probabilities that a message is lost
 DRIFT = 0.02  # the largest clock drift, as a fraction
 SKEW = 7_200  # the largest clock skew, in seconds
-BANDWIDTH, LATENCY = (5e3, 1e6), (0.01, 0.7)  # of a slow link: bytes per second, and seconds
+# The ranges of a slow link's bandwidth (bytes per second) and latency (seconds).
+BANDWIDTH, LATENCY = (5e3, 1e6), (0.01, 0.7)
 TIMEOUT = 5.0  # seconds that a call may take
 
 
@@ -57,7 +58,8 @@ class Machine:
         self.intact: bytes | None = None
         self.expected: tuple[type[Exception], ...] = ()  # errors with which the node may stop
         self.restored: int | None = None  # after a rollback, the old disk's sequence number
-        self.peer_sequences: dict[tuple[NodeId, int], int] = {}  # latest synced, by peer and group
+        # The latest synced sequence number that each peer has reported, by peer and group.
+        self.peer_sequences: dict[tuple[NodeId, int], int] = {}
         self.start()
 
     def start(self) -> None:
@@ -173,12 +175,12 @@ class Machine:
                 self.simulation.failures.append((self.name, error))
 
     def restore_disk(self, content: bytes | None = None) -> None:
-        """Restart from an old copy of the disk, by default a random one: peers must stop the node.
+        """Restart from an old copy of the disk (by default, a random one).
 
-        This is outside the fault model of the protocols. Only a peer that saw the newer data and
-        has not restarted can detect the rollback. The node must contact such a peer before it joins
-        a quorum, so the simulator delivers its messages only to those peers. If there are none, the
-        fault is a plain power cut.
+        This is outside the fault model of the protocols, so the peers must stop the node. Only a
+        peer that saw the newer data and has not restarted can detect the rollback. The node must
+        contact such a peer before it joins a quorum, so the simulator delivers its messages only to
+        those peers. If there are none, the fault is a plain power cut.
         """
         self.cut_power()
         self.repair_disk()
@@ -268,7 +270,7 @@ class Machine:
 
     @property
     def keeps_log(self) -> bool:
-        """Whether a VR node, whose log is only in memory, has its log and is not about to crash."""
+        """Whether a VR node has its log, which is only in memory, and is not about to crash."""
         if not self.process or self.disk.is_full or self.disk.is_broken or self.disk.replaced:
             return False
         replicas = (server.driver.state.server for server in self.servers)
@@ -313,7 +315,7 @@ class Simulation:
         self, cluster: Cluster, seed: int, *, clients: int = 5, server: type[Server] = Server
     ) -> None:
         self.cluster, self.server = with_short_log(cluster), server
-        self.world = World(Random(seed))  # noqa: S311 - the same numbers for the same seed
+        self.world = World(Random(seed))  # noqa: S311 - must be reproducible
         self.delay, self.sync = self.log_uniform(*DELAY), self.log_uniform(*SYNC)
         self.is_disturbed = False
         self.after_response: list[Action] = []
@@ -340,7 +342,7 @@ class Simulation:
     def inject(self, fault: str, machine: Machine) -> bool:
         """Inject one of ``FAULTS``, and return whether it was injected.
 
-        VR keeps its log in memory, so a crash is skipped while another VR node lacks its log.
+        VR keeps its log in memory, so a crash is not injected while another VR node lacks its log.
         """
         if fault in CRASHES and isinstance(self.cluster.log, ViewstampedReplication):
             others = (each for each in self.machines.values() if each is not machine)
@@ -363,7 +365,7 @@ class Simulation:
     def transmit(
         self, source: str, to: str, message: Any, arrive: Action, *, is_reliable: bool = False
     ) -> None:
-        """Deliver a message, which may be delayed, reordered or lost. Slow links only delay it."""
+        """Send a message, which may be delayed, reordered or lost; a slow link only delays it."""
         world, cluster = self.world, self.cluster
         loss_rate, delay = (
             (DISTURBED_LOSS_RATE, 10 * self.delay) if self.is_disturbed else (LOSS_RATE, self.delay)
@@ -394,7 +396,10 @@ class Simulation:
             )
 
     def complete(self, number: int, result: Any, error: Exception | None) -> None:
-        """Record a result, and run the actions that wait for one. A failed call stays pending."""
+        """Record a result, and run the actions that are waiting for the next response.
+
+        A call that ends with an error stays pending in the history: its outcome is unknown.
+        """
         if error:
             return
         self.recorder.complete(number, result, self.world.now)
@@ -402,7 +407,7 @@ class Simulation:
             self.run_once(action)
 
     def at_next_response(self, action: Action) -> None:
-        """Run ``action`` when a client next gets a result, or after a second."""
+        """Run ``action`` when a client next gets a result, or after one second at the latest."""
         self.after_response.append(action)
         self.world.call_at(self.world.now + 1, partial(self.run_once, action))
 

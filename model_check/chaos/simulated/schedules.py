@@ -23,7 +23,7 @@ from paxiom.model_check.chaos.workloads import KEYS, calls_of
 from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, overlap
 
 CLIENTS, CALLS, FAULT_COUNT = 5, 200, 7
-SECONDS, RECOVERY = 20.0, 5.0  # seconds with faults, and for recovery after them
+SECONDS, RECOVERY = 20.0, 5.0  # seconds in the fault phase, and in the recovery phase after it
 FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after recovery
 JITTER = 0.005  # the largest random delay of a call, in seconds
 RETRY_DELAY = 0.01  # seconds until a busy client is tried again
@@ -31,7 +31,7 @@ RETRY_DELAY = 0.01  # seconds until a busy client is tried again
 
 @dataclass(frozen=True, slots=True)
 class ScheduledCall:
-    """A client's call, made at ``at`` or once its previous call has ended."""
+    """A client's call. It starts at time ``at``, or later if the previous call is pending."""
 
     at: float
     client: int
@@ -40,10 +40,10 @@ class ScheduledCall:
 
 @dataclass(frozen=True, slots=True)
 class FaultEvent:
-    """A fault that lasts for ``seconds``, at the node with index ``node`` (None: the leader).
+    """A fault that lasts for ``seconds``, at the node with index ``node``.
 
-    The fault is injected just after the next response to a client, because an acknowledged write
-    is most likely to be lost at that moment.
+    If ``node`` is None, the leader is affected. The fault is injected just after the next response
+    to a client, because an acknowledged write is most likely to be lost at that moment.
     """
 
     at: float
@@ -57,7 +57,7 @@ Schedule = tuple[ScheduledCall | FaultEvent, ...]
 
 def schedule(service: Service, seed: int) -> Schedule:
     """Generate a schedule, with at least one power cut of all machines."""
-    random = Random(f"schedule {seed}")  # noqa: S311 - the same for the same seed
+    random = Random(f"schedule {seed}")  # noqa: S311 - must be reproducible
     operations = calls_of(service, random)
     interval = SECONDS * CLIENTS / CALLS
     calls = [
@@ -102,7 +102,8 @@ class SimulationResult:
     def is_stuck(self) -> bool:
         """Whether a final read got no response, or no final call got one.
 
-        A write alone may get no response: its outcome is unknown if its session expires first.
+        An unanswered write is not enough on its own: a write legitimately gets no response if its
+        session expires first.
         """
         unanswered = [each for each in self.final if each.result is None]
         return 0 < len(unanswered) == len(self.final) or any(
@@ -134,7 +135,7 @@ def run(
     simulation = simulation_class(cluster, seed, clients=CLIENTS, server=server)
     world, machines = simulation.world, list(simulation.machines.values())
     faults: list[tuple[float, str, NodeId]] = []
-    final: list[int] = []  # numbers of calls
+    final: list[int] = []  # the recorder's numbers for the final calls
 
     def call(entry: ScheduledCall) -> None:
         if simulation.is_free(entry.client):

@@ -324,8 +324,8 @@ def test_every_rule_can_be_explained(paxiom: Run) -> None:
         ("may_vote", "did you mean hotstuff.may_vote, hotstuff-chained.may_vote, "),
         ("multi_paxos.may-vot", "did you mean multi-paxos.may_vote"),
         ("raftt", "did you mean raft?"),
-        ("raft.frobnicate", "paxiom why raft lists the rules"),
-        ("x", "paxiom why PROTOCOL lists the rules of a protocol: ben-or, generals, "),
+        ("raft.frobnicate", "`paxiom why raft` lists the rules"),
+        ("x", "`paxiom why PROTOCOL` lists the rules of a protocol: ben-or, generals, "),
         ("paxos._x", "no rule 'paxos._x'"),
     ],
 )

@@ -134,7 +134,7 @@ def test_an_action_that_is_never_taken_gives_a_warning() -> None:
     model = spec_model(instance(Shut().system))
     record = record_of(model, reference.explore(model))
 
-    assert record.warnings == ["no step was ever taken: fire give_back"]
+    assert record.warnings == ["expected action never taken: fire give_back"]
 
 
 # --- what does not fit -------------------------------------------------------------------------

@@ -118,7 +118,7 @@ def test_replay_of_each_temporal_operator(name: str) -> None:
     found = explore(model).violation
 
     if name == "passing stays possible":
-        with pytest.raises(TraceMismatchError, match="use paxiom check"):
+        with pytest.raises(TraceMismatchError, match="use `paxiom check`"):
             replay(model, shown(model))
     else:
         assert replay(model, shown(model)) == found
