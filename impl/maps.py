@@ -19,8 +19,8 @@ V = TypeVar("V")
 
 FANOUT = 32
 
-# A leaf has sort keys and (key, value) pairs. An internal node has the lower bounds of its
-# children, and the children; the first bound is never consulted. A node is not modified once a map
+# A leaf has sort keys and (key, value) pairs. An internal node has lower bounds and the
+# corresponding children; the first bound is never consulted. A node is not modified once a map
 # refers to it.
 Node = tuple[list[Any], list[Any]]
 

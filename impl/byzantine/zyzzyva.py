@@ -351,7 +351,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
                 responders[message] = before | {source}
                 if not self.is_certificate(responders[message]):
                     return Step(frozenset(responders.items()))
-                # Forget who responded: states that differ only in that are now equivalent.
+                # The certificate is complete, so forget who responded, to reduce the state space.
                 responders[message] = frozenset(self.nodes)
                 reports = self.reports_with(Certificate(view, request))
                 return Step(frozenset(responders.items()), self.send_all(node, *reports))

@@ -28,7 +28,7 @@ from paxiom.impl.runtime.messages import (
 from paxiom.impl.runtime.ports import Clock
 from paxiom.impl.service import Close, Open, Response, SessionExpired, read_only
 
-ATTEMPT = 1.0  # seconds to wait for a response before trying another node, plus two round trips
+ATTEMPT = 1.0  # the base timeout in seconds, after which a client tries another node
 BACKOFF = 1.5  # the factor by which that timeout grows with each attempt
 PAUSE = 0.02  # seconds before a retry, and between checks of the deadlines
 

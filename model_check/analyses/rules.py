@@ -138,7 +138,7 @@ def _classes(protocol: AnyProtocol) -> list[type]:
 
 
 def _own_methods(cls: type) -> Iterator[str]:
-    # skipped: a field's default may be a function.
+    # Fields are skipped below, because a field's default may be a function.
     fields = getattr(cls, "__dataclass_fields__", ())
     for name, value in vars(cls).items():
         if inspect.isfunction(value) and not name.startswith("_") and name not in fields:
