@@ -10,9 +10,9 @@ as the state of a single paxiom node.
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
 from itertools import chain, combinations, product
-from typing import Any
+from typing import Annotated, Any
 
-from paxiom import Model, NodeId, Protocol, Step, Subject, always, node_ids, reachable
+from paxiom import Model, NodeId, Protocol, Step, Subject, Vary, always, node_ids, reachable
 
 
 @dataclass(frozen=True)
@@ -88,7 +88,7 @@ def termination(ring: Ring) -> bool:
     return detected(ring)
 
 
-def model(*, size: int = 3) -> Model:
+def model(*, size: Annotated[int, Vary(3, 2, 4)] = 3) -> Model:
     """Check a ring of ``size`` nodes."""
     return Model(
         name="EWD 840",

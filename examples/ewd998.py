@@ -7,6 +7,7 @@ those of the TLA+ module EWD998PCal in tlaplus/Examples, whose messages do not n
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
+from typing import Annotated
 
 from paxiom import (
     Bound,
@@ -19,6 +20,7 @@ from paxiom import (
     Send,
     Step,
     Subject,
+    Vary,
     always,
     node_ids,
     reachable,
@@ -109,7 +111,12 @@ def detection(nodes: tuple[Node, ...], last_sent: tuple[NodeId, Token]) -> bool:
     return quiet or not termination(nodes, last_sent)
 
 
-def model(*, nodes: int = 3, surplus: int = 2, senders: bool = False) -> Model:
+def model(
+    *,
+    nodes: Annotated[int, Vary(3, 2)] = 3,
+    surplus: Annotated[int, Vary(1, 2)] = 2,
+    senders: bool = False,
+) -> Model:
     """Check nodes that send up to ``surplus`` messages more than they receive."""
     return Model(
         name="EWD 998",

@@ -6,6 +6,7 @@ Leslie Lamport, "Time, Clocks, and the Ordering of Events in a Distributed Syste
 # ruff: noqa: D102 - handlers are documented in Protocol
 
 from dataclasses import dataclass, replace
+from typing import Annotated
 
 from paxiom import (
     Bound,
@@ -17,6 +18,7 @@ from paxiom import (
     Send,
     Step,
     Subject,
+    Vary,
     always,
     broadcast,
     node_ids,
@@ -100,7 +102,9 @@ def last_process_enters(inside: tuple[bool, ...]) -> bool:
     return inside[-1]
 
 
-def model(*, nodes: int = 3, clock: int = 6) -> Model:
+def model(
+    *, nodes: Annotated[int, Vary(3, 2)] = 3, clock: Annotated[int, Vary(4, 6, 8)] = 6
+) -> Model:
     """Check ``nodes`` processes whose clocks go up to ``clock``."""
     return Model(
         name="Lamport's mutual exclusion",

@@ -10,7 +10,7 @@ Section numbers refer to Ongaro and Ousterhout, "In Search of an Understandable 
 # ruff: noqa: D102 - handlers are documented in Protocol, and overrides by their class
 
 from dataclasses import dataclass, replace
-from typing import Literal
+from typing import Annotated, Literal
 
 from paxiom import (
     Bound,
@@ -26,6 +26,7 @@ from paxiom import (
     Step,
     Subject,
     UnboundedRounds,
+    Vary,
     after_gst,
     always,
     broadcast,
@@ -377,9 +378,9 @@ SAFETY = election_safety, leader_completeness, durability, leader_stability
 def model(
     *,
     mistake: str | None = None,
-    nodes: int = 3,
-    terms: int = 2,
-    crashes: int = 0,
+    nodes: Annotated[int, Vary(3, 2, 4, 5)] = 3,
+    terms: Annotated[int, Vary(1, 2, 3, 4)] = 2,
+    crashes: Annotated[int, Vary(0, 1, 2)] = 0,
     isolated: bool = False,
     liveness: bool = False,
 ) -> Model:

@@ -8,6 +8,7 @@ received at any time, any number of times.
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
+from typing import Annotated
 
 from paxiom import (
     Delivery,
@@ -18,6 +19,7 @@ from paxiom import (
     Send,
     Step,
     Subject,
+    Vary,
     always,
     broadcast,
     reachable,
@@ -87,7 +89,7 @@ def all_abort(phases: tuple[str | None, ...]) -> bool:
     return {*phases[1:]} == {"aborted"}
 
 
-def model(*, managers: int = 3) -> Model:
+def model(*, managers: Annotated[int, Vary(3, 1, 2, 5)] = 3) -> Model:
     """Check a transaction among ``managers`` interchangeable resource managers."""
     names = tuple(NodeId(f"rm{number}") for number in range(1, managers + 1))
     return Model(

@@ -1,11 +1,12 @@
-"""Ranges that the built-in crash-fault models share.
+"""Ranges that the built-in models share.
 
-The protocols tolerate disk loss: a node that restarts without its disk no longer participates.
+The protocols with crash recovery also tolerate disk loss: a node that restarts without its disk no
+longer participates.
 """
 
 from typing import Annotated, Any
 
-from paxiom.impl.quorum import QuorumPair, Threshold
+from paxiom.impl.quorum import QuorumPair, Threshold, max_byzantine
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
 from paxiom.model_check.model.ranges import Vary
 
@@ -22,8 +23,27 @@ def quorums_intersect(model: Model) -> bool:
     )
 
 
+def byzantine_within_tolerance(model: Model) -> bool:
+    """Whether fewer than a third of the nodes may be Byzantine."""
+    return model.faults.byzantine <= max_byzantine(len(model.nodes))
+
+
 NodeCount = Annotated[int, Vary(3, 2, 4, 5, 1)]
+ZeroOrOne = Annotated[int, Vary(0, 1)]
+ZeroToTwo = Annotated[int, Vary(0, 1, 2)]
 OneOrTwo = Annotated[int, Vary(1, 2)]
+OneToThree = Annotated[int, Vary(1, 2, 3)]
+OnOrOff = Annotated[bool, Vary(True, False)]
+OffOrOn = Annotated[bool, Vary(False, True)]
 CrashFaults = Annotated[Faults, Vary(crashes=range(4), disk_losses=range(3))]
 AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY, Network())]
 QuorumSize = Annotated[int | None, Vary(None, 1, 3, where=quorums_intersect)]
+# For models whose state space is too large on other networks, except at the lowest bounds.
+LowCapacityFirst = Annotated[Network, Vary(Network(lossy=True, capacity=1), DUPLICATING, Network())]
+# The margin and the skew do not vary: by default, the margin is the smallest that is safe.
+LeaseTicks = Annotated[int, Vary(3, 4)]
+
+# Both ranges have the constraint, so that it still applies if one of them is fixed. The network
+# does not vary, because Byzantine faults need a duplicating one.
+ByzantineNodeCount = Annotated[int, Vary(4, 5, 3, where=byzantine_within_tolerance)]
+ByzantineFaults = Annotated[Faults, Vary(byzantine=range(2), where=byzantine_within_tolerance)]

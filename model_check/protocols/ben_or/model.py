@@ -1,19 +1,27 @@
 """Ben-Or's randomised consensus in a bounded environment."""
 
+from typing import Annotated
+
 from paxiom.impl.ben_or import VALUES, BenOr, Node
 from paxiom.impl.names import MAX_LABELS, node_ids
 from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, require_counts
 from paxiom.model_check.model.monitors import ConsensusMonitor
+from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.protocols.ranges import (
+    DUPLICATING,
+    NodeCount,
+    OneToThree,
+)
 from paxiom.spec.properties.consensus import agreement, integrity, some_decision, validity
 
 
 def ben_or(
     *,
     protocol: type[BenOr] = BenOr,
-    nodes: int = 3,
-    rounds: int = 2,
-    network: Network = Network(),
-    faults: Faults = Faults(),
+    nodes: NodeCount = 3,
+    rounds: OneToThree = 2,
+    network: Annotated[Network, Vary(Network(), DUPLICATING)] = Network(),
+    faults: Annotated[Faults, Vary(crash_stops=range(2))] = Faults(),
 ) -> Model:
     """Ben-Or's randomised binary consensus.
 

@@ -4,15 +4,16 @@ from paxiom.impl.byzantine.oral_messages import OralMessages
 from paxiom.impl.names import MAX_LABELS, node_ids
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network, require_counts
 from paxiom.model_check.model.monitors import ConsensusMonitor
+from paxiom.model_check.protocols.ranges import ByzantineFaults, ByzantineNodeCount
 from paxiom.spec.properties.consensus import agreement, integrity, some_decision
 
 
 def generals(
     *,
     protocol: type[OralMessages] = OralMessages,
-    nodes: int = 4,
+    nodes: ByzantineNodeCount = 4,
     network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(byzantine=1),
+    faults: ByzantineFaults = Faults(byzantine=1),
 ) -> Model:
     """The Byzantine generals with oral messages, OM(1).
 

@@ -16,7 +16,7 @@ from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache
 from itertools import combinations
-from typing import Never
+from typing import Annotated, Never
 
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Proposal, Replica, Vote
@@ -25,6 +25,10 @@ from paxiom.impl.protocol import Apply, Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
 from paxiom.model_check.model.model import Emitted, Model, MonitorEvent, require_counts
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.protocols.ranges import (
+    ByzantineNodeCount,
+)
 from paxiom.model_check.semantics.environment import out_of_order
 from paxiom.spec.properties.replicated_log import (
     LogHistory,
@@ -196,7 +200,10 @@ def canonical(replicas: Iterable[Replica]) -> tuple[Replica, ...]:
 
 
 def hotstuff_chained(
-    *, protocol: type[ChainedHotStuff] = ChainedHotStuff, nodes: int = 4, views: int = 5
+    *,
+    protocol: type[ChainedHotStuff] = ChainedHotStuff,
+    nodes: ByzantineNodeCount = 4,
+    views: Annotated[int, Vary(4, 5, 6, 7)] = 5,
 ) -> Model:
     """Chained HotStuff with Byzantine leaders.
 
@@ -236,7 +243,10 @@ def hotstuff_chained(
 
 
 def hotstuff_two_phase(
-    *, protocol: type[TwoPhaseHotStuff] = TwoPhaseHotStuff, nodes: int = 4, views: int = 5
+    *,
+    protocol: type[TwoPhaseHotStuff] = TwoPhaseHotStuff,
+    nodes: ByzantineNodeCount = 4,
+    views: Annotated[int, Vary(3, 4, 5, 6)] = 5,
 ) -> Model:
     """Chained HotStuff with a two-chain commit rule.
 

@@ -29,6 +29,7 @@ from paxiom.impl.names import MAX_LABELS, NodeId, Round, node_ids, values
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
 from paxiom.model_check.model.model import Model, UnboundedRounds, require_counts
+from paxiom.model_check.protocols.ranges import ByzantineNodeCount, ZeroToTwo
 from paxiom.spec.property import Subject, always_eventually
 
 
@@ -218,7 +219,10 @@ def a_block_is_decided(decided: bool) -> bool:  # noqa: FBT001
 
 
 def hotstuff_liveness(
-    *, protocol: type[HotStuff] = HotStuff, nodes: int = 4, views_before_gst: int = 1
+    *,
+    protocol: type[HotStuff] = HotStuff,
+    nodes: ByzantineNodeCount = 4,
+    views_before_gst: ZeroToTwo = 1,
 ) -> Model:
     """Liveness of basic HotStuff over unbounded views.
 

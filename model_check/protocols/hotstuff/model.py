@@ -12,6 +12,12 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.protocols.ranges import (
+    ByzantineFaults,
+    ByzantineNodeCount,
+    OneOrTwo,
+    OneToThree,
+)
 from paxiom.spec.properties.replicated_log import (
     applied_in_order,
     some_commit,
@@ -22,12 +28,12 @@ from paxiom.spec.properties.replicated_log import (
 def hotstuff(
     *,
     protocol: type[HotStuff] = HotStuff,
-    nodes: int = 4,
-    views: int = 2,
-    value_count: int = 1,
+    nodes: ByzantineNodeCount = 4,
+    views: OneToThree = 2,
+    value_count: OneOrTwo = 1,
     quorum: int | None = None,
     network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(byzantine=1),
+    faults: ByzantineFaults = Faults(byzantine=1),
 ) -> Model:
     """Basic HotStuff with a Byzantine replica.
 

@@ -1,6 +1,7 @@
 """Multi-Paxos with leader leases, in a bounded environment with clocks."""
 
 from dataclasses import replace
+from typing import Annotated
 
 from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
 from paxiom.impl.names import values
@@ -15,7 +16,17 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import CallMonitor, LoggedCallMonitor
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    LeaseTicks,
+    NodeCount,
+    OneOrTwo,
+    OneToThree,
+    QuorumSize,
+)
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties import multi_paxos as spec
 from paxiom.spec.properties.replicated_log import applied_in_order
@@ -24,19 +35,19 @@ from paxiom.spec.properties.replicated_log import applied_in_order
 def multi_paxos_lease(
     *,
     protocol: type[LeasedMultiPaxos] = LeasedMultiPaxos,
-    lease_ticks: int = 3,
+    lease_ticks: LeaseTicks = 3,
     margin: int = 2,
     skew: int = 1,
-    nodes: int = 3,
-    leaders: int | None = None,
-    ballots: int = 2,
-    slots: int = 1,
-    value_count: int = 1,
-    requests: int = 1,
-    phase1: int | None = None,
-    phase2: int | None = None,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(),
+    nodes: NodeCount = 3,
+    leaders: Annotated[int | None, Vary(None, 2)] = None,
+    ballots: OneToThree = 2,
+    slots: OneToThree = 1,
+    value_count: OneOrTwo = 1,
+    requests: OneOrTwo = 1,
+    phase1: QuorumSize = None,
+    phase2: QuorumSize = None,
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
+    faults: CrashFaults = Faults(),
     refinement: bool = False,
 ) -> Model:
     """Multi-Paxos with local reads under leader leases.

@@ -7,7 +7,7 @@ Multi-Paxos apply unchanged.
 
 from collections.abc import Hashable
 from dataclasses import replace
-from typing import Any
+from typing import Annotated, Any
 
 from paxiom.impl.multi_paxos.snapshots import CompactedServer, SnapshotPaxos
 from paxiom.impl.protocol import SNAPSHOT
@@ -20,8 +20,16 @@ from paxiom.model_check.model.model import (
     extended,
     require_counts,
 )
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos, replica
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    NodeCount,
+    OneOrTwo,
+    OneToThree,
+)
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import multi_paxos as spec
 from paxiom.spec.properties.services import Queue
@@ -55,16 +63,16 @@ def observe_replica(node: Replica) -> spec.MultiPaxosMachine | Down:
 def multi_paxos_snapshots(
     *,
     protocol: type[Any] = SnapshotPaxos,
-    nodes: int = 3,
-    leaders: int | None = None,
-    ballots: int = 2,
-    slots: int = 1,
-    snapshot_every: int = 1,
-    value_count: int = 1,
-    requests: int = 1,
+    nodes: NodeCount = 3,
+    leaders: Annotated[int | None, Vary(None, 2)] = None,
+    ballots: OneToThree = 2,
+    slots: OneToThree = 1,
+    snapshot_every: OneOrTwo = 1,
+    value_count: OneOrTwo = 1,
+    requests: OneOrTwo = 1,
     window: int = 2,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(),
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
+    faults: CrashFaults = Faults(),
 ) -> Model:
     """Multi-Paxos with snapshots and log compaction.
 

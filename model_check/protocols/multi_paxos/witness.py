@@ -1,6 +1,7 @@
 """Multi-Paxos with witnesses, in a bounded environment."""
 
 from dataclasses import replace
+from typing import Annotated
 
 from paxiom.impl.multi_paxos.witness import WitnessedMultiPaxos
 from paxiom.model_check.model.model import (
@@ -11,23 +12,31 @@ from paxiom.model_check.model.model import (
     extended,
     require_counts,
 )
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    OneOrTwo,
+    OneToThree,
+    QuorumSize,
+)
 
 
 def multi_paxos_witness(
     *,
     protocol: type[WitnessedMultiPaxos] = WitnessedMultiPaxos,
-    nodes: int = 3,
-    witnesses: int = 1,
-    leaders: int | None = None,
-    ballots: int = 2,
-    slots: int = 1,
-    value_count: int = 1,
-    requests: int = 1,
-    phase1: int | None = None,
-    phase2: int | None = None,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(),
+    nodes: Annotated[int, Vary(3, 2, 4, 5)] = 3,
+    witnesses: OneOrTwo = 1,
+    leaders: Annotated[int | None, Vary(None, 2)] = None,
+    ballots: OneToThree = 2,
+    slots: OneToThree = 1,
+    value_count: OneOrTwo = 1,
+    requests: OneOrTwo = 1,
+    phase1: QuorumSize = None,
+    phase2: QuorumSize = None,
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
+    faults: CrashFaults = Faults(),
 ) -> Model:
     """Multi-Paxos with witnesses, which vote but store no data.
 

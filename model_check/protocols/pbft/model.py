@@ -1,6 +1,7 @@
 """PBFT in a bounded environment."""
 
 from dataclasses import replace
+from typing import Annotated
 
 from paxiom.impl.byzantine.pbft import (
     Checkpoint,
@@ -31,8 +32,15 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.pbft.refinement import PbftMapping
 from paxiom.model_check.protocols.pbft.refinement import refinement as refinement_of
+from paxiom.model_check.protocols.ranges import (
+    ByzantineFaults,
+    ByzantineNodeCount,
+    OneOrTwo,
+    OneToThree,
+)
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties.pbft import PROPERTIES, some_result_is_accepted
 
@@ -61,15 +69,15 @@ def is_stale(replica: Replica, message: Message) -> bool:
 def pbft(
     *,
     protocol: type[Pbft] = Pbft,
-    nodes: int = 4,
-    views: int = 2,
-    slots: int = 1,
-    requests: int = 2,
+    nodes: ByzantineNodeCount = 4,
+    views: OneToThree = 2,
+    slots: OneOrTwo = 1,
+    requests: OneOrTwo = 2,
     quorum: int | None = None,
-    interval: int = 100,
+    interval: Annotated[int, Vary(100, 1, 2)] = 100,
     network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(byzantine=1),
-    byzantine_node: int | None = None,
+    faults: ByzantineFaults = Faults(byzantine=1),
+    byzantine_node: Annotated[int | None, Vary(None, 1, 2)] = None,
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, replace
 from functools import partial
+from typing import Annotated
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
@@ -15,8 +16,14 @@ from paxiom.model_check.model.model import (
     extended,
     require_counts,
 )
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.extensions.witness import observe_data_replica
 from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.ranges import (
+    OneOrTwo,
+    OneToThree,
+    ZeroOrOne,
+)
 from paxiom.spec.properties.raft_partition import (
     commits_agree,
     cut_off_write,
@@ -42,10 +49,10 @@ class PreElectedRaft(WitnessedRaft):
 def raft_partition(
     *,
     protocol: type[PreElectedRaft] = PreElectedRaft,
-    nodes: int = 5,
-    partition_size: int = 2,
-    witnesses: int = 0,
-    terms: int = 2,
+    nodes: Annotated[int, Vary(5, 3, 4)] = 5,
+    partition_size: OneOrTwo = 2,
+    witnesses: ZeroOrOne = 0,
+    terms: OneToThree = 2,
     liveness: bool = False,
 ) -> Model:
     """Raft in a network partition that isolates the leader.

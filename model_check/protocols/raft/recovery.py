@@ -2,6 +2,7 @@
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
+from typing import Annotated
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
@@ -16,7 +17,12 @@ from paxiom.model_check.model.model import (
     extended,
     require_counts,
 )
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    OneToThree,
+)
 from paxiom.spec.properties.replicated_log import (
     applied_in_order,
     some_commit,
@@ -65,11 +71,11 @@ class RecoveringRaft(Membership):
 def raft_recovery(
     *,
     protocol: type[RecoveringRaft] = RecoveringRaft,
-    nodes: int = 3,
-    lost: int = 2,
-    terms: int = 2,
-    max_log: int = 2,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
+    nodes: Annotated[int, Vary(3, 2, 4, 5)] = 3,
+    lost: Annotated[int, Vary(2, 1, 3)] = 2,
+    terms: OneToThree = 2,
+    max_log: OneToThree = 2,
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
 ) -> Model:
     """Raft after the loss of quorum: forcing a new cluster.
 

@@ -3,7 +3,7 @@
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
 from functools import reduce
-from typing import Any
+from typing import Annotated, Any
 
 from paxiom.impl.names import values
 from paxiom.impl.raft import Retired, Server
@@ -20,8 +20,18 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    NodeCount,
+    OffOrOn,
+    OneOrTwo,
+    OneToThree,
+    ZeroToTwo,
+)
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import services as spec
 from paxiom.spec.properties.linearizability import linearizable
@@ -66,18 +76,18 @@ def observe_replica(node: Replica) -> spec.ServiceReplica | Down:
 def raft_sessions(
     *,
     protocol: type[Any] = Sessions,
-    nodes: int = 3,
-    terms: int = 2,
-    max_log: int = 2,
-    clients: int = 1,
-    calls: int = 1,
-    session_expiries: int = 0,
-    requests: int = 1,
-    batch: int = 2,
-    noop: bool = False,
-    snapshots: bool = False,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(),
+    nodes: NodeCount = 3,
+    terms: OneToThree = 2,
+    max_log: Annotated[int, Vary(1, 2, 3, 4)] = 2,
+    clients: OneOrTwo = 1,
+    calls: OneOrTwo = 1,
+    session_expiries: ZeroToTwo = 0,
+    requests: OneToThree = 1,
+    batch: OneOrTwo = 2,
+    noop: OffOrOn = False,
+    snapshots: OffOrOn = False,
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
+    faults: CrashFaults = Faults(),
 ) -> Model:
     """Raft with client sessions that deduplicate requests.
 

@@ -1,27 +1,45 @@
 """A quorum register in a bounded environment."""
 
+from typing import Annotated
+
 from paxiom.impl.names import MAX_LABELS, node_ids, values
+from paxiom.impl.quorum import QuorumPair, Threshold
 from paxiom.impl.register import QuorumRegister
 from paxiom.impl.requests import Read, Write
 from paxiom.model_check.model.model import Faults, Model, Network, Requests, require_counts
 from paxiom.model_check.model.monitors import CallMonitor
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.quorums import phases
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    NodeCount,
+    OneOrTwo,
+    ZeroOrOne,
+)
 from paxiom.spec.properties import linearizability as spec
+
+
+def reads_intersect_writes(model: Model) -> bool:
+    """Whether every read quorum intersects every write quorum."""
+    protocol = model.protocol
+    assert isinstance(protocol, QuorumRegister)
+    pair = QuorumPair(protocol.queried, protocol.stored, Threshold(model.nodes, 1))
+    return pair.mismatch() is None
 
 
 def register(
     *,
     protocol: type[QuorumRegister] = QuorumRegister,
-    nodes: int = 3,
-    clients: int | None = None,
-    writers: int | None = None,
-    value_count: int = 1,
-    requests: int = 1,
-    read_quorum: int | None = None,
-    write_quorum: int | None = None,
-    grid_rows: int | None = None,
-    network: Network = Network(),
-    crash_stops: int = 0,
+    nodes: NodeCount = 3,
+    clients: Annotated[int | None, Vary(None, 1, 2)] = None,
+    writers: Annotated[int | None, Vary(None, 1)] = None,
+    value_count: OneOrTwo = 1,
+    requests: OneOrTwo = 1,
+    read_quorum: Annotated[int | None, Vary(None, 1, 3, where=reads_intersect_writes)] = None,
+    write_quorum: Annotated[int | None, Vary(None, 1, 3, where=reads_intersect_writes)] = None,
+    grid_rows: Annotated[int | None, Vary(None, 2, where=reads_intersect_writes)] = None,
+    network: AnyNetwork = Network(),
+    crash_stops: ZeroOrOne = 0,
 ) -> Model:
     """An atomic register replicated by quorums (ABD).
 

@@ -19,6 +19,12 @@ from paxiom.model_check.model.model import (
     Requests,
     require_counts,
 )
+from paxiom.model_check.protocols.ranges import (
+    ByzantineFaults,
+    ByzantineNodeCount,
+    OneOrTwo,
+    OneToThree,
+)
 from paxiom.spec.property import Explanation, Subject, always, reachable
 
 
@@ -137,11 +143,11 @@ def slow_path_completes(honest: Honest, knowledge: ClientKnowledge) -> bool:
 def zyzzyva(
     *,
     protocol: type[Zyzzyva] = Zyzzyva,
-    nodes: int = 4,
-    views: int = 2,
-    requests: int = 2,
+    nodes: ByzantineNodeCount = 4,
+    views: OneToThree = 2,
+    requests: OneOrTwo = 2,
     network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(byzantine=1),
+    faults: ByzantineFaults = Faults(byzantine=1),
 ) -> Model:
     """Zyzzyva: speculative Byzantine agreement on one slot.
 

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Annotated, Any
 
 from paxiom.impl.protocol import SNAPSHOT
 from paxiom.impl.raft.full import FullRaft
@@ -10,6 +10,7 @@ from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import ConfChange
 from paxiom.impl.service import Replica
 from paxiom.model_check.model.model import Faults, Model, Network, extended, require_counts
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.raft.extensions.membership import (
     observe_entry,
@@ -31,6 +32,14 @@ from paxiom.model_check.protocols.raft.extensions.snapshots import (
     uncompacted,
 )
 from paxiom.model_check.protocols.raft.model import with_fields
+from paxiom.model_check.protocols.ranges import (
+    CrashFaults,
+    LowCapacityFirst,
+    OneOrTwo,
+    OneToThree,
+    ZeroOrOne,
+    ZeroToTwo,
+)
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft_members as spec
@@ -57,17 +66,17 @@ def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine | D
 def raft_full(
     *,
     protocol: type[Any] = FullRaft,
-    nodes: int = 2,
-    spare: int = 1,
-    add: int = 1,
-    remove: int = 0,
-    terms: int = 1,
-    max_log: int = 2,
-    snapshot_every: int = 1,
-    trailing_entries: int = 0,
-    requests: int = 1,
-    network: Network = Network(lossy=True, capacity=1),
-    faults: Faults = Faults(),
+    nodes: Annotated[int, Vary(2, 3, 1)] = 2,
+    spare: OneOrTwo = 1,
+    add: Annotated[int, Vary(1, 0, 2)] = 1,
+    remove: ZeroToTwo = 0,
+    terms: OneToThree = 1,
+    max_log: Annotated[int, Vary(2, 3, 4)] = 2,
+    snapshot_every: OneOrTwo = 1,
+    trailing_entries: ZeroOrOne = 0,
+    requests: OneOrTwo = 1,
+    network: LowCapacityFirst = Network(lossy=True, capacity=1),
+    faults: CrashFaults = Faults(),
     refinement: bool = False,
 ) -> Model:
     """Raft with the extensions that the runtime uses.

@@ -11,20 +11,27 @@ from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, Transfer
 from paxiom.impl.service import Replica
 from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, require_counts
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
+from paxiom.model_check.protocols.ranges import (
+    CrashFaults,
+    LeaseTicks,
+    LowCapacityFirst,
+    NodeCount,
+    OneToThree,
+)
 
 
 def raft_leases(
     *,
     protocol: type[LeaseRaft] = LeaseRaft,
-    lease_ticks: int = 3,
+    lease_ticks: LeaseTicks = 3,
     margin: int = 2,
     skew: int | None = 1,
-    nodes: int = 3,
-    terms: int = 2,
-    max_log: int = 1,
-    requests: int = 2,
-    network: Network = Network(lossy=True, capacity=1),
-    faults: Faults = Faults(),
+    nodes: NodeCount = 3,
+    terms: OneToThree = 2,
+    max_log: OneToThree = 1,
+    requests: OneToThree = 2,
+    network: LowCapacityFirst = Network(lossy=True, capacity=1),
+    faults: CrashFaults = Faults(),
 ) -> Model:
     """Raft with local reads under leader leases.
 

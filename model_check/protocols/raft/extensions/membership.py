@@ -3,7 +3,7 @@
 from dataclasses import replace
 from functools import partial
 from itertools import combinations, product
-from typing import Any
+from typing import Annotated, Any
 
 from paxiom.impl.names import MAX_LABELS, NodeId
 from paxiom.impl.quorum import majority
@@ -21,6 +21,7 @@ from paxiom.model_check.model.model import (
     require_counts,
 )
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
     MembershipMapping,
     majorities,
@@ -30,6 +31,15 @@ from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
 )
 from paxiom.model_check.protocols.raft.model import observe_entry as observe_command
 from paxiom.model_check.protocols.raft.model import raft, replica, with_fields
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    OffOrOn,
+    OneOrTwo,
+    OneToThree,
+    OnOrOff,
+    ZeroToTwo,
+)
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as plain_spec
 from paxiom.spec.properties import raft_members as spec
@@ -63,18 +73,18 @@ def changes(voters: Nodes, spares: Nodes, add: int, remove: int) -> tuple[ConfCh
 def raft_membership(
     *,
     protocol: type[Membership] = Membership,
-    nodes: int = 3,
-    spare: int = 1,
-    add: int = 1,
-    remove: int = 0,
-    learners: bool = False,
-    terms: int = 2,
-    max_log: int = 2,
-    requests: int = 1,
-    batch: int = 2,
-    noop: bool = True,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(),
+    nodes: Annotated[int, Vary(3, 2, 4, 1)] = 3,
+    spare: OneOrTwo = 1,
+    add: Annotated[int, Vary(1, 0, 2)] = 1,
+    remove: ZeroToTwo = 0,
+    learners: OffOrOn = False,
+    terms: OneToThree = 2,
+    max_log: Annotated[int, Vary(2, 3, 4)] = 2,
+    requests: OneOrTwo = 1,
+    batch: OneOrTwo = 2,
+    noop: OnOrOff = True,
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
+    faults: CrashFaults = Faults(),
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

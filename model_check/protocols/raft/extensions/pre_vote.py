@@ -7,6 +7,14 @@ from paxiom.impl.raft import Candidate, Server
 from paxiom.impl.raft.pre_vote import PreCandidate, PreVoteRaft
 from paxiom.model_check.model.model import Bound, Faults, Model, ModelError, Network, require_counts
 from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.ranges import (
+    CrashFaults,
+    LowCapacityFirst,
+    NodeCount,
+    OneToThree,
+    OnOrOff,
+    ZeroOrOne,
+)
 from paxiom.spec.properties import replicated_log as spec
 from paxiom.spec.property import Property
 
@@ -14,15 +22,15 @@ from paxiom.spec.property import Property
 def raft_pre_vote(
     *,
     protocol: type[PreVoteRaft] = PreVoteRaft,
-    nodes: int = 3,
-    terms: int = 2,
-    max_log: int = 1,
-    requests: int = 0,
-    noop: bool = True,
+    nodes: NodeCount = 3,
+    terms: OneToThree = 2,
+    max_log: OneToThree = 1,
+    requests: ZeroOrOne = 0,
+    noop: OnOrOff = True,
     isolated: bool = False,
     reachable_peers: int | None = None,
-    network: Network = Network(lossy=True, capacity=1),
-    faults: Faults = Faults(),
+    network: LowCapacityFirst = Network(lossy=True, capacity=1),
+    faults: CrashFaults = Faults(),
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

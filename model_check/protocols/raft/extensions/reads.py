@@ -18,6 +18,14 @@ from paxiom.model_check.model.model import (
 )
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.ranges import (
+    CrashFaults,
+    LowCapacityFirst,
+    NodeCount,
+    OneOrTwo,
+    OneToThree,
+    OnOrOff,
+)
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties.replicated_log import applied_in_order
@@ -61,13 +69,13 @@ def no_read_waits(pending_counts: tuple[int | None, ...]) -> bool:
 def raft_reads(
     *,
     protocol: type[ReadIndexRaft] = ReadIndexRaft,
-    nodes: int = 3,
-    terms: int = 2,
-    max_log: int = 3,
-    requests: int = 1,
-    noop: bool = True,
-    network: Network = Network(lossy=True, capacity=1),
-    faults: Faults = Faults(),
+    nodes: NodeCount = 3,
+    terms: OneToThree = 2,
+    max_log: OneToThree = 3,
+    requests: OneOrTwo = 1,
+    noop: OnOrOff = True,
+    network: LowCapacityFirst = Network(lossy=True, capacity=1),
+    faults: CrashFaults = Faults(),
     liveness: bool = False,
 ) -> Model:
     """Raft with ReadIndex reads, which bypass the log.

@@ -30,6 +30,16 @@ from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.raft.model import observe_entry, raft, replica, with_fields
 from paxiom.model_check.protocols.raft.refinement import RaftMapping
 from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    NodeCount,
+    OneOrTwo,
+    OneToThree,
+    OnOrOff,
+    ZeroOrOne,
+    ZeroToTwo,
+)
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
@@ -118,17 +128,17 @@ def observe_replica(node: Replica) -> spec.RaftMachine | Down:
 def raft_snapshots(
     *,
     protocol: type[Any] = SnapshotRaft,
-    nodes: int = 3,
-    terms: int = 2,
-    max_log: int = 2,
-    snapshot_every: int = 1,
-    trailing_entries: int = 0,
+    nodes: NodeCount = 3,
+    terms: OneToThree = 2,
+    max_log: OneToThree = 2,
+    snapshot_every: OneOrTwo = 1,
+    trailing_entries: ZeroOrOne = 0,
     value_count: int = 1,
-    requests: int = 0,
-    batch: int = 2,
-    noop: bool = True,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(),
+    requests: ZeroToTwo = 0,
+    batch: OneOrTwo = 2,
+    noop: OnOrOff = True,
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
+    faults: CrashFaults = Faults(),
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

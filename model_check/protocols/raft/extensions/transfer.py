@@ -7,6 +7,14 @@ from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, Transfer
 from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, after_gst
 from paxiom.model_check.protocols.raft.extensions.pre_vote import restrict_candidates
 from paxiom.model_check.protocols.raft.model import raft, replica, with_fields
+from paxiom.model_check.protocols.ranges import (
+    CrashFaults,
+    LowCapacityFirst,
+    NodeCount,
+    OneOrTwo,
+    OneToThree,
+    OnOrOff,
+)
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.property import Down
 
@@ -20,14 +28,14 @@ def observe_transfer(server: TransferServer) -> spec.Transferring | Down:
 def raft_transfer(
     *,
     protocol: type[TransferRaft] = TransferRaft,
-    nodes: int = 3,
-    terms: int = 2,
-    max_log: int = 1,
+    nodes: NodeCount = 3,
+    terms: OneToThree = 2,
+    max_log: OneToThree = 1,
     value_count: int = 1,
-    requests: int = 1,
-    noop: bool = True,
-    network: Network = Network(lossy=True, capacity=1),
-    faults: Faults = Faults(),
+    requests: OneOrTwo = 1,
+    noop: OnOrOff = True,
+    network: LowCapacityFirst = Network(lossy=True, capacity=1),
+    faults: CrashFaults = Faults(),
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

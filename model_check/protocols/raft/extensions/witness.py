@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from functools import partial
+from typing import Annotated
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Server
@@ -14,7 +15,16 @@ from paxiom.model_check.model.model import (
     extended,
     require_counts,
 )
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.model import raft, replica
+from paxiom.model_check.protocols.ranges import (
+    AnyNetwork,
+    CrashFaults,
+    OneOrTwo,
+    OneToThree,
+    OnOrOff,
+    ZeroToTwo,
+)
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.property import DOWN, Down
 
@@ -27,16 +37,16 @@ def observe_data_replica(witnesses: frozenset[NodeId], server: Server) -> spec.R
 def raft_witness(
     *,
     protocol: type[WitnessedRaft] = WitnessedRaft,
-    nodes: int = 3,
-    witnesses: int = 1,
-    terms: int = 2,
-    max_log: int = 2,
+    nodes: Annotated[int, Vary(3, 2, 4, 5)] = 3,
+    witnesses: OneOrTwo = 1,
+    terms: OneToThree = 2,
+    max_log: OneToThree = 2,
     value_count: int = 1,
-    requests: int = 1,
-    batch: int = 2,
-    noop: bool = True,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: Faults = Faults(),
+    requests: ZeroToTwo = 1,
+    batch: OneOrTwo = 2,
+    noop: OnOrOff = True,
+    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
+    faults: CrashFaults = Faults(),
 ) -> Model:
     """Raft with witnesses, which vote but store no commands.
 
