@@ -8,9 +8,12 @@ from rich.text import Text
 
 from paxiom.model_check.cli.output import show
 from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.targets.models import Target
 from paxiom.model_check.targets.search import find
-from paxiom.model_check.view.text.layout import hang
+from paxiom.model_check.view.text.layout import HEAD, hang
+from paxiom.model_check.view.text.sweep import range_lines
 
 PARAMETER = re.compile(r"``(.+?)``")  # a parameter's name in the prose of a docstring
 SECTION = re.compile(r"^(?:Args|Returns|Raises|Example):$", re.MULTILINE)
@@ -24,11 +27,16 @@ ENVIRONMENT = (
 
 
 def show_model(name: str) -> None:
-    """Describe a model and its options."""
+    """Describe a model, its options and their ranges."""
     target = find(name)
     show(lambda width: model_lines(target, width))
     if any(option.field for option in target.options()):
         show(lambda width: (Text(), *hang("  ", ENVIRONMENT, width)))
+    try:
+        ranges = {axis.name: axis.labels for axis in Space(target.source).axes}
+    except UserError:  # the model cannot be swept, and --sweep explains why
+        return
+    show(lambda width: (Text(), Text("Ranges for --sweep", HEAD), *range_lines(ranges, width)))
 
 
 def model_lines(target: Target, width: int) -> Iterator[Text]:

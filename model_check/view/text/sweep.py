@@ -1,6 +1,6 @@
 """The part of a sweep's result that lists its ranges and configurations."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from rich.text import Text
 
@@ -14,11 +14,15 @@ DEFAULTS = "(the defaults)"
 
 def sweep_lines(sweep: SweepSummary, width: int) -> list[Text]:
     """Render the ranges, and the configurations that were and were not searched."""
-    ranges = ((f"--{plain(name)}", ", ".join(values)) for name, values in sweep.ranges.items())
-    lines = [Text("Ranges", HEAD), *rows(ranges, width)]
+    lines = [Text("Ranges", HEAD), *range_lines(sweep.ranges, width)]
     for title, body in sections(sweep, MAX_ROWS):
         lines += [Text(), Text(title, HEAD), *rows(body, width)]
     return lines
+
+
+def range_lines(ranges: Mapping[str, list[str]], width: int) -> list[Text]:
+    """Render the values of each option that varies."""
+    return [*rows(((f"--{plain(name)}", ", ".join(each)) for name, each in ranges.items()), width)]
 
 
 def sections(sweep: SweepSummary, limit: int | None = None) -> Iterator[tuple[str, list[Row]]]:

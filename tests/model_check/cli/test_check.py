@@ -267,6 +267,14 @@ def test_a_model_shows_its_options(paxiom: Run, words: list[str]) -> None:
     assert "--protocol" not in ran.out
 
 
+def test_a_model_shows_its_ranges_if_it_has_any(paxiom: Run) -> None:
+    with_ranges, without = paxiom("models", "generals"), paxiom("models", "paxos-dueling")
+
+    assert "Ranges for --sweep --nodes 4, 5, 3" in " ".join(with_ranges.out.split())
+    assert without.code == 0
+    assert "Ranges" not in without.out
+
+
 @pytest.mark.parametrize("flag", ["-h", "--help"])
 @pytest.mark.parametrize(
     "words",

@@ -1,0 +1,42 @@
+"""The ranges of the built-in models. These tests build models, but search none."""
+
+from itertools import product
+
+import pytest
+
+from paxiom.model_check.model.ranges import Point, Space
+from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.targets.models import built_in
+
+LIVELOCKS = {"paxos-dueling", "raft-elections"}  # they exist to show a violation
+
+
+def changed(point: Point, position: int, index: int) -> Point:
+    return (*point[:position], index, *point[position + 1 :])
+
+
+@pytest.mark.parametrize("name", sorted(MODELS.keys() - LIVELOCKS))
+def test_every_value_of_a_range_occurs_in_a_valid_configuration(name: str) -> None:
+    space = Space(built_in()[name])
+    values = [(at, index) for at, size in enumerate(space.shape) for index in range(size)]
+
+    for position, index in values:
+        # A value may need another one: a grid of two rows needs an even number of nodes.
+        points = (changed(changed(space.origin, *other), position, index) for other in values)
+        axis = space.axes[position]
+        assert any(map(space.model, points)), f"--{axis.name} {axis.labels[index]}"
+
+
+@pytest.mark.parametrize("name", ["generals", "hotstuff", "pbft", "zyzzyva"])
+def test_fewer_than_a_third_of_the_nodes_are_byzantine(name: str) -> None:
+    space = Space(built_in()[name])
+    indexes = [
+        range(len(axis.settings)) if axis.name in {"nodes", "byzantine"} else [0]
+        for axis in space.axes
+    ]
+
+    models = filter(None, map(space.model, product(*indexes)))
+
+    sizes = {(len(each.nodes), each.faults.byzantine) for each in models}
+    assert (4, 1) in sizes
+    assert all(nodes > 3 * byzantine for nodes, byzantine in sizes)
