@@ -40,8 +40,6 @@ class BugRecord(Struct, frozen=True, kw_only=True):
     misconfiguration: Options
     found_at: Options
     missed_at: Options
-    examples: int | None
-    random_miss: str
     note: str
     slow: bool
 

@@ -39,6 +39,10 @@ HOW_TO_DECLARE = """Declare a range on a parameter of the model function:
     ): ..."""
 
 
+class NothingToVaryError(UserError):
+    """A model function has no ranges, or every parameter with a range is fixed."""
+
+
 class Vary:
     """The range of a parameter of a model function, for sweeps and Hypothesis tests.
 
@@ -158,7 +162,7 @@ class Space:
         )
         if not self.axes:
             problem = "every parameter with a range is fixed" if declared else "it has no ranges"
-            raise UserError(f"the model has nothing to vary: {problem}. {HOW_TO_DECLARE}")
+            raise NothingToVaryError(f"the model has nothing to vary: {problem}. {HOW_TO_DECLARE}")
         for option in self.options:
             if option.default is REQUIRED and option not in self.setting(self.origin):
                 raise UserError(f"{option.parameter} has no default and no range. {HOW_TO_DECLARE}")

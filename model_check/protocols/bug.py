@@ -31,12 +31,6 @@ class Bug:
             then overrides nothing.
         note: An outline of the counterexample.
         slow: Whether the search at ``found_at`` takes more than ten seconds on one core.
-        examples: The number of Hypothesis examples within which random testing with seed 1 finds
-            the bug. It is at least three times the largest number needed in trials with three
-            seeds. Hypothesis can draw constants from local source code; the trials ran both
-            with and without that feature.
-        random_miss: For a bug that random testing misses: the number of examples tried and, if
-            known, the reason for the miss.
     """
 
     number: str
@@ -50,8 +44,6 @@ class Bug:
     misconfiguration: Mapping[str, Any] = field(default_factory=dict)
     note: str = ""
     slow: bool = False
-    examples: int | None = None
-    random_miss: str = ""
 
     @property
     def title(self) -> str:
@@ -126,8 +118,6 @@ class Bugs:
         """
         fields = {"found_at": {}, **self.defaults, **fields}
         fields["missed_at"] = {**fields["found_at"], **fields["missed_at"]}
-        if "random_miss" in fields:
-            fields["examples"] = None
 
         def register(protocol: Mutant) -> Mutant:
             bug = Bug(number=number, protocol=protocol, model=self.model, **fields)
@@ -138,6 +128,4 @@ class Bugs:
 
     def survivor(self, number: str, **fields: Any) -> Callable[[Mutant], Mutant]:
         """Register a surviving mutant: one that violates no property at ``found_at``."""
-        return self.add(
-            number, **{"missed_at": {}, "violates": "", "length": 0, "examples": None, **fields}
-        )
+        return self.add(number, **{"missed_at": {}, "violates": "", "length": 0, **fields})

@@ -1,49 +1,62 @@
-"""Build a behaviour one move at a time, for random testing.
+"""Random runs of a model, for the Hypothesis tests.
 
-A move picks one of the steps that :mod:`~paxiom.model_check.semantics.global_state` enables.
-Partitions and delays change no state. They only hide messages from that choice, so every behaviour
-with partitions is also a behaviour of the model without them.
+A run takes the steps that :mod:`~paxiom.model_check.semantics.global_state` enables, and chooses
+among them by weight. The weight of an event is the product of two factors:
+
+- One for its kind. Deliveries weigh the most, so that the protocol makes progress. Each run draws
+  the other factors anew, as in swarm testing (Groce et al., ISSTA 2012): one run has frequent
+  timeouts and no crash, and the next has the opposite.
+- A random priority, which the event keeps until it occurs, much as in PCT (Burckhardt et al.,
+  ASPLOS 2010). Priorities span orders of magnitude, so a message can be overtaken by many others.
+
+A partition only lowers the weights of messages, so every run is a behaviour of the model.
 """
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator
+import math
+from collections import Counter
+from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
-from itertools import count
+from itertools import islice
+from random import Random
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.json_values import sort_key, to_json
-from paxiom.model_check.model.model import Delivery, Model, reject_temporal
+from paxiom.model_check.model.model import (
+    BYZANTINE,
+    FAULTS,
+    Delivery,
+    Fault,
+    Model,
+    Status,
+    reject_temporal,
+)
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
     Deliver,
-    Envelope,
     Event,
+    Fail,
     Fire,
     LocalState,
     Lose,
     Outcome,
     Recover,
-    local_events,
+    cached_outcomes,
+    memoized,
     outcomes,
 )
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
+    evaluate_property,
+    events_at,
     initial_state,
-    network_events,
-    satisfied,
+    observation,
     transition,
-    violated_by_state,
     violated_by_step,
 )
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.spec.property import Kind
-
-Choice = tuple[Event, Outcome]
-Outcomes = dict[Event, tuple[Outcome, ...]]
-CACHE_SIZE = 20_000  # local states whose outcomes are cached
+from paxiom.spec.property import Kind, Property
 
 
 class Move(StrEnum):
@@ -55,192 +68,262 @@ class Move(StrEnum):
     TIMER = "timer"
     REQUEST = "request"
     RECOVER = "recover"
-    DELAY = "delay"  # hide the messages in flight to a node
-    PARTITION = "partition"  # hide the messages between two groups of nodes
-    HEAL = "heal"  # end the partition and all delays
+    PARTITION = "partition"  # split the nodes into two groups, or heal the network
 
 
-NETWORK_MOVES = (Move.PARTITION, Move.DELAY, Move.HEAL)
-MOVES: dict[type[Event], Move] = {
+MOVES: dict[type[Event], str] = {
+    Deliver: Move.DELIVER,
     Lose: Move.DROP,
     Fire: Move.TIMER,
     ClientRequest: Move.REQUEST,
     Recover: Move.RECOVER,
 }
+# A run draws the weight of each kind of event from these. A delivery has weight 1.
+WEIGHTS: dict[str, tuple[float, ...]] = {
+    Move.DELIVER: (1,),
+    Move.DUPLICATE: (0.001, 0.01, 0.1),
+    Move.DROP: (0.001, 0.01, 0.1),
+    Move.TIMER: (0.003, 0.03, 0.3, 3),
+    Move.REQUEST: (0.03, 0.3, 1),
+    Move.RECOVER: (0.1, 1, 10),
+    Move.PARTITION: (0, 0.03, 0.1),  # the probability before each step
+}
+FAULT_WEIGHTS = (0, 0, 0.01, 0.03, 0.1)  # the probability that the fault strikes in or after a step
+INTERRUPTING = 0.5  # the share of those faults that strike between the effects of the step
+SPREADS = (3, 6)  # the orders of magnitude that the priorities of a run span
+CUT = 0.003  # the factor on the weight of a message that crosses the partition
+REFUSED = 0.3  # the factor on the weight of a message each time that it cannot be delivered
+BACKOFF = 0.8  # each timeout, request or fault multiplies the weight of later ones by this
+NEEDLESS = 1e-5  # the factor on the weight of a loss that is indistinguishable from a long delay
+MIN_WEIGHT = 1e-12
 
 
 @dataclass(slots=True)
-class InFlight:
-    """The scheduler's metadata for a message in flight."""
+class Candidate:
+    """An event at the node with this index, and its weight."""
 
-    number: int  # the sequence number of its latest send
-    delivered: bool = False  # whether it has been delivered since that send
-    delayed: bool = False
+    index: int
+    event: Event
+    move: str
+    weight: float
+    link: frozenset[NodeId] = frozenset()  # the two ends of a delivery
+    ignored_in: LocalState | None = None  # the last state in which the node ignored the event
 
 
 class Schedule:
-    """A trace under construction, and the moves that are enabled next.
+    """A random run of at most ``length`` steps, which the state of ``rng`` determines.
 
-    Handlers are pure, so all schedules of one model may share a ``cache``.
+    The run ends early if it violates a property, or if no step would change the state.
     """
 
-    def __init__(
-        self, model: Model, cache: dict[tuple[int, LocalState], Outcomes] | None = None
-    ) -> None:
-        """Boot all nodes."""
+    def __init__(self, model: Model, rng: Random, length: int) -> None:
+        """Start all nodes, choose the Byzantine ones, and take the steps."""
         reject_temporal(model, "random tests")
-        self.model = model
-        self.cache = {} if cache is None else cache
-        self.initial = self.global_state = initial_state(model)
+        self.model, self.rng, self.length = model, rng, length
+        self.initial = self.state = initial_state(model)
         self.steps: list[Transition] = []
-        self.isolated: frozenset[NodeId] = frozenset()  # one side of the partition, if any
-        self.flight: dict[Envelope, InFlight] = {}
-        self.sent = count()
-        self._send(sorted(self._envelopes(), key=lambda envelope: sort_key(to_json(envelope))))
-        self.enabled: dict[int, dict[str, list[Choice]]] = {}  # by node index and move
+        self.moves: Counter[str] = Counter()
+        self.reached: set[str] = set()  # the ``reachable`` properties that a state has satisfied
+        self.violation: Violation | None = None
+        self.weights: dict[Hashable, float] = {}  # by kind of event
+        self.spread = rng.choice(SPREADS)
+        self.isolated: frozenset[NodeId] = frozenset()  # one side of the partition
+        self.checked: set[tuple[int, ...]] = set()  # the histories and observations so far
+        self.known: list[dict[Event, Candidate]] = [{} for _ in model.nodes]
+        self._check(self._violated_invariants())
+        count = min(model.faults.byzantine, len(model.nodes), length)
+        for index in rng.sample(range(len(model.nodes)), count):
+            self._fail(index, Fail(BYZANTINE.label), BYZANTINE)
+        self.candidates = [self._candidates(index) for index in range(len(model.nodes))]
+        self._run()
+
+    def _run(self) -> None:
+        while len(self.steps) < self.length and not self.violation:
+            if not self._advance():
+                return
 
     # --- choosing
 
-    def choices(self, move: str, index: int) -> list[Choice]:
-        """Return the steps that ``move`` can take at node ``index``, newest message first."""
-        if index not in self.enabled:
-            self.enabled[index] = self._enabled(index)
-        return [each for each in self.enabled[index].get(move, ()) if self._allowed(index, *each)]
-
-    def _enabled(self, index: int) -> dict[str, list[Choice]]:
-        node, local = self.model.nodes[index], self.global_state.locals[index]
-        if len(self.cache) >= CACHE_SIZE:
-            self.cache.clear()
-        cached = self.cache.setdefault((index, local), {})
-        choices = defaultdict[str, list[Choice]](list)
-        for event in (*local_events(self.model, local), *self._arrivals(node)):
-            if event not in cached:
-                cached[event] = tuple(outcomes(self.model, node, local, event))
-            for outcome in cached[event]:
-                move = outcome.fault.label if outcome.fault else self._move(event)
-                choices[move].append((event, outcome))
-        return choices
-
-    def _move(self, event: Event) -> Move:
-        if isinstance(event, Deliver):
-            return Move.DUPLICATE if self.flight[event.envelope].delivered else Move.DELIVER
-        return MOVES[type(event)]
-
-    def _arrivals(self, node: NodeId) -> list[Event]:
-        """Return the deliveries and losses of messages to ``node``, newest message first."""
-        arrivals = [
-            (self.flight[event.envelope].number, event)
-            for event in network_events(self.model, self.global_state.flight, node)
-            if isinstance(event, Deliver | Lose) and not self._hidden(event.envelope)
+    def _advance(self) -> bool:
+        """Take one step, if possible. Handlers are slow, so only the drawn events call them."""
+        if self.rng.random() < self._weight(Move.PARTITION):
+            self.isolated = frozenset(node for node in self.model.nodes if self.rng.getrandbits(1))
+            self.moves[Move.PARTITION] += 1
+        candidates = [
+            each
+            for at_node, local in zip(self.candidates, self.state.locals, strict=True)
+            for each in at_node
+            if each.ignored_in is not local
         ]
-        return [event for _, event in sorted(arrivals, key=lambda each: -each[0])]
-
-    def _hidden(self, envelope: Envelope) -> bool:
-        crosses = (envelope.source in self.isolated) != (envelope.to in self.isolated)
-        return crosses or self.flight[envelope].delayed
-
-    def _allowed(self, index: int, event: Event, outcome: Outcome) -> bool:
-        """Whether a step is within the budgets and is not pruned by a bound."""
-        if self.global_state.budgets.spend(outcome.budget_ops) is None:
-            return False
-        return not self.model.bound_names or self._step(index, event, outcome).pruned_by is None
-
-    def _step(self, index: int, event: Event, outcome: Outcome) -> Transition:
-        budgets = self.global_state.budgets.spend(outcome.budget_ops)
-        assert budgets is not None, f"the budgets cannot pay for {event}"
-        return transition(self.model, self.global_state, index, event, outcome, budgets)
-
-    # --- moving
-
-    def make(self, move: str, index: int, pick: int) -> bool:
-        """Take choice ``pick`` of ``move`` at node ``index``, or at the next node with a choice.
-
-        ``index`` and ``pick`` wrap around. Return False if the move is not enabled.
-        """
-        if self.failed:
-            return False
-        if move in NETWORK_MOVES:
-            return self._hide(move, self.model.nodes[index], pick)
-        nodes = len(self.model.nodes)
-        for at in (each % nodes for each in range(index, index + nodes)):
-            if choices := self.choices(move, at):
-                self._take(at, *choices[pick % len(choices)])
+        weights = [each.weight * (CUT if self._is_cut(each) else 1) for each in candidates]
+        while candidates:
+            (drawn,) = self.rng.choices(range(len(weights)), weights)
+            candidate, _ = candidates.pop(drawn), weights.pop(drawn)
+            if self._try(candidate):
                 return True
+            if candidate.move == Move.DELIVER:
+                candidate.weight = candidate.weight * REFUSED + MIN_WEIGHT
         return False
 
-    def _hide(self, move: str, node: NodeId, pick: int) -> bool:
-        """Partition the network, delay the messages to ``node``, or end partitions and delays."""
-        before, delayed = self.isolated, [each for each in self.flight.values() if each.delayed]
-        match move:
-            case Move.PARTITION if len(self.model.nodes) > 1:
-                _, *others = self.model.nodes
-                cut = pick % (2 ** len(others) - 1) + 1  # enumerates the bipartitions
-                self.isolated = frozenset(each for bit, each in enumerate(others) if cut >> bit & 1)
-            case Move.DELAY:
-                incoming = [self.flight[each] for each in self._envelopes() if each.to == node]
-                delayed = [each for each in incoming if not each.delayed]
-                for message in delayed:
-                    message.delayed = True
-            case Move.HEAL:
-                self.isolated = frozenset()
-                for message in delayed:
-                    message.delayed = False
-            case _:  # a single node cannot be partitioned
-                return False
-        self.enabled.clear()
-        return self.isolated != before or bool(delayed)
+    def _is_cut(self, candidate: Candidate) -> bool:
+        return not (candidate.link <= self.isolated or candidate.link.isdisjoint(self.isolated))
 
-    def _take(self, index: int, event: Event, outcome: Outcome) -> None:
-        step = self._step(index, event, outcome)
-        self.steps.append(step)
-        if step.target is None:
-            return
-        self.global_state = step.target
-        for each in (self.model.nodes[index], *(envelope.to for envelope in outcome.sent)):
-            self.enabled.pop(self.model.nodes.index(each), None)
+    def _try(self, candidate: Candidate) -> bool:
+        """Take the step of ``candidate``, perhaps with a fault, unless it would have no effect."""
+        index, event, node = candidate.index, candidate.event, self.model.nodes[candidate.index]
+        complete = _complete_outcome(self.model, node, self.state.locals[index], event)
+        if not complete:
+            candidate.ignored_in = self.state.locals[index]
+            return False
+        step = self._step(index, event, complete[0])
+        if step is None or step.target == self.state:
+            return False
+        fault = self._fault() if step.target else None
+        interrupted = fault and self.rng.random() < INTERRUPTING and self._fail(index, event, fault)
+        if not interrupted:
+            self._take(step, candidate.move)
+            if fault and len(self.steps) < self.length:
+                self._fail(index, Fail(fault.label), fault)
         if isinstance(event, Deliver) and self.model.network.delivery is Delivery.DUPLICATING:
-            self.flight[event.envelope].delivered = True
-        self._send(outcome.sent)
+            candidate.move = Move.DUPLICATE
+            candidate.weight = self._weight(Move.DUPLICATE) * self._priority()
+        else:
+            del self.known[index][event]
+        for envelope in step.outcome.sent:  # a message that is sent again is no longer a duplicate
+            self.known[self.model.nodes.index(envelope.to)].pop(Deliver(envelope), None)
+        receivers = (self.model.nodes.index(each.to) for each in step.outcome.sent)
+        for each in sorted({index, *receivers}):
+            self.candidates[each] = self._candidates(each)
+        return True
 
-    def _send(self, envelopes: Iterable[Envelope]) -> None:
-        self.flight.update((envelope, InFlight(next(self.sent))) for envelope in envelopes)
+    def _fault(self) -> Fault | None:
+        """Draw the fault that strikes the node of the next step, if any."""
+        for fault in FAULTS:
+            probability = self._weight(fault.label) * BACKOFF ** self.moves[fault.label]
+            if fault != BYZANTINE and self.rng.random() < probability:
+                return fault if self.state.budgets.spend((fault,)) else None
+        return None
 
-    def _envelopes(self) -> Iterator[Envelope]:
-        for key, content in self.global_state.flight:
-            if self.model.network.delivery is Delivery.FIFO:
-                source, to = key
-                yield from (Envelope(source, to, message) for message in content)
-            else:
-                yield key
+    def _fail(self, index: int, event: Event, fault: Fault) -> bool:
+        """Take a step of ``event`` that ends in ``fault``; return False if there is none."""
+        node, local = self.model.nodes[index], self.state.locals[index]
+        if self.violation or (isinstance(event, Fail) and local.status is not Status.UP):
+            return False
+        failing = [
+            each for each in cached_outcomes(self.model, node, local, event) if each.fault == fault
+        ]
+        step = self._step(index, event, self.rng.choice(failing)) if failing else None
+        if step:
+            self._take(step, fault.label)
+        return step is not None
+
+    def _candidates(self, index: int) -> list[Candidate]:
+        """Return the events at a node. An event keeps its weight until it occurs."""
+        known, candidates = self.known[index], []
+        for event in events_at(self.model, self.state, index):
+            if (candidate := known.get(event)) is None:
+                candidate = known[event] = self._candidate(index, event)
+            candidates.append(candidate)
+        return candidates
+
+    def _candidate(self, index: int, event: Event) -> Candidate:
+        move = event.label if isinstance(event, Fail) else MOVES[type(event)]
+        network = self.model.network
+        weight = self._weight(move, event.timer if isinstance(event, Fire) else None)
+        if isinstance(event, Fail):
+            weight = 0  # a last resort, since _fault injects faults right after a step
+        elif isinstance(event, Fire | ClientRequest):
+            weight *= BACKOFF ** self.moves[move] / len(self.model.nodes)
+        elif isinstance(event, Lose) and network.delivery is not Delivery.FIFO:
+            weight *= 1 if network.capacity else NEEDLESS
+        candidate = Candidate(index, event, move, weight * self._priority() + MIN_WEIGHT)
+        if isinstance(event, Deliver):
+            candidate.link = frozenset({event.envelope.source, event.envelope.to} - {None})
+        return candidate
+
+    def _priority(self) -> float:
+        """Draw a priority. Squaring makes most priorities high, and a few very low."""
+        return math.pow(10, -self.spread * self.rng.random() ** 2)
+
+    def _weight(self, move: str, timer: Hashable = None) -> float:
+        """Return this run's weight for a move. Each timer has its own, shared by all nodes."""
+        if (move, timer) not in self.weights:
+            self.weights[move, timer] = self.rng.choice(WEIGHTS.get(move, FAULT_WEIGHTS))
+        return self.weights[move, timer]
+
+    # --- stepping
+
+    def _step(self, index: int, event: Event, outcome: Outcome) -> Transition | None:
+        """Return the step with ``outcome``, or None if it exceeds a budget or a bound."""
+        budgets = self.state.budgets.spend(outcome.budget_ops)
+        if budgets is None:
+            return None
+        step = transition(self.model, self.state, index, event, outcome, budgets)
+        return None if step.pruned_by else step
+
+    def _take(self, step: Transition, move: str) -> None:
+        self.steps.append(step)
+        self.moves[move] += 1
+        if step.target is None:
+            self.violation = Violation.of(None, Trace(self.initial, tuple(self.steps)))
+            return
+        before, self.state = self.state, step.target
+        index = self.model.nodes.index(step.node)
+        violated = self._violated_invariants() + self._violated_by_step(before, step, index)
+        self._check(violated)
 
     # --- checking
+    # Observations and histories are interned by the model, so the results are cached by id().
 
-    @property
-    def failed(self) -> bool:
-        """Whether the last handler raised, so that there is no next state."""
-        return bool(self.steps) and self.steps[-1].target is None
+    def _check(self, violated: list[Property]) -> None:
+        if violated:
+            first = min(violated, key=self.model.properties.index)
+            self.violation = Violation.of(first, Trace(self.initial, tuple(self.steps)))
 
-    def reached(self) -> set[str]:
-        """Return the names of the ``reachable`` properties that hold in the current state."""
-        return {
-            prop.name
-            for prop in self.model.properties
-            if prop.kind is Kind.REACHABLE and satisfied(self.model, self.global_state, prop)
-        }
+    def _violated_invariants(self) -> list[Property]:
+        """Return the invariants that the state violates, and update ``reached``."""
+        observed = [observation(self.model, local) for local in self.state.locals]
+        key = id(self.state.history), *map(id, observed)
+        if key in self.checked:
+            return []
+        self.checked.add(key)
+        violated = []
+        for prop in self.model.properties:
+            if prop.kind is Kind.ALWAYS and not all(self._results(prop, observed)):
+                violated.append(prop)
+            is_sought = prop.kind is Kind.REACHABLE and prop.name not in self.reached
+            if is_sought and any(self._results(prop, observed)):
+                self.reached.add(prop.name)
+        return violated
 
-    def violation(self) -> Violation | None:
-        """Check the last step and the current state, as the reference explorer does."""
-        trace = Trace(self.initial, tuple(self.steps))
-        if self.failed:
-            return Violation.of(None, trace)
-        violated = violated_by_state(self.model, self.global_state)
-        if self.steps:
-            violated += violated_by_step(self.model, self._previous_state(), self.steps[-1])
-        if not violated:
-            return None
-        prop = min(violated, key=self.model.properties.index)
-        return Violation.of(prop, trace)
+    def _results(self, prop: Property, observed: list[Hashable]) -> Iterator[bool]:
+        cache = self.model._cache["property results"]
+        history = self.state.history if prop.subject.reads_history else None
+        for group in prop.subject.groups(len(observed)):
+            nodes = tuple(map(observed.__getitem__, group))
+            key = prop.name, id(history), *map(id, nodes)
+            if key not in cache:
+                arguments = prop.subject.arguments(nodes, history)
+                cache[key] = [evaluate_property(prop, *each) for each in arguments]
+            yield from cache[key]
 
-    def _previous_state(self) -> GlobalState:
-        earlier = self.steps[-2].target if len(self.steps) > 1 else None
-        return earlier or self.initial
+    def _violated_by_step(
+        self, before: GlobalState, step: Transition, index: int
+    ) -> list[Property]:
+        cache = self.model._cache["step results"]
+        key = tuple(
+            (id(observation(self.model, each.locals[index])), id(each.history))
+            for each in (before, self.state)
+        )
+        if key not in cache:
+            cache[key] = violated_by_step(self.model, before, step)
+        violated: list[Property] = cache[key]
+        return violated
+
+
+@memoized
+def _complete_outcome(
+    model: Model, node: NodeId, local: LocalState, event: Event
+) -> Iterator[Outcome]:
+    """Yield the outcome of ``event`` that no fault interrupts, unless the node ignores it."""
+    return islice(outcomes(model, node, local, event), 1)

@@ -1,90 +1,81 @@
-"""Stateful testing of a model with Hypothesis: long behaviours, large clusters, many faults.
+"""Testing a model with Hypothesis: many configurations, long runs, many faults.
 
-The steps, faults and properties are the same as in model checking. Hypothesis only chooses among
-the enabled steps, so it can reproduce a failure.
-
-A single Hypothesis rule draws every move. With one rule per move, Hypothesis would choose uniformly
-and disable about half of the rules in each example, and an example that delivers no messages tests
-little. Instead, each example first draws a weight for each kind of fault, as in swarm testing, and
-then draws moves with those weights. Smaller numbers select simpler choices: 0 selects a
-delivery, the first node or the newest message.
+The steps, faults and properties are the same as in model checking. A Hypothesis example consists of
+a seed and a configuration, from which :mod:`~paxiom.model_check.testing.schedule` derives a batch
+of runs. Hypothesis does not draw the individual steps: that costs more than the steps themselves,
+and it builds most examples by mutating earlier ones, so that most runs would be repetitions.
 """
 
+import inspect
 import re
+import shlex
+import time
+import unittest
 from collections import Counter
-from dataclasses import dataclass, field
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from math import ceil, inf
 from pathlib import Path
 from random import Random
-from typing import Any, ClassVar
+from typing import Any
 
-from hypothesis import HealthCheck, Phase, Verbosity, event, settings
-from hypothesis import seed as with_seed
+import hypothesis
+from hypothesis import HealthCheck, Phase, event, given, reject, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import (
-    RuleBasedStateMachine,
-    initialize,
-    invariant,
-    rule,
-    run_state_machine_as_test,
-)
 
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
+from paxiom.model_check.model.model import Model, ModelError, UserError
+from paxiom.model_check.model.options import option_values
+from paxiom.model_check.model.ranges import Axis, ModelFunction, NothingToVaryError, Point, Space
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.semantics.environment import LocalState
+from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.semantics.hidden_state import requiring_purity
-from paxiom.model_check.testing.schedule import Move, Outcomes, Schedule
+from paxiom.model_check.targets.models import describe_value, find, recorded_name
+from paxiom.model_check.testing.schedule import Schedule
 from paxiom.model_check.traces import files as trace_file
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.view.text.trace import trace_lines
 
-DRAWS = 100  # a move is drawn as a number below this
-MIX_DRAWS = 2  # this many of the DRAWS values select a new fault mix instead of a move
-# The weight of each move out of DRAWS; the remainder goes to deliveries. A fault mix scales each
-# weight by one of INTENSITIES, so that some runs have no crashes and others have many.
-WEIGHTS: dict[str, int] = {
-    Move.TIMER: 3,
-    Move.REQUEST: 4,
-    Move.RECOVER: 4,
-    Move.HEAL: 3,
-    Move.DUPLICATE: 4,
-    Move.DROP: 4,
-    **{fault.label: 2 if fault.keeps_disk else 1 for fault in FAULTS if fault != BYZANTINE},
-    Move.DELAY: 3,
-    Move.PARTITION: 2,
-}
-IN_EVERY_MIX = (Move.REQUEST, Move.RECOVER, Move.HEAL)
-INTENSITIES = (0, 1, 3)
-FAULT_FREE_ONE_IN = 4  # one mix in four has no faults
-WHEN_IDLE = (Move.TIMER, Move.REQUEST, Move.RECOVER)  # tried when no message is deliverable
-MAX_PICK = 119  # 120 values, which divide evenly among 1 to 6 choices
+RUNS_PER_EXAMPLE = 20  # they share a model, and with it the cached results of its handlers
+MAX_SHRINKS = 50  # the most configurations that are tested after the first failure
+SEEDS = st.binary(min_size=8, max_size=8)  # integers() would favour small and special values
 
 
 class Violated(AssertionError):  # noqa: N818 - named after the verdict
     """A random test found a violation. The message shows the trace."""
 
-    def __init__(self, model: Model, violation: Violation, path: Path | None) -> None:
+    def __init__(self, model: Model, violation: Violation) -> None:
         super().__init__(model, violation)
         self.model = model
         self.violation = violation
-        self.path = path  # where the counterexample is saved
+        self.path: Path | None = None  # where the counterexample is saved
+        self.flags: str | None = None  # the options of the configuration, if one was drawn
 
     def document(self) -> TraceDocument:
         """Return the counterexample as a trace document."""
         return trace_document(self.model, self.violation, shortest=False)
 
     def __str__(self) -> str:
-        text = as_text(trace_lines(self.document(), WIDTH_PIPED))
-        saved = f"\n\nSaved: paxiom trace show {self.path}" if self.path else ""
-        return f"\n{text}{saved}"
+        document = self.document()
+        lines = ["", as_text(trace_lines(document, WIDTH_PIPED)), ""]
+        if self.flags is not None:
+            lines.append(f"Configuration: {self.flags or 'the defaults'}")
+        if self.path:
+            lines.append(f"Saved: paxiom trace show {shlex.quote(str(self.path))}")
+        if self.path and self.flags is not None:
+            target = (document.origin and document.origin.target) or "FILE.py:NAME"
+            lines.append(
+                f"Replay: paxiom trace replay {shlex.join([str(self.path), target])} {self.flags}"
+            )
+        return "\n".join(lines).rstrip()
 
 
 @dataclass
 class RunStats:
-    """Coverage statistics over all runs of one state machine."""
+    """Coverage statistics over all runs of one test."""
 
     runs: int = 0
     steps: int = 0
@@ -92,173 +83,236 @@ class RunStats:
     actions: Counter[str] = field(default_factory=Counter)  # action -> times taken
     reached: Counter[str] = field(default_factory=Counter)  # reachable property -> runs
 
+    def add(self, schedule: Schedule) -> None:
+        """Count a run."""
+        self.runs += 1
+        self.steps += len(schedule.steps)
+        self.moves.update(schedule.moves)
+        self.actions.update(step.outcome.action for step in schedule.steps)
+        self.reached.update(schedule.reached)
+
     def share(self, name: str) -> float:
         """Return the fraction of runs that satisfied a ``reachable`` property."""
         return self.reached[name] / self.runs if self.runs else 0.0
 
 
-@dataclass
-class SharedState:
-    """The state shared by all runs of one state machine."""
-
-    model: Model
-    directory: Path | None
-    stats: RunStats = field(default_factory=RunStats)
-    cache: dict[tuple[int, LocalState], Outcomes] = field(default_factory=dict)
-    failures: list[tuple[Violation, Violated]] = field(default_factory=list)
-
-    def failure(self, violation: Violation) -> Violated:
-        """Shrink and save a counterexample; reuse the result when Hypothesis replays it."""
-        for known_violation, failure in self.failures:
-            if known_violation == violation:
-                return failure
-        name = re.sub(r"[^\w.-]+", "-", self.model.name).strip("-.") or "model"
-        path = self.directory / f"{name}.json" if self.directory else None
-        failure = Violated(self.model, shrink_violation(self.model, violation), path)
-        if path:
-            path.parent.mkdir(parents=True, exist_ok=True)
-            trace_file.save(failure.document(), path)
-        self.failures.append((violation, failure))
-        return failure
+class ExampleFailedError(Exception):
+    """Tells Hypothesis that an example failed; the argument is the error to report."""
 
 
-class ProtocolMachine(RuleBasedStateMachine):
-    """One Hypothesis example. :func:`machine` creates a subclass for each model."""
+class OutOfTime(BaseException):
+    """Ends a test. Hypothesis would treat an Exception as the failure of an example."""
 
-    shared: ClassVar[SharedState]
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.schedule = Schedule(self.shared.model, self.shared.cache)
-        self.weighted_moves: tuple[str, ...] = ()
-        self.moves: Counter[str] = Counter()
-        self.reached: set[str] = set()
-        self.checked = -1  # steps checked so far; -1 before the initial state is checked
+class Machine:
+    """The Hypothesis test of one model or model function; see :func:`machine`."""
 
-    @initialize(mix=st.integers(0, MAX_PICK))
-    def set_fault_mix(self, mix: int) -> None:
-        """Choose a weight for each kind of fault; at the start of a run, choose Byzantine nodes."""
-        rng = Random(mix)  # noqa: S311 - the same number gives the same mix
-        for _ in range(self.shared.model.faults.byzantine if mix % FAULT_FREE_ONE_IN else 0):
-            self.schedule.make(BYZANTINE.label, rng.randrange(MAX_PICK), 0)
-        moves: list[str] = []
-        for move, weight in WEIGHTS.items():
-            intensity = 1
-            if move not in IN_EVERY_MIX:
-                intensity = rng.choice(INTENSITIES) if mix % FAULT_FREE_ONE_IN else 0
-            moves += [move] * (weight * intensity)
-        deliveries = max(DRAWS - len(moves), DRAWS // 4)
-        self.weighted_moves = (Move.DELIVER,) * deliveries + tuple(moves)
+    def __init__(
+        self,
+        source: Model | ModelFunction,
+        steps: int,
+        runs: int | None,
+        directory: Path | None,
+        *,
+        bounded: bool,
+    ) -> None:
+        self.steps, self.directory, self.stats = steps, directory, RunStats()
+        self.models = _models(source, None if bounded else steps)
+        self.deadline = inf  # in CPU seconds of this process
+        owner = self
 
-    def step(self, index: int, pick: int, roll: int) -> None:
-        """Make the move that ``roll`` selects, or a fallback move if that one is not enabled."""
-        if roll >= DRAWS - MIX_DRAWS:
-            self.set_fault_mix(pick)
-            return
-        drawn_move = self.weighted_moves[roll * len(self.weighted_moves) // DRAWS]
-        rotation = pick % len(WHEN_IDLE)
-        for move in (drawn_move, Move.DELIVER, *WHEN_IDLE[rotation:], *WHEN_IDLE[:rotation]):
-            if self.schedule.make(move, index, pick):
-                self.moves[move] += 1
-                return
+        class TestCase(unittest.TestCase):
+            """Like the ``TestCase`` of a Hypothesis state machine, it has ``settings``."""
 
-    @invariant(check_during_init=True)
-    def properties_hold(self) -> None:
-        """Check the last step and the current state."""
-        if self.checked == len(self.schedule.steps):
-            return
-        self.checked = len(self.schedule.steps)
-        if violation := self.schedule.violation():
-            raise self.shared.failure(violation)
-        self.reached |= self.schedule.reached()
+            settings = hypothesis.settings(
+                max_examples=ceil(runs / RUNS_PER_EXAMPLE)
+                if runs
+                else hypothesis.settings().max_examples,
+                deadline=None,  # an example consists of many runs
+                suppress_health_check=list(HealthCheck),
+            )
 
-    def teardown(self) -> None:
-        """Add this run to the statistics."""
-        stats = self.shared.stats
-        stats.runs += 1
-        stats.steps += len(self.schedule.steps)
-        stats.moves.update(self.moves)
-        stats.actions.update(step.outcome.action for step in self.schedule.steps)
-        stats.reached.update(self.reached)
-        for name in sorted(self.reached):
+            def runTest(self) -> None:  # noqa: N802 - the name that unittest looks for
+                owner.test(self.settings, name=self.id())
+
+        self.TestCase: Any = TestCase
+
+    def test(self, options: settings, *, name: str = "", seed: int | None = None) -> None:
+        """Run the test, or raise Violated. ``name`` is part of its key in the example database."""
+        space = self.models if isinstance(self.models, Space) else None
+        tested: dict[tuple[bytes, Point], Exception | None] = {}  # from the first failure on
+        seeds: set[bytes] = set()
+
+        def example(seed: bytes, point: Point) -> None:
+            if seed in seeds and not tested:
+                reject()  # a mutation of an earlier example would repeat most of its runs
+            seeds.add(seed)
+            if (seed, point) in tested:
+                error = tested[seed, point]
+            elif tested and (seed != next(iter(tested))[0] or len(tested) > MAX_SHRINKS):
+                return  # another seed is no simpler, so only the configuration shrinks
+            elif (error := self._example(seed, point)) or tested:
+                tested[seed, point] = error
+            if error:
+                raise ExampleFailedError(error)
+
+        # Like the pytest plugin of Hypothesis, give tests with the same source different keys.
+        vars(example)["_hypothesis_internal_add_digest"] = f"{name} {_name(self.models)}".encode()
+        phases = [each for each in options.phases if each is not Phase.explain]
+        test = given(SEEDS, st.tuples(*map(_indexes, space.axes if space else ())))(example)
+        test = settings(options, phases=phases, report_multiple_bugs=False)(test)
+        try:
+            (test if seed is None else hypothesis.seed(seed)(test))()
+        except ExampleFailedError as failure:
+            (error,) = failure.args
+            if isinstance(error, Violated):
+                self._finish(error, shrink=Phase.shrink in phases)
+            raise error from None
+
+    def _example(self, seed: bytes, point: Point) -> Violated | ModelError | None:
+        """Take the runs of one example, and return the first error."""
+        model = self._model(point)
+        rng, reached = Random(seed), set[str]()  # noqa: S311 - no secrets
+        try:
+            with requiring_purity(model):
+                for _ in range(RUNS_PER_EXAMPLE):
+                    if time.process_time() > self.deadline:
+                        raise OutOfTime
+                    schedule = Schedule(model, Random(rng.random()), self.steps)  # noqa: S311
+                    self.stats.add(schedule)
+                    reached |= schedule.reached
+                    if schedule.violation:
+                        violated = Violated(model, schedule.violation)
+                        if isinstance(self.models, Space):
+                            violated.flags = self.models.flags(point)
+                        return violated
+        except ModelError as error:
+            return error
+        for name in sorted(reached):
             event(f"reached: {name}")
+        return None
+
+    def _model(self, point: Point) -> Model:
+        """Return the model of a configuration with empty caches, which keeps memory bounded."""
+        if isinstance(self.models, Model):
+            return replace(self.models)
+        model = self.models.model(point) or reject()
+        options = option_values(self.models.setting(point))
+        return replace(model, _origin={"target": _target(self.models.function), "options": options})
+
+    def _finish(self, failure: Violated, *, shrink: bool) -> None:
+        """Shrink the trace of the final failure, and save it."""
+        if shrink:
+            failure.violation = shrink_violation(failure.model, failure.violation)
+        if self.directory:
+            name = re.sub(r"[^\w.-]+", "-", failure.model.name).strip("-.") or "model"
+            failure.path = self.directory / f"{name}.json"
+            self.directory.mkdir(parents=True, exist_ok=True)
+            trace_file.save(failure.document(), failure.path)
+
+
+def _models(source: Model | ModelFunction, steps: int | None) -> Model | Space:
+    """Return the configurations of ``source``, or its only model, unbounded for ``steps``."""
+    model: object = source
+    if callable(source):
+        with suppress(NothingToVaryError):
+            return Space(source)
+        model = source()
+    if not isinstance(model, Model):
+        raise UserError(f"expected a Model or a function that returns one: {describe_value(model)}")
+    is_refined = model.unrefined() is not model  # the bounds determine the size of the spec
+    return model if steps is None or is_refined else unbounded(model, steps)
+
+
+def _indexes(axis: Axis) -> st.SearchStrategy[int]:
+    """Draw a value of ``axis``, favouring high bounds and otherwise early values."""
+    count = len(axis.settings)
+    choices = [
+        index
+        for index in sorted(range(count), key=lambda index: len(axis.smaller(index)))
+        for _ in range(index + 1 if axis.is_ordered else ceil(16 / 2**index))
+    ]
+    return st.sampled_from(choices)
+
+
+def _name(models: Model | Space) -> str:
+    """Return a name that is the same in every session."""
+    if isinstance(models, Model):
+        return f"{models.name} {type(models.protocol).__name__} {len(models.nodes)}"
+    return re.sub(r" at 0x\w+", "", repr(models.function))
+
+
+def _target(function: ModelFunction) -> str | None:
+    """Return the name of ``function`` on the command line, if it is known to have one."""
+    if not inspect.isfunction(function) or not function.__qualname__.isidentifier():
+        return None
+    name = function.__name__.replace("_", "-")
+    if name in MODELS and find(name).source is function:
+        return name
+    return recorded_name(f"{inspect.getfile(function)}:{function.__name__}")
 
 
 def machine(
-    model: Model,
+    model: Model | ModelFunction,
     *,
     steps: int = 100,
     runs: int | None = None,
     bounded: bool = False,
     directory: Path | str | None = ".paxiom",
-) -> type[ProtocolMachine]:
-    """Return a Hypothesis state machine that tests ``model`` on random behaviours.
+) -> Machine:
+    """Return a Hypothesis test of ``model`` on random behaviours.
 
     Use it for models that are too large to check exhaustively. Passing proves nothing. Hypothesis
     saves a failure in its example database, and replays it first in the next test session.
 
     Args:
-        model: The model to test.
-        steps: The maximum number of moves in a run.
-        runs: The number of runs; by default, ``max_examples`` of the Hypothesis profile.
+        model: A model, or a function that returns one. Each example draws a configuration from the
+            function's ranges (see :class:`~paxiom.Vary`). Without ranges, its defaults apply.
+        steps: The maximum number of steps in a run.
+        runs: The number of runs, rounded up to whole examples of 20 runs. By default, there are
+            ``max_examples`` examples, as set by the Hypothesis profile.
         bounded: Keep the model's bounds. By default, the state constraints and the network capacity
             are lifted, as are the limits on requests, message loss and crash-recovery faults.
+            Configurations drawn from ranges and refinement checks always keep their bounds.
         directory: Where to save a counterexample; None to save nothing.
 
     Returns:
-        A ``RuleBasedStateMachine`` subclass. pytest and unittest collect its ``TestCase``, which
-        raises ModelError if the model has temporal properties.
+        An object whose ``TestCase`` pytest and unittest can collect. To change the Hypothesis
+        settings, assign to ``TestCase.settings``. The test raises ModelError if the model has
+        temporal properties.
 
     Example:
         >>> from paxiom.protocols import paxos
         >>> from paxiom.testing import machine
-        >>> TestPaxos = machine(paxos(), steps=20, runs=3).TestCase
+        >>> TestPaxos = machine(paxos, steps=20, runs=40).TestCase
         >>> TestPaxos().runTest()
 
     """
-
-    class Machine(ProtocolMachine):
-        """The machine of one model."""
-
-        shared = SharedState(
-            model=model if bounded else unbounded(model, steps),
-            directory=None if directory is None else Path(directory),
-        )
-        step = rule(
-            index=st.integers(0, len(model.nodes) - 1),
-            pick=st.integers(0, MAX_PICK),
-            roll=st.integers(0, DRAWS - 1),
-        )(ProtocolMachine.step)
-
-    Machine.TestCase.settings = settings(
-        deadline=None,  # a handler call may trigger a slow import
-        stateful_step_count=steps,
-        max_examples=runs or settings().max_examples,
-        suppress_health_check=list(HealthCheck),
-        phases=[
-            each for each in settings().phases if each not in (Phase.shrink, Phase.explain)
-        ],  # paxiom's own shrinker is faster
-        report_multiple_bugs=False,
-        verbosity=Verbosity.quiet,  # the trace is more useful than Hypothesis's draws
-    )
-    test_case: Any = Machine.TestCase
-    test_case.runTest = requiring_purity(model)(test_case.runTest)
-    return Machine
+    path = None if directory is None else Path(directory)
+    return Machine(model, steps, runs, path, bounded=bounded)
 
 
-def run(model: Model, *, runs: int = 100, seed: int | None = None, **options: Any) -> RunStats:
+def run(
+    model: Model | ModelFunction,
+    *,
+    runs: int = 100,
+    seed: int | None = None,
+    cpu_seconds: float | None = None,
+    **options: Any,
+) -> RunStats:
     """Test ``model`` on random behaviours and return their statistics, or raise Violated.
 
     ``options`` are those of :func:`machine`, but a counterexample is saved only if ``directory`` is
     given. A ``seed`` reproduces the runs if the same modules are imported: Hypothesis also draws
     constants that it finds in code outside site-packages.
+
+    ``cpu_seconds`` is for benchmarks: the test ends after that time, and does not shrink a failure.
     """
     options.setdefault("directory", None)
-    machine_class = machine(model, runs=runs, **options)
-    if seed is not None:
-        with_seed(seed)(machine_class)
-    with requiring_purity(model):
-        run_state_machine_as_test(
-            machine_class, settings=settings(machine_class.TestCase.settings, database=None)
-        )
-    return machine_class.shared.stats
+    made = machine(model, runs=runs, **options)
+    phases = [Phase.generate, Phase.shrink]
+    if cpu_seconds is not None:
+        made.deadline, phases = time.process_time() + cpu_seconds, [Phase.generate]
+    with suppress(OutOfTime):
+        made.test(settings(made.TestCase.settings, database=None, phases=phases), seed=seed)
+    return made.stats

@@ -15,12 +15,12 @@ bugs = Bugs(
 )
 
 
-@bugs.add("B01", length=4, examples=20, misconfiguration={"nodes": 3})
+@bugs.add("B01", length=4, misconfiguration={"nodes": 3})
 class ThreeGenerals(OralMessages):
     """Three generals try to tolerate one traitor."""
 
 
-@bugs.add("B02", length=8, examples=1000)
+@bugs.add("B02", length=8)
 class TrustsCommander(OralMessages):
     """A lieutenant obeys the commander's order and ignores what the others report."""
 
@@ -28,7 +28,7 @@ class TrustsCommander(OralMessages):
         return general.order or Order.RETREAT
 
 
-@bugs.add("B03", length=4, examples=12)
+@bugs.add("B03", length=4)
 class DoesNotWait(OralMessages):
     """A lieutenant decides before all reports have arrived, and ignores the missing ones."""
 

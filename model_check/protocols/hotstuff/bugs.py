@@ -16,7 +16,6 @@ bugs = Bugs(hotstuff, violates="state machine safety")
     found_at={"views": 2},
     missed_at={"views": 1},
     source="a classic error",
-    random_miss="not found in 97 examples",
 )
 class NeverLocks(HotStuff):
     """A replica never locks on a block."""
@@ -31,7 +30,6 @@ class NeverLocks(HotStuff):
     found_at={"views": 2},
     missed_at={"views": 1},
     source="a classic error",
-    random_miss="not found in 73 examples",
 )
 class IgnoresLock(HotStuff):
     """A replica votes for a block regardless of its lock."""
@@ -45,7 +43,6 @@ class IgnoresLock(HotStuff):
     length=15,
     found_at=TWO_BLOCKS,
     missed_at={"value_count": 1},
-    random_miss="not found in 82 examples",
 )
 class CountsDuplicateSignatures(HotStuff):
     """A certificate may contain two signatures from the same replica."""
@@ -60,7 +57,6 @@ class CountsDuplicateSignatures(HotStuff):
     misconfiguration={"quorum": 2},
     found_at=TWO_BLOCKS,
     missed_at={"value_count": 1},
-    random_miss="not found in 100 examples",
 )
 class TooFewSignatures(HotStuff):
     """A certificate needs only 2f signatures, so two certificates may share no honest signer."""
@@ -72,7 +68,6 @@ class TooFewSignatures(HotStuff):
     found_at=TWO_BLOCKS,
     missed_at={"value_count": 1},
     slow=True,
-    random_miss="not found in 96 examples",
 )
 class VotesAgain(HotStuff):
     """A replica votes for two blocks in a view."""

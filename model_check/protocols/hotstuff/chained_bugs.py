@@ -20,7 +20,6 @@ bugs = Bugs(hotstuff_chained, violates="state machine safety")
     **SEVEN_VIEWS,
     source=PUBLISHED,
     note=ALTERNATING_BRANCHES,
-    random_miss="not found in 338 examples",
 )
 class IgnoresGaps(ChainedHotStuff):
     """Three chained certificates decide a block even if their views are not consecutive."""
@@ -34,7 +33,6 @@ class IgnoresGaps(ChainedHotStuff):
     **SEVEN_VIEWS,
     source=PUBLISHED,
     note=ALTERNATING_BRANCHES,
-    random_miss="not found in 246 examples",
 )
 class IgnoresLaterGap(ChainedHotStuff):
     """Views may be skipped between the second and the third certificate."""
@@ -43,7 +41,7 @@ class IgnoresLaterGap(ChainedHotStuff):
         return super().may_commit(chain[:2])
 
 
-@bugs.add("B13c", **SEVEN_VIEWS, note=ALTERNATING_BRANCHES, random_miss="not found in 193 examples")
+@bugs.add("B13c", **SEVEN_VIEWS, note=ALTERNATING_BRANCHES)
 class IgnoresEarlierGap(ChainedHotStuff):
     """Views may be skipped between the first and the second certificate."""
 
@@ -57,7 +55,6 @@ class IgnoresEarlierGap(ChainedHotStuff):
     found_at={"views": 5},
     missed_at={"views": 4},
     note=ALTERNATING_BRANCHES,
-    random_miss="found after 44 examples with one seed, not in 261 with another",
 )
 class IgnoresGapInTwoChain(TwoPhaseHotStuff):
     """With two phases, two certificates decide a block even if their views are not consecutive."""

@@ -35,9 +35,8 @@ LEADER_COMPLETENESS = "leader has applied commands"
 NO_GAP = "leader leaves no gap"
 TWO_SLOTS = {"slots": 2, "requests": 2}
 NEW_LEADER_SOURCE = "Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504"
-UNEVEN_VOTES = "acceptors must vote in different subsets of two slots; not found in 180 examples"
 
-bugs = Bugs(multi_paxos, violates="state machine safety", examples=350)
+bugs = Bugs(multi_paxos, violates="state machine safety")
 
 
 @bugs.add(
@@ -61,7 +60,6 @@ class ProposesOnlyNoops(MultiPaxos):
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
     source=NEW_LEADER_SOURCE,
-    random_miss="found after 67 examples with one seed, not in 60 with another",
 )
 class LeavesGaps(MultiPaxos):
     """A new leader proposes only in slots with reported votes, and leaves gaps."""
@@ -93,7 +91,6 @@ class AppliesPastGaps(MultiPaxos):
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
     source="Cjen1/OCons#21",
-    random_miss=UNEVEN_VOTES,
 )
 class MergesByPosition(MultiPaxos):
     """A new leader merges reported votes by their position in the report, not by slot."""
@@ -110,7 +107,6 @@ class MergesByPosition(MultiPaxos):
     found_at={**ONE_SLOT, "ballots": 1, "requests": 2, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="the Multi-Paxos counterpart of P08",
-    random_miss="the same ballot must be used before and after a crash; not found in 180 examples",
 )
 class ForgetsBallots(MultiPaxos):
     """A leader forgets its ballots in a crash, and reuses one."""
@@ -150,7 +146,6 @@ class ReportsOneVote(MultiPaxos):
     found_at={"slots": 1, "leaders": 2, "ballots": 3},
     missed_at={"ballots": 2},
     source="the Multi-Paxos counterpart of P09",
-    random_miss="found after 92 examples with one seed, not in 60 with another",
 )
 class CountsOldPromises(MultiPaxos):
     """A candidate counts promises for an earlier ballot."""
@@ -165,7 +160,6 @@ class CountsOldPromises(MultiPaxos):
     length=17,
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
-    random_miss="found after 6 examples with one seed, not in 60 with another",
 )
 class PreparesAfterLastDecision(MultiPaxos):
     """A candidate prepares only slots after the last decided one, not the gaps before it."""
@@ -181,7 +175,6 @@ class PreparesAfterLastDecision(MultiPaxos):
     found_at={**ONE_SLOT, "leaders": 2, "ballots": 3},
     missed_at={"ballots": 2},
     source="the Multi-Paxos counterpart of P02",
-    random_miss="one candidate must receive votes from two ballots; not found in 180 examples",
 )
 class AdoptsLowestVote(MultiPaxos):
     """A new leader adopts the command of the lowest vote reported in a slot."""
@@ -225,7 +218,6 @@ class VotesDespitePromise(MultiPaxos):
     found_at={**TWO_NODES, "ballots": 3},
     missed_at={"ballots": 2},
     source="the Multi-Paxos counterpart of P04",
-    random_miss="a node must vote in a lower ballot after a higher one; not found in 180 examples",
 )
 class VotesWithoutPromising(MultiPaxos):
     """An acceptor that votes does not raise its promise."""
@@ -239,7 +231,6 @@ class VotesWithoutPromising(MultiPaxos):
     length=21,
     found_at=TWO_SLOTS,
     missed_at={"slots": 1},
-    random_miss="found after 6 examples with one seed, not in 60 with another",
 )
 class KeepsLastVoteOnly(MultiPaxos):
     """An acceptor keeps only its most recent vote, and forgets its votes in other slots."""
@@ -254,7 +245,6 @@ class KeepsLastVoteOnly(MultiPaxos):
     found_at={**TWO_SLOTS, "ballots": 2},
     missed_at={"ballots": 1},
     source="the Multi-Paxos counterpart of P11",
-    random_miss=f"two slots must hold the same command, and {UNEVEN_VOTES}",
 )
 class CountsVotesAcrossSlots(MultiPaxos):
     """A learner adds up votes for a command from different slots."""
@@ -271,7 +261,6 @@ class CountsVotesAcrossSlots(MultiPaxos):
     found_at={**TWO_NODES, "faults": CRASH},
     missed_at={"faults": NO_FAULT},
     source="the Multi-Paxos counterpart of P05",
-    random_miss="found after 10 examples with one seed, not in 300 with another",
 )
 class ForgetsPromises(MultiPaxos):
     """An acceptor does not persist its promise."""

@@ -39,17 +39,17 @@ THREE_VIEWS: dict[str, Any] = {
 bugs = Bugs(pbft, violates=SAFETY)
 
 
-@bugs.add("B04", length=5, examples=600, misconfiguration={"nodes": 3}, **ONE_VIEW)
+@bugs.add("B04", length=5, misconfiguration={"nodes": 3}, **ONE_VIEW)
 class TooFewReplicas(Pbft):
     """Three replicas try to tolerate one Byzantine fault."""
 
 
-@bugs.add("PB1", length=5, examples=600, misconfiguration={"quorum": 2}, **ONE_VIEW)
+@bugs.add("PB1", length=5, misconfiguration={"quorum": 2}, **ONE_VIEW)
 class SmallQuorums(Pbft):
     """Every quorum is one replica too small."""
 
 
-@bugs.add("B05", length=11, examples=600, **ONE_VIEW)
+@bugs.add("B05", length=11, **ONE_VIEW)
 class CountsAnyCommit(Pbft):
     """A replica counts COMMITs before a proposal is prepared, and regardless of their digest."""
 
@@ -57,7 +57,7 @@ class CountsAnyCommit(Pbft):
         return True
 
 
-@bugs.add("PB20", length=19, random_miss="not found in 42 examples", **TWO_VIEWS)
+@bugs.add("PB20", length=19, **TWO_VIEWS)
 class CountsAnyPrepare(Pbft):
     """A replica counts PREPAREs regardless of their digest."""
 
@@ -65,7 +65,7 @@ class CountsAnyPrepare(Pbft):
         return True
 
 
-@bugs.add("PB2", length=14, examples=1000, **TWO_VIEWS)
+@bugs.add("PB2", length=14, **TWO_VIEWS)
 class PreparedTooEarly(Pbft):
     """A proposal becomes prepared with one PREPARE too few."""
 
@@ -73,7 +73,7 @@ class PreparedTooEarly(Pbft):
         return self.weak.is_quorum(entry.prepares | {self.primary(entry.view)})
 
 
-@bugs.add("PB3", length=19, random_miss="not found in 34 examples", **TWO_VIEWS)
+@bugs.add("PB3", length=19, **TWO_VIEWS)
 class CountsThePrimaryTwice(Pbft):
     """The primary is counted twice: for its PRE-PREPARE and for a PREPARE."""
 
@@ -81,7 +81,7 @@ class CountsThePrimaryTwice(Pbft):
         return self.weak.is_quorum(entry.prepares)
 
 
-@bugs.add("PB4", length=14, random_miss="not found in 64 examples", **TWO_VIEWS)
+@bugs.add("PB4", length=14, **TWO_VIEWS)
 class CommittedTooEarly(Pbft):
     """A request becomes committed with one COMMIT too few."""
 
@@ -89,7 +89,7 @@ class CommittedTooEarly(Pbft):
         return self.weak.is_quorum(entry.commits)
 
 
-@bugs.add("PB5", length=17, random_miss="not found in 64 examples", **TWO_VIEWS)
+@bugs.add("PB5", length=17, **TWO_VIEWS)
 class StartsViewWithoutQuorum(Pbft):
     """A new view starts with VIEW-CHANGE messages from only 2f replicas."""
 
@@ -97,7 +97,7 @@ class StartsViewWithoutQuorum(Pbft):
         return self.weak.is_quorum(senders)
 
 
-@bugs.add("PB19", length=18, random_miss="not found in 35 examples", **TWO_VIEWS)
+@bugs.add("PB19", length=18, **TWO_VIEWS)
 class SkipsCertificateValidation(Pbft):
     """Certificates are not checked: one signer may sign several times."""
 
@@ -105,7 +105,7 @@ class SkipsCertificateValidation(Pbft):
         return True
 
 
-@bugs.add("PB6", length=18, random_miss="not found in 24 examples", **TWO_VIEWS)
+@bugs.add("PB6", length=18, **TWO_VIEWS)
 class SkipsNewViewValidation(Pbft):
     """Backups accept the proposals of a NEW-VIEW without recomputing them."""
 
@@ -116,7 +116,6 @@ class SkipsNewViewValidation(Pbft):
 @bugs.add(
     "B07",
     length=17,
-    random_miss="found after 11 examples with one seed, not in 48 with another",
     **TWO_VIEWS,
 )
 class IgnoresCertificates(Pbft):
@@ -126,7 +125,7 @@ class IgnoresCertificates(Pbft):
         return None
 
 
-@bugs.add("PB7", length=19, random_miss="not found in 38 examples", **TWO_VIEWS)
+@bugs.add("PB7", length=19, **TWO_VIEWS)
 class CommitsInAbandonedView(Pbft):
     """A replica that has left a view still sends COMMIT in it."""
 
@@ -134,7 +133,7 @@ class CommitsInAbandonedView(Pbft):
         return view == replica.view - (not replica.active)
 
 
-@bugs.add("PB8", length=13, examples=700, **ONE_VIEW)
+@bugs.add("PB8", length=13, **ONE_VIEW)
 class AcceptsTwoProposals(Pbft):
     """A backup accepts a second proposal for a slot."""
 
@@ -142,7 +141,7 @@ class AcceptsTwoProposals(Pbft):
         return True
 
 
-@bugs.add("B06", length=35, random_miss="not found in 69 examples", **THREE_VIEWS)
+@bugs.add("B06", length=35, **THREE_VIEWS)
 class ChoosesTheLowestView(Pbft):
     """A new view proposes what was prepared in the earliest view."""
 
@@ -150,7 +149,7 @@ class ChoosesTheLowestView(Pbft):
         return min(reported, key=lambda each: (each[1].view, each[0]))[1].request
 
 
-@bugs.add("PB9", length=28, random_miss="not found in 75 examples", **THREE_VIEWS)
+@bugs.add("PB9", length=28, **THREE_VIEWS)
 class ForgetsEarlierViews(Pbft):
     """A replica reports only what was prepared in the view that it leaves."""
 
@@ -158,7 +157,7 @@ class ForgetsEarlierViews(Pbft):
         return frozenset(each for each in replica.prepared if each.view == replica.view)
 
 
-@bugs.add("PB12", violates="executed once", length=13, examples=100, **TWO_SLOTS)
+@bugs.add("PB12", violates="executed once", length=13, **TWO_SLOTS)
 class ExecutesAgain(Pbft):
     """A request that is committed in two slots is executed twice."""
 
@@ -166,7 +165,7 @@ class ExecutesAgain(Pbft):
         return True
 
 
-@bugs.add("PB13", violates="applied in order", length=7, examples=400, **TWO_SLOTS)
+@bugs.add("PB13", violates="applied in order", length=7, **TWO_SLOTS)
 class ExecutesOutOfOrder(Pbft):
     """A replica does not wait for earlier slots."""
 
@@ -178,7 +177,6 @@ class ExecutesOutOfOrder(Pbft):
     "PB14",
     violates="same order",
     length=7,
-    examples=450,
     found_at={"views": 2, "interval": 1},
     missed_at={"views": 1},
 )

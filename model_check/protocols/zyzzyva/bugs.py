@@ -27,7 +27,6 @@ bugs = Bugs(zyzzyva, violates="one request completes")
     note="A Byzantine replica withholds a commit certificate. In the next view, another request "
     "completes on the fast path. In the following view change, the Byzantine replica reports the "
     "old certificate.",
-    random_miss="not found in 61 examples",
     **THREE_VIEWS,
 )
 class PrefersCertificates(Zyzzyva):
@@ -43,7 +42,6 @@ class PrefersCertificates(Zyzzyva):
     source=PAPER,
     note="The trace is like that of B09, but the second request also gets a commit certificate. "
     "With one slot, all histories have the same length, so the older certificate may win.",
-    random_miss="not found in 59 examples",
     **THREE_VIEWS,
 )
 class PrefersLongHistories(Zyzzyva):
@@ -54,9 +52,7 @@ class PrefersLongHistories(Zyzzyva):
         return oldest[1] if oldest else None
 
 
-@bugs.add(
-    "ZY1", length=7, examples=30, found_at={"views": 1, "requests": 2}, missed_at={"requests": 1}
-)
+@bugs.add("ZY1", length=7, found_at={"views": 1, "requests": 2}, missed_at={"requests": 1})
 class ExecutesTwice(Zyzzyva):
     """A replica executes every order of the primary."""
 
@@ -64,7 +60,7 @@ class ExecutesTwice(Zyzzyva):
         return order.view == replica.view
 
 
-@bugs.add("ZY2", length=16, random_miss="not found in 85 examples", **TWO_VIEWS)
+@bugs.add("ZY2", length=16, **TWO_VIEWS)
 class SmallCertificates(Zyzzyva):
     """A commit certificate needs only f+1 responses."""
 
@@ -72,7 +68,7 @@ class SmallCertificates(Zyzzyva):
         return self.weak.is_quorum(responders)
 
 
-@bugs.add("ZY3", length=13, random_miss="not found in 84 examples", **TWO_VIEWS)
+@bugs.add("ZY3", length=13, **TWO_VIEWS)
 class StartsViewWithoutQuorum(Zyzzyva):
     """A view starts with the reports of f+1 replicas."""
 
@@ -80,7 +76,7 @@ class StartsViewWithoutQuorum(Zyzzyva):
         return self.weak.is_quorum({node for node, _ in reports})
 
 
-@bugs.add("ZY4", length=16, random_miss="not found in 51 examples", **TWO_VIEWS)
+@bugs.add("ZY4", length=16, **TWO_VIEWS)
 class DropsUncertifiedRequests(Zyzzyva):
     """A view change drops requests that were executed speculatively but have no certificate."""
 

@@ -76,10 +76,6 @@ def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
     yield from row("shortest trace", count(bug.length, "step"), width, LABEL)
     yield from row("found at", _bounds(bug, bug.found_at), width, LABEL)
     yield from row("missed at", _bounds(bug, bug.missed_at), width, LABEL)
-    if bug.examples is not None or bug.random_miss:
-        found_within = f"find it within {count(bug.examples or 0, 'example')}"
-        tests = f"may miss it: {bug.random_miss}" if bug.random_miss else found_within
-        yield from row("random tests", tests, width, LABEL)
     yield from row("source", bug.source, width, LABEL)
     if bug.note:
         yield from row("note", bug.note, width, LABEL)

@@ -24,7 +24,7 @@ from paxiom.model_check.model.model import (
     Network,
     Requests,
 )
-from paxiom.model_check.testing.schedule import Move, Schedule
+from paxiom.model_check.testing.stateful import run as run_at_random
 from paxiom.spec.property import DOWN, Property, Subject, always, step
 from support.explorers import Explore, both_explorers
 
@@ -225,7 +225,7 @@ def test_random_testing_rejects_equal_but_different_values() -> None:
     with pytest.raises(ModelError, match="equals a different value"):
         simulate(model, walks=10, depth=3)
     with pytest.raises(ModelError, match="equals a different value"):
-        Schedule(model).make(Move.TIMER, 0, 0)
+        run_at_random(model, runs=1, steps=3)
 
 
 @both_explorers

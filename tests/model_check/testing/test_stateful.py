@@ -1,24 +1,29 @@
-"""Stateful testing with Hypothesis, on Paxos and its mutants."""
+"""Random testing with Hypothesis, on Paxos and its mutants."""
 
 import os
 import re
 import subprocess
 import sys
 from collections.abc import Callable, Hashable
+from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from io import BytesIO
 from pathlib import Path
+from random import Random
+from typing import Annotated
+from unittest import SkipTest
 
 import pytest
-from hypothesis import given, reject, seed, settings
+from hypothesis import Phase, given, reject, settings
 from hypothesis import strategies as st
+from hypothesis.database import InMemoryExampleDatabase
 
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.protocol import Protocol, Step
+from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.model import (
-    FAULTS,
     Delivery,
     Faults,
     Model,
@@ -26,15 +31,24 @@ from paxiom.model_check.model.model import (
     Network,
     Requests,
 )
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
 from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.semantics.global_state import GlobalState, Transition, successors
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    successors,
+    violated_by_state,
+    violated_by_step,
+)
 from paxiom.model_check.semantics.trace import Trace, replay
 from paxiom.model_check.testing.schedule import Move, Schedule
-from paxiom.model_check.testing.stateful import RunStats, Violated, machine, run
+from paxiom.model_check.testing.stateful import RUNS_PER_EXAMPLE, RunStats, Violated, machine, run
 from paxiom.model_check.traces import files as trace_file
+from paxiom.spec.property import Subject, always
+from support.command import Run
 from support.random.protocols import random_models
 
 STORMY = Network(delivery=Delivery.DUPLICATING, lossy=True)
@@ -61,7 +75,6 @@ def storms() -> RunStats:
 
 @pytest.mark.thorough
 def test_paxos_holds_and_most_runs_decide(storms: RunStats) -> None:
-    """Measured: 49 of 63 runs."""
     assert storms.runs >= 60
     assert storms.share("some decision") > 0.6
 
@@ -126,10 +139,10 @@ def test_lifting_bounds_keeps_the_fault_assumptions() -> None:
     "number", ["P01", *(pytest.param(each, marks=pytest.mark.slow) for each in ("P06", "P13"))]
 )
 def test_a_mutant_is_found_and_its_trace_shrunk(number: str, tmp_path: Path) -> None:
-    """Within 400 runs; measured with this seed: 17, 139 and 48."""
+    """No single step can be removed from the reported trace."""
     bug = zoo.bug(number)
     with pytest.raises(Violated) as caught:
-        run(bug.mutant_model(), runs=400, seed=1, directory=tmp_path)
+        run(bug.mutant_model(), runs=2000, seed=1, directory=tmp_path)
     found = caught.value
     trace = found.violation.trace
 
@@ -147,8 +160,7 @@ def test_a_mutant_is_found_and_its_trace_shrunk(number: str, tmp_path: Path) -> 
 @pytest.mark.thorough
 def test_a_test_case_fails_with_the_trace_and_saves_it(tmp_path: Path) -> None:
     """Run it as unittest and pytest do, then show the saved file with the command."""
-    made = machine(zoo.bug("P01").mutant_model(), directory=tmp_path / "new")
-    seed(2)(made)
+    made = machine(zoo.bug("P01").mutant_model(), runs=2000, directory=tmp_path / "new")
     outcome = made.TestCase().run()
     assert outcome is not None
     ((_, failure),) = outcome.failures
@@ -163,7 +175,7 @@ def test_a_test_case_fails_with_the_trace_and_saves_it(tmp_path: Path) -> None:
 
     assert not outcome.errors
     assert f"Saved: paxiom trace show {path}" in failure
-    assert "state.step(" not in failure
+    assert "ExampleFailedError" not in failure
     steps = [line for line in shown.splitlines() if re.match(r" *\d+\. ", line)]
     assert len(steps) >= 18
     assert all(step in failure for step in steps)
@@ -175,12 +187,12 @@ def test_a_test_case_fails_with_the_trace_and_saves_it(tmp_path: Path) -> None:
 def test_a_correct_protocol_passes_as_a_test_case(tmp_path: Path) -> None:
     """Nothing is saved."""
     made = machine(paxos(), steps=30, directory=tmp_path)
-    made.TestCase.settings = settings(made.TestCase.settings, max_examples=10, database=None)
+    made.TestCase.settings = settings(made.TestCase.settings, max_examples=2, database=None)
     outcome = made.TestCase().run()
 
     assert outcome is not None
     assert outcome.wasSuccessful()
-    assert made.shared.stats.runs >= 10
+    assert made.stats.runs == 2 * RUNS_PER_EXAMPLE
     assert not list(tmp_path.iterdir())
 
 
@@ -229,7 +241,7 @@ from paxiom.model_check.protocols import zoo
 from paxiom.model_check.testing.stateful import Violated, run
 
 try:
-    run(zoo.bug("P01").mutant_model(), runs=50, seed=3)
+    run(zoo.bug("P01").mutant_model(), runs=2000, seed=3)
 except Violated as found:
     sys.stdout.write(trace_file.dumps(found.document()))
 """
@@ -254,73 +266,139 @@ def test_the_same_seed_gives_the_same_run_whatever_the_hash_seed() -> None:
 
 # --- the same semantics ------------------------------------------------------------------------
 
-Key = tuple[object, object, object]
-MOVES = (*Move, *(fault.label for fault in FAULTS))
-
-
-def offered(schedule: Schedule) -> set[Key]:
-    """List the choices of all moves at all nodes."""
-    model, found = schedule.model, set[Key]()
-    for place, node in enumerate(model.nodes):
-        for move in MOVES:
-            found |= {(node, *choice) for choice in schedule.choices(move, place)}
-    return found
-
 
 @pytest.mark.thorough
-@given(
-    random_models(max_states=100),
-    st.sampled_from([None, None, 1, 3]),
-    st.lists(st.tuples(st.sampled_from(MOVES), st.integers(0, 9), st.integers(0, 99)), max_size=12),
-)
-def test_moves_offer_exactly_the_steps_of_the_explorers(
-    model: Model, capacity: int | None, draws: list[tuple[str, int, int]]
+@given(random_models(max_states=100), st.sampled_from([None, None, 1, 3]), st.integers(0, 999))
+def test_a_run_agrees_with_the_reference_semantics(
+    model: Model, capacity: int | None, seed: int
 ) -> None:
-    """Every step taken is enabled, and with no message hidden every enabled step is offered."""
+    """Its steps are enabled, and it ends early exactly at a violation or if nothing can change."""
     if not model.faults.byzantine:
         model = replace(model, network=replace(model.network, capacity=capacity))
     try:
-        schedule = Schedule(model)
+        schedule = Schedule(model, Random(seed), 12)  # noqa: S311 - no secrets
     except ModelError:  # the initial messages exceed the capacity
         reject()
-    for move, place, pick in draws:
-        before, count = schedule.global_state, len(schedule.steps)
-        allowed = [step for step in successors(model, before) if not step.pruned_by]
-        if not schedule.isolated and not any(each.delayed for each in schedule.flight.values()):
-            assert offered(schedule) == {(s.node, s.event, s.outcome) for s in allowed}
-        schedule.make(move, place % len(model.nodes), pick)
-        assert all(step in allowed for step in schedule.steps[count:])
-        if schedule.failed:
-            return
+    state = schedule.initial
+    is_violated = bool(violated_by_state(model, state))
+    for step in schedule.steps:
+        assert not is_violated
+        assert step in successors(model, state)
+        assert not step.pruned_by
+        before, state = state, step.target or state
+        is_violated = not step.target or any(
+            (violated_by_state(model, state), violated_by_step(model, before, step))
+        )
 
-
-def test_a_partition_and_a_delay_hide_messages_until_healed() -> None:
-    """The first node sends Prepare; pick 0 isolates the second node."""
-    first, second = paxos(nodes=2).nodes
-    schedule = Schedule(paxos(nodes=2))
-    assert schedule.make(Move.REQUEST, 0, 0)
-
-    def receivers() -> list[NodeId]:
-        return [n for at, n in enumerate((first, second)) if schedule.choices(Move.DELIVER, at)]
-
-    assert receivers() == [first, second]
-    assert schedule.make(Move.PARTITION, 0, 0)
-    assert receivers() == [first]
-    assert schedule.make(Move.DELAY, 0, 0)
-    assert receivers() == []
-    assert not schedule.make(Move.DELIVER, 0, 0)
-    assert schedule.make(Move.HEAL, 0, 0)
-    assert receivers() == [first, second]
-    assert not schedule.make(Move.HEAL, 0, 0)
-    assert len(schedule.steps) == 1
+    assert is_violated == bool(schedule.violation)
+    assert len(schedule.steps) <= 12
+    if len(schedule.steps) < 12 and not is_violated:
+        steps = successors(model, state)
+        assert all(each.pruned_by or each.outcome.fault or each.target == state for each in steps)
 
 
 def test_a_message_is_delivered_again_only_where_the_network_duplicates() -> None:
     for delivery, again in ((Delivery.ONCE, False), (Delivery.DUPLICATING, True)):
-        schedule = Schedule(paxos(nodes=2, network=Network(delivery=delivery)))
-        schedule.make(Move.REQUEST, 0, 0)
-        for _ in range(20):
-            schedule.make(Move.DELIVER, 0, 0)
-        kinds = {len(schedule.choices(Move.DUPLICATE, place)) > 0 for place in (0, 1)}
+        model = replace(race(laps=2), network=Network(delivery=delivery))
 
-        assert (True in kinds) == again
+        assert bool(run(model, runs=20, steps=10, seed=1).moves[Move.DUPLICATE]) == again
+
+
+# --- model functions ---------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class Race(Protocol[int, str]):
+    """The first node sends itself one slow message, and ``laps`` others one after another."""
+
+    nodes: tuple[NodeId, ...]
+    laps: int
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0, (Send(node, "slow"), Send(node, "lap")) if node == self.nodes[0] else ())
+
+    def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
+        if message == "slow":
+            return Step(-abs(state) - 1)
+        return Step(state + 1, (Send(source, "lap"),)) if 0 <= state < self.laps else None
+
+    def recover(self, node: NodeId, record: Hashable) -> Step[int]:
+        return Step(0)
+
+
+@always(Subject.NODE)
+def rarely_overtaken(laps: int) -> bool:
+    """The slow message is overtaken fewer than twenty times."""
+    return laps < 20
+
+
+def race(
+    *,
+    laps: Annotated[int, Vary(10, 20, 30)] = 10,
+    nodes: Annotated[int, Vary(3, 2, 1)] = 3,
+    faults: Annotated[Faults, Vary(crashes=range(2))] = Faults(),
+) -> Model:
+    """Return a model whose property a uniform choice of steps violates in one of 2**20 runs."""
+    if nodes == 1:
+        raise ModelError("a race needs two nodes")
+    protocol = Race(node_ids(nodes), laps)
+    return Model(
+        name="race", protocol=protocol, properties=(rarely_overtaken,), faults=faults, observe=int
+    )
+
+
+@pytest.mark.thorough
+def test_a_failure_names_the_smallest_configuration_and_replays(
+    tmp_path: Path, paxiom: Run
+) -> None:
+    with pytest.raises(Violated) as caught:
+        run(race, runs=400, seed=1, directory=tmp_path)
+    path = str(tmp_path / "race.json")
+
+    assert "Configuration: --laps 20 --nodes 2\n" in str(caught.value)
+    assert str(caught.value).endswith("test_stateful.py:race --laps 20 --nodes 2")
+    assert len(caught.value.violation.trace) == 20
+    assert paxiom("trace", "replay", path, f"{__file__}:race").code == 1
+
+
+@pytest.mark.thorough
+def test_a_partial_fixes_a_parameter_and_the_ranges_limit_the_faults() -> None:
+    stats = run(partial(race, laps=19), runs=200, seed=1)
+
+    assert 0 < stats.moves["crash"] <= stats.runs
+
+
+def test_a_function_with_nothing_to_vary_is_called_with_its_defaults() -> None:
+    with pytest.raises(Violated) as caught:
+        run(lambda: race(laps=20), runs=200, seed=1, cpu_seconds=1e9)
+
+    assert "Configuration" not in str(caught.value)
+
+
+@pytest.mark.thorough
+def test_the_example_database_replays_the_failure_of_each_test() -> None:
+    """A test that passes in between must not delete it."""
+    database = InMemoryExampleDatabase()
+
+    def test(laps: int, *phases: Phase) -> None:
+        case = machine(partial(race, laps=laps), directory=None).TestCase
+        case.settings = settings(case.settings, derandomize=False, database=database, phases=phases)
+        with suppress(SkipTest):  # raised if the database is empty and nothing is generated
+            case().runTest()
+
+    with pytest.raises(Violated):
+        test(20, Phase.generate)
+    test(19, Phase.reuse, Phase.generate)
+    with pytest.raises(Violated):
+        test(20, Phase.reuse)
+
+
+@pytest.mark.thorough
+def test_a_refinement_check_keeps_the_bounds_that_size_its_spec() -> None:
+    stats = run(paxos(nodes=2, ballots=1, refinement=True), runs=20, seed=1)
+
+    assert stats.moves[Move.REQUEST] == stats.runs
+
+
+def test_the_time_limit_ends_a_test() -> None:
+    assert run(race, runs=10**6, cpu_seconds=-1).runs == 0

@@ -33,10 +33,6 @@ ONE_TERM = {"nodes": 3, "terms": 1, "max_log": 0, "noop": False}
 LIVENESS = {"nodes": 3, "terms": 1, "max_log": 1, "liveness": True}
 TWO_TERMS = {**ONE_TERM, "terms": 2}
 SPECULA = "found by Specula, specula-org/specula-case-studies"
-TWO_ELECTIONS = (
-    "it takes two elections in one term, but without a bound on terms every timeout starts a new "
-    "term; not found in 316 examples"
-)
 TWO_LEADERS_NOTE = (
     "A server wins an election and crashes in the same step. It recovers, and a second leader is "
     "elected in the same term."
@@ -45,7 +41,6 @@ TWO_LEADERS_NOTE = (
 bugs = Bugs(
     raft,
     violates="election safety",
-    examples=350,
     omitted={
         "R06": "A voter compares logs by leader ID before it compares them by index. Here a term "
         "has only one leader, so the ID makes no difference. In openraft a term may have several "
@@ -69,7 +64,6 @@ def without_vote(server: Server) -> Server:
     source="sile/noraft#22; liferaft#8",
     note="Two leaders are elected in turn (6 steps), the second commits an entry (2), and the "
     "first is elected again (4). Five messages are lost.",
-    random_miss="it takes three terms with particular logs; not found in 316 examples",
 )
 class ComparesLengthsOnly(Raft):
     """A voter compares only the lengths of the logs, not the terms of their last entries."""
@@ -119,7 +113,6 @@ class VotesForAnyLog(Raft):
     missed_at={"faults": NO_FAULT},
     source="tikv/tikv#8381; sofastack/sofa-jraft#1241",
     note=TWO_LEADERS_NOTE,
-    random_miss=TWO_ELECTIONS,
 )
 class ForgetsVote(Raft):
     """A server does not persist its vote."""
@@ -136,7 +129,6 @@ class ForgetsVote(Raft):
     source=f"sofastack/sofa-jraft: a lost term file is read as term 0 ({SPECULA})",
     note=f"{TWO_LEADERS_NOTE} Losing the term is not itself a violation, because a node's term is "
     "compared only across steps in which the node keeps running.",
-    random_miss=TWO_ELECTIONS,
 )
 class ForgetsTerm(Raft):
     """A server does not persist its term."""
@@ -155,7 +147,6 @@ class ForgetsTerm(Raft):
     "the leader learns the new term and crashes between its two writes (3). It recovers with "
     "its old term and no vote (1), and a second leader is elected in that term (3). Five "
     "messages are lost. Writing in the opposite order is safe: see R09b.",
-    random_miss=TWO_ELECTIONS,
 )
 class WritesVoteThenTerm(Raft):
     """A server persists its vote, then its term, in two writes.
@@ -200,7 +191,6 @@ class WritesTermThenVote(Raft):
     source="ktoso/akka-raft#56; camunda/camunda#5368; microsoft/CCF#8094",
     note="A leader is elected, its heartbeat clears a voter's vote, and a second leader is "
     "elected in the same term. A heartbeat with entries would mask the bug.",
-    examples=1500,
 )
 class ClearsVoteForLeader(Raft):
     """A server clears its vote on a message from the leader of its term."""
@@ -229,7 +219,6 @@ class FormerCandidateVotes(Raft):
     source="xnnyygn/xraft#33, found by SandTable (EuroSys 2024) in 8 steps",
     note="A candidate times out again, then wins with a vote from its previous term (4 steps). A "
     "second leader is elected in the same term (3).",
-    examples=1500,
 )
 class CountsOldVotes(Raft):
     """A candidate counts votes from earlier terms.
@@ -250,8 +239,6 @@ class CountsOldVotes(Raft):
     source="microsoft/coyote-samples#8",
     note="Two candidates each win by counting one vote twice (4 + 4 steps). With three nodes, a "
     "single vote from another server is enough to win, so a duplicate never matters.",
-    random_miss="for the same reason as R07; not found in 307 examples, but found after 170 if the "
-    "examples stay within the bounds (bounded=True)",
 )
 class CountsVotesTwice(Raft):
     """A candidate counts a duplicated vote twice, as an integer counter would.
@@ -279,7 +266,6 @@ class CountsVotesTwice(Raft):
     source=f"sofastack/sofa-jraft ({SPECULA})",
     note="The trace is like that of R07, but the voter crashes. If there were log entries, "
     "durability would be violated first.",
-    random_miss=TWO_ELECTIONS,
 )
 class RespondsBeforePersisting(Raft):
     """A server responds before it persists its state."""
@@ -297,7 +283,6 @@ class RespondsBeforePersisting(Raft):
     found_at=LIVENESS,
     missed_at={"nodes": 2},
     source="goraft#53; adjoint-io/raft#121; sile/noraft#24",
-    random_miss="a liveness bug, and random traces are finite",
 )
 class StaysCandidate(Raft):
     """A candidate ignores the leader of its own term, and later times out and starts a new term."""
@@ -317,7 +302,6 @@ class StaysCandidate(Raft):
     found_at=LIVENESS,
     missed_at={"nodes": 2},
     source="sile/noraft#24",
-    random_miss="a liveness bug, and random traces are finite",
 )
 class FollowsOnlyItsCandidate(Raft):
     """A server ignores the leader of its term if it voted for a different candidate."""
@@ -355,7 +339,6 @@ class VotesAfterLosingTail(Raft):
     missed_at={"faults": NO_FAULT},
     source="eBay/NuRaft#185, with an empty disk",
     note=TWO_LEADERS_NOTE,
-    random_miss=TWO_ELECTIONS,
 )
 class RejoinsEmpty(Raft):
     """A server that has lost its disk participates as if it were new."""
@@ -373,7 +356,6 @@ class RejoinsEmpty(Raft):
     note="With two nodes, each node elects itself. With four nodes, the violation takes two "
     "elections (6 steps). With three nodes there is no violation, because at least half of the "
     "votes is already a majority.",
-    examples=1500,
 )
 class WinsWithHalfTheVotes(Raft):
     """A candidate wins with exactly half of the votes instead of a majority."""

@@ -42,14 +42,10 @@ STALE_TAIL = {"nodes": 3, "terms": 2, "max_log": 1, "network": ONE_AT_A_TIME}
 SHORT_MESSAGES = {"nodes": 3, "terms": 1, "max_log": 2, "requests": 1, "batch": 1}
 THREE_TERMS = {"nodes": 2, "terms": 3, "max_log": 2}
 FAR_BEHIND = {**THREE_TERMS, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
-BETWEEN_EFFECTS = (
-    "a node must crash between two effects of one particular step; not found in 103 examples"
-)
 ONLY_VIOLATION = "No other property is violated within these bounds."
 
 bugs = Bugs(
     raft,
-    examples=350,
     omitted={
         "R28": "A leader fails to step down. Without leases, that affects only liveness.",
         "R30": "The report combines two bugs. One is R29; the other needs reads and a persisted "
@@ -85,8 +81,6 @@ def is_response(effect: Effect) -> bool:
     note="The trace has 18 steps, plus 8 more whose only purpose is to keep the network within its "
     "capacity. With larger batches, the new leader's no-op is sent together with the old entry, "
     "and committing both is then correct.",
-    random_miss="it takes 26 steps over four terms in one particular order; not found in 316 "
-    "examples",
 )
 class CommitsOldTerms(Raft):
     """A leader commits entries of earlier terms by counting replicas (RAFT Figure 8)."""
@@ -105,7 +99,6 @@ class CommitsOldTerms(Raft):
     note="A leader is elected (3 steps). A follower acknowledges an entry and crashes before "
     "persisting it, the leader commits the entry, and the follower recovers (3). R13 is the "
     "same bug for votes.",
-    random_miss=BETWEEN_EFFECTS,
 )
 class AcknowledgesBeforePersisting(Raft):
     """A follower acknowledges entries before it persists them."""
@@ -124,7 +117,6 @@ class AcknowledgesBeforePersisting(Raft):
     note="The second leader holds an entry from the first leader's term, which it may commit only "
     "together with an entry of its own term. Its commit index never passes the old entry, "
     "and it sends heartbeats forever.",
-    random_miss="a liveness bug, and random traces are finite",
 )
 class StopsAtOldTerms(Raft):
     """A leader stops advancing its commit index at the first entry of an earlier term."""
@@ -221,8 +213,6 @@ class EmptyHeartbeats(Raft):
     source="copycat#265; scylladb#9965; rabbitmq/ra#508; etcd#1203",
     note="The bug needs empty heartbeats. If a heartbeat carries the entries that a follower is "
     "missing, the follower deletes its stale entries before it advances its commit index.",
-    random_miss="a heartbeat must be the first message to reach a follower with a stale log; not "
-    "found in 103 examples",
 )
 class CommitsToEndOfLog(EmptyHeartbeats):
     """A follower commits up to the end of its log, not up to the last new entry."""
@@ -362,7 +352,6 @@ class KeepsOnlyCommitted(Raft):
     found_at=THREE_TERMS,
     missed_at={"terms": 2},
     source="oxia-db/oxia#1239",
-    examples=1500,
 )
 class AcceptsGapWhenEmpty(Raft):
     """A follower with an empty log accepts any entries."""
@@ -379,7 +368,6 @@ class AcceptsGapWhenEmpty(Raft):
     missed_at={"faults": NO_FAULT},
     source="etcd#14370; for followers etcd-io/raft#105",
     note="The only node elects itself, applies its no-op, crashes and recovers.",
-    random_miss=BETWEEN_EFFECTS,
 )
 class AppliesBeforePersisting(Raft):
     """A server applies entries and responds to clients before it persists them."""

@@ -86,7 +86,7 @@ def test_random_traces_hold_and_make_progress() -> None:
         network=Network(delivery=Delivery.DUPLICATING, lossy=True),
         faults=Faults(crashes=1),
     )
-    tally = run(with_faults, runs=25, steps=100, seed=1)
+    tally = run(with_faults, runs=20, steps=100, seed=1)
 
     assert tally.share("some value is read") > 0
     assert all(tally.moves[move] for move in ("crash", Move.DROP, Move.DUPLICATE))

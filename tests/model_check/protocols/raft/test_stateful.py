@@ -1,8 +1,4 @@
-"""Long random traces of Raft with 3, 5 and 7 servers violate nothing, and make progress.
-
-The asserted shares are well below the measured ones, which each test records. They vary widely
-between seeds, because Hypothesis reuses parts of one example in others.
-"""
+"""Long random traces of Raft with 3, 5 and 7 servers violate nothing, and make progress."""
 
 from dataclasses import replace
 from itertools import combinations
@@ -19,7 +15,7 @@ from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Subject, reachable
 
 ELECT, COMMIT, CONFLICT = "some leader", "some commit", "logs conflict"
-TROUBLE = ("crash", Move.DROP, Move.DUPLICATE, Move.DELAY, Move.PARTITION, Move.RECOVER)
+TROUBLE = ("crash", Move.DROP, Move.DUPLICATE, Move.PARTITION, Move.RECOVER)
 Replicas = tuple[RaftReplica | None, ...]
 
 
@@ -58,7 +54,7 @@ def logs_conflict(replicas: Replicas) -> bool:
 def test_random_traces_hold_and_make_progress(
     nodes: int, elect: float, commit: float, conflict: float
 ) -> None:
-    """Measured with 4 seeds: 89 to 100 of 100 examples elect, and 65 to 100 commit."""
+    """Check the shares of runs that elect a leader, commit, and have conflicting logs."""
     model = with_faults(nodes)
     tally = run(replace(model, properties=(*model.properties, logs_conflict)), runs=60, seed=1)
 
@@ -71,7 +67,7 @@ def test_random_traces_hold_and_make_progress(
 
 @pytest.mark.slow
 def test_a_vote_for_any_log_is_found() -> None:
-    """Within 350 examples, like the mutant R04. A leader then lacks a committed entry."""
+    """The mutant R04. A leader then lacks a committed entry."""
     with pytest.raises(Violated) as caught:
         run(with_faults(3, VotesForAnyLog), runs=350, seed=1)
 

@@ -109,8 +109,7 @@ def with_faults(nodes: int) -> Model:
 @pytest.mark.thorough
 @pytest.mark.parametrize("nodes", [3, pytest.param(5, marks=pytest.mark.slow)])
 def test_random_traces_hold_and_make_progress(nodes: int) -> None:
-    """Measured with 4 seeds: of 100 examples 48-92 commit, 40-92 carry a log into a later view."""
-    tally = run(with_faults(nodes), runs=25, steps=100, seed=1)
+    tally = run(with_faults(nodes), runs=20, steps=100, seed=1)
 
     assert tally.share("some commit") > 0.25
     assert tally.share("a primary inherits a commit") > 0.15

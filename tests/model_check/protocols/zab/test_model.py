@@ -93,10 +93,7 @@ def with_faults(nodes: int, protocol: type[Zab] = Zab) -> Model:
 def test_random_traces_hold_and_make_progress(
     nodes: int, lead: float, commit: float, carry: float
 ) -> None:
-    """Check the shares of examples that elect, commit, and begin an epoch with a history.
-
-    Measured with 4 seeds: 73-94, 70-82 and 63-72 for three nodes; 25-51, 17-48 and 0-5 for five.
-    """
+    """Check the shares of runs that elect, commit, and begin an epoch with a history."""
     tally = run(with_faults(nodes), runs=60, steps=100, seed=1)
 
     assert tally.share("some leader") > lead
@@ -108,7 +105,7 @@ def test_random_traces_hold_and_make_progress(
 
 @pytest.mark.thorough
 def test_random_tests_find_a_node_that_delivers_pending_transactions() -> None:
-    """The mutant Z02. Measured with 4 seeds: found after 3 to 7 examples."""
+    """The mutant Z02."""
     with pytest.raises(Violated) as caught:
         run(with_faults(3, DeliversUncommitted), runs=30, seed=1)
 
