@@ -46,7 +46,7 @@ check-deep: $(INSTALLED)  ## model-check Raft at larger bounds: 90 seconds, 2 GB
 	$(call deep,--terms 3 --max-log 2 --capacity 1 --crashes 2)
 	$(call deep,--terms 4 --max-log 2 --capacity 1)
 	$(call deep,--nodes 5 --terms 2 --max-log 1 --capacity 1)
-deep = $(BIN)/paxiom check raft $(1) $(DEEP) || test $$? -eq 3
+deep = $(BIN)/paxiom check raft --requests 0 --crashes 0 $(1) $(DEEP) || test $$? -eq 3
 
 PARALLEL = -n $(JOBS) --dist worksteal
 # Lists the slowest cases over a budget in seconds. Time never fails a test.

@@ -21,13 +21,14 @@ from rich.table import Table
 from paxiom.model_check.explore.distributed import on_ray
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
 
 MODELS = {
-    "Paxos, 2 ballots, 2 values": paxos(ballots=2),
-    "Paxos, 3 ballots, 1 value": paxos(ballots=3, value_count=1),
-    "Raft": raft(),
+    "Paxos, 2 ballots, 2 values": paxos(ballots=2, faults=Faults()),
+    "Paxos, 3 ballots, 1 value": paxos(ballots=3, value_count=1, faults=Faults()),
+    "Raft": raft(max_log=2, requests=0, faults=Faults()),
 }
 
 

@@ -46,7 +46,7 @@ def states(proposers: int, value_count: int) -> int:
 
 def model(proposers: int, value_count: int) -> Model:
     """Paxos with one ballot for each proposer."""
-    return paxos(ballots=proposers, value_count=value_count)
+    return paxos(ballots=proposers, value_count=value_count, faults=Faults())
 
 
 def best(times: int, search: Callable[[], Result]) -> Result:
@@ -127,12 +127,19 @@ def reduced() -> None:
         *("model", "states", "reduced to", "seconds", "reduced", "speedup"),
     )
     models = {f"Paxos, {p} ballots, {v} values": model(p, v) for p, v in ((2, 2), (3, 1), (3, 2))}
-    models |= {"Raft": raft(), "Viewstamped Replication": vr(), "Multi-Paxos": multi_paxos()}
-    models |= {"Zab": zab(), "VR, a lost disk": vr(faults=Faults(disk_losses=1))}
+    models |= {
+        "Raft": raft(max_log=2, requests=0, faults=Faults()),
+        "Viewstamped Replication": vr(faults=Faults()),
+        "Multi-Paxos": multi_paxos(window=2, faults=Faults()),
+    }
+    models |= {
+        "Zab": zab(elections=2, faults=Faults()),
+        "VR, a lost disk": vr(faults=Faults(disk_losses=1)),
+    }
     for name, each in models.items():
         report.add_row(name, *compared(each, each))
     lossy = Network(delivery=Delivery.DUPLICATING, lossy=True)
-    five = raft(nodes=5, terms=1, network=lossy)
+    five = raft(nodes=5, terms=1, network=lossy, max_log=2, requests=0, faults=Faults())
     bounded = replace(five, network=replace(lossy, capacity=1))
     report.add_row("Raft, 5 servers; unreduced with capacity 1", *compared(bounded, five))
     CONSOLE.print(report)
@@ -168,8 +175,14 @@ def with_symmetry() -> None:
     )
     commit = import_file(Path(__file__).parents[1] / "examples" / "transaction_commit.py").model
     models = {f"two-phase commit, {n} managers": commit(managers=n) for n in range(3, 9)}
-    models |= {f"Paxos, {n} values": paxos(nodes=2, ballots=2, value_count=n) for n in (2, 6, 10)}
-    models |= {"Raft, 3 servers": raft(), "Raft, 5 servers": raft(nodes=5, terms=1, max_log=1)}
+    models |= {
+        f"Paxos, {n} values": paxos(nodes=2, ballots=2, value_count=n, faults=Faults())
+        for n in (2, 6, 10)
+    }
+    models |= {
+        "Raft, 3 servers": raft(max_log=2, requests=0, faults=Faults()),
+        "Raft, 5 servers": raft(nodes=5, terms=1, max_log=1, requests=0, faults=Faults()),
+    }
     for name, each in models.items():
         seconds, states = [], []
         for symmetry in (False, True):
@@ -197,7 +210,8 @@ def liveness() -> None:
     models = {
         "Paxos, 3 ballots": replace(model(3, 1), observe=lambda server: server.decided is not None),
         "Raft, 2 terms, lossy": replace(
-            raft(network=Network(lossy=True, capacity=2)), observe=lambda server: server.commit > 0
+            raft(network=Network(lossy=True, capacity=2), max_log=2, requests=0, faults=Faults()),
+            observe=lambda server: server.commit > 0,
         ),
     }
     for name, each in models.items():

@@ -14,7 +14,7 @@ from paxiom.model_check.analyses.replay import ReplayComparison, replay_on_corre
 from paxiom.model_check.analyses.rules import name_of
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import Json, to_json
-from paxiom.model_check.model.options import options_of
+from paxiom.model_check.model.options import options_of, without_defaults
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.files import BUG_FORMAT
@@ -105,16 +105,18 @@ def zoo_record() -> ZooRecord:
 
 def options(bug: Bug, arguments: Mapping[str, Any]) -> Options:
     """Convert arguments of the bug's model to options, omitting fields with default values."""
-    converted: Options = {}
     declared = options_of(bug.model)
-    for option in declared:
-        if option.parameter not in arguments:
-            continue
-        value = arguments[option.parameter]
-        if option.field is not None:
-            value = getattr(value, option.field)
-        if option.field is None or value != option.default:
-            converted[option.name] = value.value if isinstance(value, Enum) else to_json(value)
+    given = {each: arguments[each.parameter] for each in declared if each.parameter in arguments}
+    values = {
+        option: getattr(value, option.field) if option.field else value
+        for option, value in given.items()
+    }
+    needed = without_defaults(values)
+    converted: Options = {
+        option.name: value.value if isinstance(value, Enum) else to_json(value)
+        for option, value in values.items()
+        if option.field is None or option in needed
+    }
     undeclared = set(arguments) - {option.parameter for option in declared}
     return converted | {name: to_json(arguments[name]) for name in sorted(undeclared)}
 

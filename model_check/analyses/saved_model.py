@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
 from paxiom.model_check.analyses.minimise_bounds import Family, Values
-from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.model import Faults, Model, UserError
 from paxiom.model_check.model.options import (
     Option,
     arguments,
@@ -85,6 +85,10 @@ def family_of(origin: Origin | None, args: Sequence[str] = ()) -> Family:
         factory = search.find(target)
         parsed = parse_options(factory.name, factory.options(), args)
         values = {option: parsed.get(option, option.default) for option in factory.options()}
+        faults = search.make(factory, args).faults
+        for option in values:
+            if option.is_default_computed and option.field and isinstance(option.record, Faults):
+                values[option] = getattr(faults, option.field)
         return Family(
             values, lambda values: search.make(factory, option_args(option_values(values)))
         )

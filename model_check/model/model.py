@@ -200,8 +200,8 @@ class Faults:
     Example:
         >>> from paxiom import Faults
         >>> from paxiom.protocols import paxos
-        >>> paxos(faults=Faults(crashes=1)).faults.crashes
-        1
+        >>> paxos(faults=Faults(crashes=2)).faults.crashes
+        2
 
     """
 

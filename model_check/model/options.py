@@ -2,12 +2,14 @@
 
 A parameter that is a number, a boolean, a string or an enum becomes an option of the same name. A
 dataclass with fields of these types, such as Network or Faults, becomes one option per field.
+If such a parameter defaults to None, the function chooses its value unless a field is given.
 """
 
 import inspect
 import shlex
 import typing
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, fields, is_dataclass, replace
 from difflib import get_close_matches
 from enum import Enum
@@ -52,7 +54,8 @@ class Option:
     """A command-line option that sets one parameter of a model's factory function.
 
     If the parameter is a dataclass, the option sets only its field ``field``, and ``record`` is the
-    parameter's default value.
+    parameter's default value. If the default is None, ``is_default_computed`` is true, and
+    ``record`` has the defaults of the dataclass.
     """
 
     name: str
@@ -62,6 +65,7 @@ class Option:
     default: object
     field: str | None = None
     record: Any = None
+    is_default_computed: bool = False
 
     def __str__(self) -> str:
         return f"--{self.name}"
@@ -69,14 +73,16 @@ class Option:
     def usage(self) -> str:
         """Describe the option: its name, the values that it accepts and its default."""
         if self.kind is bool:
-            return f"{self} / --no-{self.name}" if self.default is True else str(self)
+            return f"{self} / --no-{self.name}" if self.default in (True, None) else str(self)
         metavar = self.kind.__name__.upper()
         if issubclass(self.kind, Enum):
             metavar = "|".join(str(member.value) for member in self.kind)
         if self.default is REQUIRED:
             return f"{self} {metavar} (required)"
         default = self.default.value if isinstance(self.default, Enum) else self.default
-        return f"{self} {metavar}" + ("" if default is None else f" = {default}")
+        return f"{self} {metavar}" + (
+            "" if default is None or self.is_default_computed else f" = {default}"
+        )
 
     def convert(self, text: str) -> object:
         """Parse a value of this option."""
@@ -104,7 +110,12 @@ def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
             continue
         name, default = parameter.name, parameter.default
         kind, nullable = _option_type(hints.get(name), default)
-        if kind is not None and is_dataclass(kind) and default is not REQUIRED:
+        if kind is not None and is_dataclass(kind) and default is None:
+            with suppress(TypeError):  # a field has no default
+                options += (
+                    replace(each, is_default_computed=True) for each in _field_options(name, kind())
+                )
+        elif kind is not None and is_dataclass(kind) and default is not REQUIRED:
             options += _field_options(name, default)
         elif kind is not None and not is_dataclass(kind):
             options.append(Option(spelling(name), name, kind, nullable, default))
@@ -215,6 +226,15 @@ def arguments(values: Mapping[Option, object]) -> dict[str, object]:
         else:
             changed.setdefault(option.parameter, (option.record, {}))[1][option.field] = value
     return keywords | {name: replace(record, **new) for name, (record, new) in changed.items()}
+
+
+def without_defaults(values: Mapping[Option, object]) -> dict[Option, object]:
+    """Omit the options that have their default value, but keep one that overrides a None."""
+    kept = {option: value for option, value in values.items() if value != option.default}
+    for option, value in values.items():
+        if option.is_default_computed and all(each.parameter != option.parameter for each in kept):
+            kept[option] = value
+    return {option: value for option, value in values.items() if option in kept}
 
 
 def option_values(values: Mapping[Option, object]) -> dict[str, Any]:

@@ -22,6 +22,7 @@ from paxiom.model_check.model.options import (
     spelling,
     suggestion,
     type_hints,
+    without_defaults,
 )
 
 ModelFunction = Callable[..., Model]
@@ -236,7 +237,7 @@ class Space:
 
 
 def _changed_flags(setting: Setting) -> str:
-    return flags({option: value for option, value in setting.items() if value != option.default})
+    return flags(without_defaults(setting))
 
 
 def _declared(function: ModelFunction, options: Sequence[Option]) -> dict[str, Vary]:

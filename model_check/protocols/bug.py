@@ -101,13 +101,18 @@ class Bugs:
     Args:
         model: The function that builds the model.
         omitted: Known bugs that have no mutant, each with the reason.
+        base: Arguments of ``model`` that apply unless a mutant's ``found_at`` overrides them.
         **defaults: Fields of :class:`Bug` that most of the mutants share.
     """
 
     def __init__(
-        self, model: Callable[..., Model], omitted: Mapping[str, str] = {}, **defaults: Any
+        self,
+        model: Callable[..., Model],
+        omitted: Mapping[str, str] = {},
+        base: Mapping[str, Any] = {},
+        **defaults: Any,
     ) -> None:
-        self.model, self.omitted, self.defaults = model, omitted, defaults
+        self.model, self.omitted, self.base, self.defaults = model, omitted, base, defaults
         self.listed: list[Bug] = []  # mutants that violate a property
         self.survivors: list[Bug] = []  # mutants that violate no property
 
@@ -117,6 +122,7 @@ class Bugs:
         ``missed_at`` needs only the arguments that differ from ``found_at``.
         """
         fields = {"found_at": {}, **self.defaults, **fields}
+        fields["found_at"] = {**self.base, **fields["found_at"]}
         fields["missed_at"] = {**fields["found_at"], **fields["missed_at"]}
 
         def register(protocol: Mutant) -> Mutant:

@@ -1,4 +1,4 @@
-"""Ranges that the built-in models share.
+"""Ranges and defaults that the built-in models share.
 
 The protocols with crash recovery also tolerate disk loss: a node that restarts without its disk no
 longer participates.
@@ -13,6 +13,11 @@ from paxiom.model_check.model.ranges import Vary
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
 # With one message in flight to each node, a search can afford higher bounds on everything else.
 LOW_CAPACITY = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
+
+
+def default_faults(*, liveness: bool, refinement: bool) -> Faults:
+    """Return one crash, or no faults for the checks that a crash would slow down to minutes."""
+    return Faults() if liveness or refinement else Faults(crashes=1)
 
 
 def quorums_intersect(model: Model) -> bool:
@@ -35,7 +40,9 @@ OneOrTwo = Annotated[int, Vary(1, 2)]
 OneToThree = Annotated[int, Vary(1, 2, 3)]
 OnOrOff = Annotated[bool, Vary(True, False)]
 OffOrOn = Annotated[bool, Vary(False, True)]
-CrashFaults = Annotated[Faults, Vary(crashes=range(4), disk_losses=range(3))]
+FEW_CRASHES = Vary(crashes=range(4), disk_losses=range(3))
+CrashFaults = Annotated[Faults, FEW_CRASHES]
+OptionalCrashFaults = Annotated[Faults | None, FEW_CRASHES]
 AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY, Network())]
 QuorumSize = Annotated[int | None, Vary(None, 1, 3, where=quorums_intersect)]
 # For models whose state space is too large on other networks, except at the lowest bounds.

@@ -45,7 +45,7 @@ def run(command: str, directory: Path) -> int:
 @pytest.mark.parametrize(
     "command",
     [
-        "check paxos --nodes 2 --reference",
+        "check paxos --nodes 2 --crashes 0 --reference",
         "check paxos --nodes 2 --baseline counts.json --update-baseline",
         "simulate paxos --walks 100",
         "prove paxos",
@@ -56,5 +56,5 @@ def test_a_command_succeeds(command: str, tmp_path: Path) -> None:
 
 
 def test_a_checkpoint_is_written_and_resumed(tmp_path: Path) -> None:
-    assert run("check paxos --max-states 100 --checkpoint saved", tmp_path) == 3
-    assert run("check paxos --resume saved", tmp_path) == 0
+    assert run("check paxos --crashes 0 --max-states 100 --checkpoint saved", tmp_path) == 3
+    assert run("check paxos --crashes 0 --resume saved", tmp_path) == 0

@@ -171,7 +171,15 @@ def test_built_in_axioms_are_instances(name: str, bounds: dict[str, Any]) -> Non
 
 @pytest.mark.thorough
 def test_grid_quorums_leave_a_theorem_about_sizes_assumed(paxiom: Run) -> None:
-    ran = paxiom("verify", "paxos", "--nodes=4", "--grid-rows=2", "--ballots=1", "--no-cross-check")
+    ran = paxiom(
+        "verify",
+        "paxos",
+        "--nodes=4",
+        "--grid-rows=2",
+        "--ballots=1",
+        "--crashes=0",
+        "--no-cross-check",
+    )
 
     assert ran.code == 3
     assert ran.out.startswith("INCOMPLETE")

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 COMMAND = (sys.executable, "-P", "-c", "from paxiom.model_check.cli.main import main; main()")
 
-SMALL = ("paxos", "--nodes", "2", "--ballots", "2", "--reference")
+SMALL = ("paxos", "--nodes", "2", "--ballots", "2", "--crashes", "0", "--reference")
 
 # A model with infinitely many states, which interrupts the process that searches it.
 ENDLESS = """

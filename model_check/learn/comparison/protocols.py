@@ -137,7 +137,7 @@ PROTOCOLS: Mapping[str, ComparedProtocol] = {
         decision_effect=Apply,
         election_timers=lambda leader, _: {leader: MultiPaxosTimer.ELECTION},
         model=lambda count, ballots, faults: multi_paxos(
-            nodes=count, ballots=ballots, slots=1, faults=faults
+            nodes=count, ballots=ballots, slots=1, faults=faults, window=2
         ),
         concepts=_concepts("ballot", "distinguished proposer", "slot", "phase 1, phase 2"),
     ),
@@ -151,7 +151,9 @@ PROTOCOLS: Mapping[str, ComparedProtocol] = {
         make=lambda nodes: Raft(nodes=nodes, quorum=majority(nodes)),
         decision_effect=Apply,
         election_timers=lambda leader, _: {leader: RaftTimer.ELECTION},
-        model=lambda count, terms, faults: raft(nodes=count, terms=terms, max_log=1, faults=faults),
+        model=lambda count, terms, faults: raft(
+            nodes=count, terms=terms, max_log=1, faults=faults, requests=0
+        ),
         concepts=_concepts("term", "leader", "index", "election, commitment"),
     ),
     "Viewstamped Replication": ComparedProtocol(

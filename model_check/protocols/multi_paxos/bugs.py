@@ -36,7 +36,7 @@ NO_GAP = "leader leaves no gap"
 TWO_SLOTS = {"slots": 2, "requests": 2}
 NEW_LEADER_SOURCE = "Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504"
 
-bugs = Bugs(multi_paxos, violates="state machine safety")
+bugs = Bugs(multi_paxos, base={"window": 2, "faults": Faults()}, violates="state machine safety")
 
 
 @bugs.add(

@@ -100,6 +100,7 @@ def multi_paxos_lease(
         network=network,
         faults=faults,
         refinement=refinement,
+        window=2,
     )
     assert plain.requests
     leased = replace(

@@ -8,7 +8,6 @@ from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.model_check.model.model import (
     Bound,
     Delivery,
-    Faults,
     Model,
     Network,
     Requests,
@@ -23,10 +22,11 @@ from paxiom.model_check.protocols.multi_paxos.refinement import refinement as re
 from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.protocols.ranges import (
     AnyNetwork,
-    CrashFaults,
     NodeCount,
     OneOrTwo,
+    OptionalCrashFaults,
     QuorumSize,
+    default_faults,
     quorums_intersect,
 )
 from paxiom.model_check.refinement.refinement import refined
@@ -62,14 +62,14 @@ def multi_paxos(
     slots: Annotated[int, Vary(1, 2, 3)] = 2,
     value_count: OneOrTwo = 1,
     requests: OneOrTwo = 1,
-    window: int = 2,
+    window: Annotated[int, Vary(2, 1)] = 1,
     learners: Annotated[int, Vary(0, 1, 2)] = 0,
     acceptors: Annotated[int | None, Vary(None, 1)] = None,
     phase1: QuorumSize = None,
     phase2: QuorumSize = None,
     grid_rows: Annotated[int | None, Vary(None, 2, where=quorums_intersect)] = None,
     network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
-    faults: CrashFaults = Faults(),
+    faults: OptionalCrashFaults = None,
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
@@ -77,6 +77,9 @@ def multi_paxos(
 
     Checks state machine safety and invariants of each slot. Ballots are numbered as in the paxos
     model. Source: Lamport, Paxos Made Simple, section 3.
+
+    Unless faults are specified, one node may crash and restart. With ``liveness`` or
+    ``refinement``, the default is no faults.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
@@ -94,7 +97,7 @@ def multi_paxos(
         grid_rows: Arrange the acceptors in a grid with this many rows. Phase 1 quorums are rows,
             and phase 2 quorums are columns.
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind.
+        faults: Maximum number of faults of each kind. Any value replaces the default crash.
         liveness: Also check that, after GST, a leader's proposals are applied.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
             spec. The spec is proved safe for any number of nodes.
@@ -111,6 +114,7 @@ def multi_paxos(
         >>> check(multi_paxos(nodes=2, ballots=1, slots=1)).verdict.name
         'HOLDS'
     """
+    faults = faults or default_faults(liveness=liveness, refinement=refinement)
     require_counts("multi-paxos", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("multi-paxos", 1, ballots=ballots, slots=slots, requests=requests, window=window)
     require_counts("multi-paxos", 0, nodes, leaders=leaders, learners=learners)

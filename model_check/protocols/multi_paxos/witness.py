@@ -83,6 +83,7 @@ def multi_paxos_witness(
         phase2=phase2,
         network=network,
         faults=faults,
+        window=2,
     )
     witnessed = extended(plain, protocol, witnesses=plain.nodes[data_nodes:])
     return replace(witnessed, name="multi-paxos-witness")

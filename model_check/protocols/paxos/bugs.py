@@ -19,6 +19,7 @@ CRASH, NO_FAULT = Faults(crashes=1), Faults()
 
 bugs = Bugs(
     paxos,
+    base={"faults": Faults()},
     violates="agreement",
     omitted={
         "P10": "If an acceptor stores a single ballot for both its promise and its vote, the "

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, replace
 
 from paxiom.impl.paxos import Paxos, Server
-from paxiom.model_check.model.model import Bound, Model, Network, NoMonitor, UnboundedRounds
+from paxiom.model_check.model.model import Bound, Faults, Model, Network, NoMonitor, UnboundedRounds
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.spec.property import Subject, leads_to
 
@@ -64,7 +64,7 @@ def paxos_dueling(*, protocol: type[Paxos] = Paxos, nodes: int = 2, max_gap: int
         'VIOLATED'
     """
     return replace(
-        paxos(protocol=protocol, nodes=nodes, value_count=1, network=Network()),
+        paxos(protocol=protocol, nodes=nodes, value_count=1, network=Network(), faults=Faults()),
         name="paxos-dueling",
         properties=(an_acceptor_votes,),
         monitor=NoMonitor(),

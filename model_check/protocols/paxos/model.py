@@ -7,7 +7,6 @@ from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.paxos import Paxos, Server
 from paxiom.model_check.model.model import (
     Bound,
-    Faults,
     Model,
     Network,
     Requests,
@@ -22,10 +21,11 @@ from paxiom.model_check.protocols.paxos.refinement import refinement as refineme
 from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.protocols.ranges import (
     AnyNetwork,
-    CrashFaults,
     NodeCount,
     OneOrTwo,
+    OptionalCrashFaults,
     QuorumSize,
+    default_faults,
     quorums_intersect,
 )
 from paxiom.model_check.refinement.refinement import refined
@@ -65,7 +65,7 @@ def paxos(
     phase2: QuorumSize = None,
     grid_rows: Annotated[int | None, Vary(None, 2, where=quorums_intersect)] = None,
     network: AnyNetwork = Network(),
-    faults: CrashFaults = Faults(),
+    faults: OptionalCrashFaults = None,
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
@@ -74,6 +74,9 @@ def paxos(
     Checks agreement, validity, integrity and irrevocability. With P proposers, the ballot of the
     i-th proposer in round r has the number (r - 1) * P + i. Each role (proposer, learner, acceptor)
     is assigned to the lowest-numbered nodes. Source: Lamport, Paxos Made Simple.
+
+    Unless faults are specified, one node may crash and restart. With ``liveness`` or
+    ``refinement``, the default is no faults.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
@@ -90,7 +93,7 @@ def paxos(
         grid_rows: Arrange the acceptors in a grid with this many rows. Phase 1 quorums are rows,
             and phase 2 quorums are columns.
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind.
+        faults: Maximum number of faults of each kind. Any value replaces the default crash.
         liveness: Also check termination after GST.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
             spec. The spec is proved safe for any number of nodes.
@@ -107,6 +110,7 @@ def paxos(
         >>> check(paxos(nodes=2, ballots=1)).verdict.name
         'HOLDS'
     """
+    faults = faults or default_faults(liveness=liveness, refinement=refinement)
     require_counts("paxos", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("paxos", 1, ballots=ballots, requests=requests)
     require_counts("paxos", 0, nodes, proposers=proposers, learners=learners)

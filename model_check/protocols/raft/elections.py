@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from paxiom.impl.raft import Leader, Raft
-from paxiom.model_check.model.model import Bound, Model, Network, NoMonitor, UnboundedRounds
+from paxiom.model_check.model.model import Bound, Faults, Model, Network, NoMonitor, UnboundedRounds
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties.replicated_log import leader_exists
 
@@ -34,7 +34,14 @@ def raft_elections(*, protocol: type[Raft] = Raft, nodes: int = 3, max_gap: int 
         'VIOLATED'
     """
     return replace(
-        raft(protocol=protocol, nodes=nodes, network=Network()),
+        raft(
+            protocol=protocol,
+            nodes=nodes,
+            network=Network(),
+            max_log=2,
+            requests=0,
+            faults=Faults(),
+        ),
         name="raft-elections",
         properties=(leader_exists,),
         monitor=NoMonitor(),

@@ -9,7 +9,6 @@ from paxiom.impl.raft import Entry, Leader, Raft, Retired, Server, Timer
 from paxiom.model_check.model.model import (
     Bound,
     Delivery,
-    Faults,
     Model,
     Network,
     Requests,
@@ -23,8 +22,9 @@ from paxiom.model_check.protocols.raft.refinement import RaftMapping
 from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.ranges import (
     AnyNetwork,
-    CrashFaults,
     NodeCount,
+    OptionalCrashFaults,
+    default_faults,
 )
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
@@ -69,13 +69,13 @@ def raft(
     protocol: type[Raft] = Raft,
     nodes: NodeCount = 3,
     terms: Annotated[int, Vary(1, 2, 3, 4)] = 2,
-    max_log: Annotated[int, Vary(1, 2, 3)] = 2,
+    max_log: Annotated[int, Vary(1, 2, 3)] = 1,
     value_count: int = 1,
-    requests: Annotated[int, Vary(0, 1, 2)] = 0,
+    requests: Annotated[int | None, Vary(0, 1, 2)] = None,
     batch: Annotated[int, Vary(1, 2)] = 2,
-    noop: Annotated[bool, Vary(True, False)] = True,
+    noop: Annotated[bool | None, Vary(True, False)] = None,
     network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
-    faults: CrashFaults = Faults(),
+    faults: OptionalCrashFaults = None,
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
@@ -85,17 +85,22 @@ def raft(
     indexes. Source: Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm,
     2014.
 
+    Unless faults are specified, one node may crash and restart. With ``liveness`` or
+    ``refinement``, the default is no faults.
+
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
         nodes: Number of nodes.
         terms: Maximum number of terms.
         max_log: Maximum number of log entries.
         value_count: Number of distinct values that clients propose.
-        requests: Maximum number of client requests per node.
+        requests: Maximum number of client requests per node (default: 1, or 0 with ``liveness`` or
+            ``refinement``).
         batch: Maximum number of entries per AppendEntries message.
-        noop: A new leader appends a no-op, so logs grow even without clients.
+        noop: A new leader appends a no-op, so logs grow even without clients (default: yes,
+            unless the no-op would leave no room in the log for a request).
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind.
+        faults: Maximum number of faults of each kind. Any value replaces the default crash.
         liveness: Also check that, after GST, a leader commits its log and is not deposed.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
             spec. The spec is proved safe for any number of nodes.
@@ -112,6 +117,11 @@ def raft(
         >>> check(raft(nodes=2, terms=1, max_log=1)).verdict.name
         'HOLDS'
     """
+    faults = faults or default_faults(liveness=liveness, refinement=refinement)
+    if requests is None:
+        requests = 0 if liveness or refinement else 1
+    if noop is None:
+        noop = max_log > 1 or not requests
     require_counts("raft", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("raft", 1, terms=terms, batch=batch)
     require_counts("raft", 0, max_log=max_log, requests=requests)

@@ -10,6 +10,7 @@ from paxiom.impl.raft import Follower, Server, Stable, Timer
 from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.model_check.model.model import (
     Delivery,
+    Faults,
     Model,
     Network,
     after_gst,
@@ -86,7 +87,13 @@ def raft_partition(
     require_counts("raft-partition", 1, nodes // 2, partition_size=partition_size)
     require_counts("raft-partition", 0, nodes - partition_size, witnesses=witnesses)
     base_model = raft(
-        nodes=nodes, terms=terms, max_log=terms, requests=1, value_count=2, noop=False
+        nodes=nodes,
+        terms=terms,
+        max_log=terms,
+        requests=1,
+        value_count=2,
+        noop=False,
+        faults=Faults(),
     )
     leader_side, other_side = base_model.nodes[:partition_size], base_model.nodes[partition_size:]
     data_nodes, witness_nodes = (

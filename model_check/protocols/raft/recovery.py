@@ -6,7 +6,7 @@ from typing import Annotated
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
-from paxiom.impl.raft import Server
+from paxiom.impl.raft import Leader, Server, Timer
 from paxiom.impl.raft.core import Message
 from paxiom.impl.raft.membership import Membership
 from paxiom.model_check.model.model import (
@@ -51,8 +51,11 @@ class RecoveringRaft(Membership):
     # Events.
 
     def timers(self, state: Server) -> Iterable[Hashable]:
-        """A lost server has no timers."""
-        return () if state.id in self.lost else super().timers(state)
+        """A lost server has no timers, and a leader without followers sends no heartbeats."""
+        if state.id in self.lost:
+            return ()
+        is_alone = isinstance(state.role, Leader) and not state.role.peers
+        return [each for each in super().timers(state) if not is_alone or each != Timer.HEARTBEAT]
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """A lost server receives no messages."""
@@ -71,7 +74,7 @@ class RecoveringRaft(Membership):
 def raft_recovery(
     *,
     protocol: type[RecoveringRaft] = RecoveringRaft,
-    nodes: Annotated[int, Vary(3, 2, 4, 5)] = 3,
+    nodes: Annotated[int, Vary(3, 2, 4, 5)] = 4,
     lost: Annotated[int, Vary(2, 1, 3)] = 2,
     terms: OneToThree = 2,
     max_log: OneToThree = 2,

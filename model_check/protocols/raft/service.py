@@ -6,7 +6,7 @@ from typing import Any
 
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.service import Open, Replica, Replicated, Service, Sessions
-from paxiom.model_check.model.model import Model, Requests
+from paxiom.model_check.model.model import Faults, Model, Requests
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.raft.sessions import Preloaded
@@ -34,7 +34,7 @@ def replicated(
         operations: The operations that clients call concurrently.
         *properties: Further properties, which observe the state of the service.
         **bounds: Arguments of :func:`paxiom.protocols.raft`. By default the log holds one entry
-            per operation, and leaders append no no-op.
+            per operation, leaders append no no-op, and there are no faults.
 
     Returns:
         The model, to pass to :func:`paxiom.check`.
@@ -52,7 +52,7 @@ def replicated(
         >>> check(replicated(Counter(), [1, 2], nodes=2, terms=1)).verdict.name
         'HOLDS'
     """
-    base_model = raft(**{"max_log": len(operations), "noop": False, **bounds})
+    base_model = raft(**{"max_log": len(operations), "noop": False, "faults": Faults(), **bounds})
     calls = [(Client(f"c{number}"), each) for number, each in enumerate(operations, 1)]
     open_requests = [Request(Client("c"), 1, Open())] * len(calls)
     sessions = Preloaded(Sessions(service=service, lifetime=0), tuple(open_requests))

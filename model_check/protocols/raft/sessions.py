@@ -133,6 +133,7 @@ def raft_sessions(
         noop=noop,
         network=network,
         faults=faults,
+        requests=0,
     )
     if snapshots:
         base_model = extended(base_model, SnapshotRaft)

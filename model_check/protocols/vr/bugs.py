@@ -45,6 +45,7 @@ TWO_RECOVERIES = (
 
 bugs = Bugs(
     vr,
+    base={"faults": Faults()},
     omitted={
         "VR5": "The bug affects only liveness: if all replicas crash, none has a log to recover "
         "from."

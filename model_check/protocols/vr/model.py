@@ -15,7 +15,6 @@ from paxiom.impl.vr import (
 from paxiom.model_check.model.model import (
     Bound,
     Delivery,
-    Faults,
     Model,
     ModelError,
     Network,
@@ -28,9 +27,10 @@ from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.ranges import (
     AnyNetwork,
-    CrashFaults,
     NodeCount,
     OneOrTwo,
+    OptionalCrashFaults,
+    default_faults,
 )
 from paxiom.model_check.protocols.vr.refinement import VrMapping
 from paxiom.model_check.protocols.vr.refinement import refinement as refinement_of
@@ -49,7 +49,7 @@ def vr(
     operations: OneOrTwo = 1,
     requests: OneOrTwo = 1,
     network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
-    faults: CrashFaults = Faults(),
+    faults: OptionalCrashFaults = None,
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
@@ -57,6 +57,9 @@ def vr(
 
     Checks the safety of the replicated log. Any replica may receive a request, but only the primary
     accepts it. Source: Liskov and Cowling, Viewstamped Replication Revisited, 2012.
+
+    Unless faults are specified, one node may crash and restart. With ``liveness`` or
+    ``refinement``, the default is no faults.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
@@ -66,7 +69,7 @@ def vr(
         operations: Number of operations per client.
         requests: Maximum number of client requests per node.
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind.
+        faults: Maximum number of faults of each kind. Any value replaces the default crash.
         liveness: Also check that, after GST, a primary commits its log.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
             spec. The spec is proved safe for any number of nodes. The spec has no recovery, so
@@ -84,6 +87,7 @@ def vr(
         >>> check(vr(nodes=2, views=1)).verdict.name
         'HOLDS'
     """
+    faults = faults or default_faults(liveness=liveness, refinement=refinement)
     require_counts("vr", 1, MAX_LABELS, nodes=nodes, clients=clients, operations=operations)
     require_counts("vr", 1, views=views, requests=requests)
     names = node_ids(nodes)

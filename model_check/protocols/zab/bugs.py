@@ -39,6 +39,7 @@ SAFETY, COMPLETENESS = "election safety", "leader completeness"
 
 bugs = Bugs(
     zab,
+    base={"elections": 2, "faults": Faults()},
     violates="durability",
     omitted={
         "Z06": "ZOOKEEPER-4925 needs leaders that send a DIFF; here they send full histories.",

@@ -9,7 +9,6 @@ from paxiom.impl.zab import Leader, Retired, Server, Transaction, Trust, Zab
 from paxiom.model_check.model.model import (
     Bound,
     Delivery,
-    Faults,
     Model,
     Network,
     Requests,
@@ -20,9 +19,10 @@ from paxiom.model_check.model.model import (
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.ranges import (
-    CrashFaults,
     NodeCount,
     OneOrTwo,
+    OptionalCrashFaults,
+    default_faults,
 )
 from paxiom.model_check.protocols.zab.refinement import ZabMapping
 from paxiom.model_check.protocols.zab.refinement import refinement as refinement_of
@@ -59,11 +59,11 @@ def zab(
     nodes: NodeCount = 3,
     leaders: OneOrTwo = 2,
     epochs: Annotated[int, Vary(1, 2, 3)] = 2,
-    elections: Annotated[int, Vary(1, 2, 3)] = 2,
+    elections: Annotated[int, Vary(1, 2, 3)] = 1,
     requests: OneOrTwo = 1,
     value_count: int = 1,
     network: Network = Network(delivery=Delivery.FIFO),
-    faults: CrashFaults = Faults(),
+    faults: OptionalCrashFaults = None,
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:
@@ -71,6 +71,9 @@ def zab(
 
     Checks the safety of the replicated log, and primary order. Leader election is an oracle that
     may name a different leader to each node. Source: Junqueira, Reed and Serafini, Zab, DSN 2011.
+
+    Unless faults are specified, one node may crash and restart. With ``liveness`` or
+    ``refinement``, the default is no faults.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
@@ -81,7 +84,7 @@ def zab(
         requests: Maximum number of client requests per leader.
         value_count: Number of distinct values that clients propose.
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind.
+        faults: Maximum number of faults of each kind. Any value replaces the default crash.
         liveness: Also check that an epoch begins after GST, when the oracle always names the first
             node.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
@@ -99,6 +102,7 @@ def zab(
         >>> check(zab(nodes=2, leaders=1, epochs=1, elections=1)).verdict.name
         'HOLDS'
     """
+    faults = faults or default_faults(liveness=liveness, refinement=refinement)
     require_counts("zab", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("zab", 1, epochs=epochs, elections=elections, requests=requests)
     require_counts("zab", 1, nodes, leaders=leaders)

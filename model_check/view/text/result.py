@@ -50,7 +50,7 @@ PER_STATE_THRESHOLD = 10_000  # with fewer states, fixed costs dominate the memo
 
 def result_lines(result: ResultRecord, width: int, view: View = DEFAULT) -> list[Text]:
     """Render a result."""
-    lines = [*verdict_lines(result, width), Text()]
+    lines = [*verdict_lines(result, width), *_no_faults_note(result, width), Text()]
     properties = [Text("Properties", HEAD), *rows(_properties(result), width)]
     if result.sweep and not result.trace:
         return [*lines, *properties, Text(), *sweep_lines(result.sweep, width)]
@@ -115,6 +115,16 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
         yield from hang("  ", Text(plain(description), "italic"), width)
     for warning in result.warnings:
         yield from hang(Text("warning: ", "yellow"), plain(warning), width)
+
+
+def _no_faults_note(result: ResultRecord, width: int) -> Iterator[Text]:
+    """Point out that a distributed protocol holds in an environment in which nothing fails."""
+    model, network = result.model, result.model.network
+    loses_messages = (network.lossy and network.drops != 0) or network.partitioned or network.newest
+    has_faults = loses_messages or any(model.faults.values())
+    if result.verdict is Verdict.HOLDS and len(model.nodes) > 1 and not has_faults:
+        note = "no node failed and no message was lost; use --sweep to try faults"
+        yield from hang("note: ", note, width)
 
 
 def _claim(result: ResultRecord) -> str:

@@ -4,10 +4,10 @@ import pytest
 
 from paxiom.model_check.analyses.example_trace import example_trace
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.raft.partition import raft_partition
 from paxiom.model_check.traces.recording import behaviour_document
 from support.command import Run, refused
+from support.fault_free import raft
 
 
 def seen(model: Model) -> dict[str, int]:

@@ -19,13 +19,13 @@ from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import Fault, Faults, Model, Network
 from paxiom.model_check.model.options import options_of
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.targets.models import built_in
 from paxiom.model_check.targets.search import SearchOptions, empty_result
 from paxiom.model_check.traces.files import parse
 from paxiom.model_check.traces.format import Origin
 from support.agreement import no_violation
 from support.command import Run, refused
+from support.fault_free import paxos
 from support.traces import read
 from support.zoo_runs import zoo_run
 

@@ -260,7 +260,7 @@ def test_a_departure_has_the_step_that_is_taken_instead() -> None:
 
 def test_a_departure_is_described(paxiom: Run) -> None:
     Path("found").write_text(json.dumps(zoo_run("R07")))
-    ran = paxiom("trace", "replay", "found", "raft", "--crashes=1", "--terms=1")
+    ran = paxiom("trace", "replay", "found", "raft", "--crashes=1", "--terms=1", "--requests=0")
 
     assert ran.code == 2
     assert " ".join(ran.err.splitlines()[:2]) == (

@@ -63,7 +63,12 @@ def test_the_list_is_available_as_json(paxiom: Run) -> None:
         "crashes": 1,
         "network": "duplicating",
     }
-    assert found["P08"]["missed_at"] == {"ballots": 1, "requests": 2, "network": "duplicating"}
+    assert found["P08"]["missed_at"] == {
+        "ballots": 1,
+        "requests": 2,
+        "network": "duplicating",
+        "crashes": 0,
+    }
     assert found["P13"]["misconfiguration"] == {"phase1": 1}
     assert {each["number"] for each in document["omitted"]} == set(zoo.OMITTED)
 
@@ -94,7 +99,7 @@ def test_a_mutant_is_found_and_shown_step_by_step(paxiom: Run) -> None:
     assert ran.code == 0
     assert ran.out.startswith("P13  paxos: Quorums of the two phases need not intersect.\n")
     assert "violates agreement: No two nodes decide different values." in text
-    assert "found at --ballots 2 --phase1 1 missed at --ballots 1 --phase1 1" in text
+    assert "found at --ballots 2 --phase1 1 --crashes 0 missed at --ballots 1 --phase1 1" in text
     assert "source Whittaker et al. 2021" in text
     assert "Every quorum of phase1 must intersect every quorum of phase2" in text
     assert "learners are told" not in text  # of another field
@@ -108,7 +113,7 @@ def test_a_mutant_is_found_and_shown_step_by_step(paxiom: Run) -> None:
 @pytest.mark.thorough
 def test_the_trace_is_the_one_that_check_prints(paxiom: Run) -> None:
     shown = paxiom("bugs", "P13").out
-    checked = paxiom("check", "paxos", "--phase1", "1", "--ballots", "2").out
+    checked = paxiom("check", "paxos", "--phase1", "1", "--ballots", "2", "--crashes=0").out
 
     trace, _, rule = shown[shown.index("Shortest") :].partition(
         "\nWith the rule in place, at step "
@@ -122,7 +127,7 @@ def test_the_trace_is_the_one_that_check_prints(paxiom: Run) -> None:
 @pytest.mark.thorough
 def test_the_point_of_no_return_is_shown(paxiom: Run) -> None:
     """Always for a mutant; for check, only with --point-of-no-return."""
-    words = ("check", "paxos", "--phase1", "1", "--ballots", "2")
+    words = ("check", "paxos", "--phase1", "1", "--ballots", "2", "--crashes=0")
     late = "Point of no return: step 12. From there every reachable state can still lead to the"
 
     assert late in one_line(paxiom("bugs", "P13").out)

@@ -11,6 +11,7 @@ from threading import Thread
 import pytest
 
 from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.targets import models as load
 from paxiom.model_check.targets import search as run
@@ -153,7 +154,7 @@ def test_with_json_nothing_else_is_printed_to_standard_output(paxiom: Run) -> No
 
 @pytest.mark.thorough
 def test_json_has_the_counts_of_the_search(paxiom: Run) -> None:
-    expected = explore(paxos(nodes=2, ballots=2))
+    expected = explore(paxos(nodes=2, ballots=2, faults=Faults()))
     result = json.loads(paxiom("check", *SMALL, "--json").out)
 
     assert result["states"] == expected.states
@@ -337,7 +338,9 @@ def test_help_does_not_wait_for_numba(tmp_path: Path) -> None:
 def test_engine_and_reference_explorer_agree(paxiom: Run) -> None:
     results = []
     for explorer in (["--reference"], ["--no-reduction", "--no-symmetry", "--workers=1"]):
-        result = json.loads(paxiom("check", "paxos", "--nodes=2", *explorer, "--json").out)
+        result = json.loads(
+            paxiom("check", "paxos", "--nodes=2", "--crashes=0", *explorer, "--json").out
+        )
         results.append(
             {key: result[key] for key in ("verdict", "states", "transitions", "depth", "actions")}
         )
@@ -347,9 +350,10 @@ def test_engine_and_reference_explorer_agree(paxiom: Run) -> None:
 
 @pytest.mark.thorough
 def test_a_search_is_saved_and_resumed(paxiom: Run) -> None:
-    whole = json.loads(paxiom("check", "paxos", "--no-reduction", "--json").out)
-    first = paxiom("check", "paxos", "--no-reduction", "--max-states=20k", "--checkpoint", "saved")
-    rest = paxiom("check", "paxos", "--resume", "saved", "--json")
+    command = ("check", "paxos", "--crashes=0")
+    whole = json.loads(paxiom(*command, "--no-reduction", "--json").out)
+    first = paxiom(*command, "--no-reduction", "--max-states=20k", "--checkpoint", "saved")
+    rest = paxiom(*command, "--resume", "saved", "--json")
 
     assert first.code == 3
     assert "--resume saved" in first.err

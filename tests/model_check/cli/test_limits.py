@@ -14,7 +14,7 @@ from paxiom.spec.abstract import SPECS
 from support.command import Run, refused
 
 HUGE = "99999999999999999999"
-SMALL = ("paxos", "--nodes", "2", "--ballots", "2")
+SMALL = ("paxos", "--nodes", "2", "--ballots", "2", "--crashes", "0")
 OF_QUORUMS = ("--phase1", "--phase2", "--read-quorum", "--write-quorum")
 OF_GRIDS = ("--grid-rows",)
 

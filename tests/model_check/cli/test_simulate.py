@@ -30,7 +30,7 @@ sound = paxos(ballots=3, faults=Faults(crashes=1))
 
 
 def options(*, nodes: int = 2):
-    return paxos(nodes=nodes, ballots=1)
+    return paxos(nodes=nodes, ballots=1, faults=Faults())
 """
 
 

@@ -18,7 +18,7 @@ from paxiom.spec.logic.system import System
 from support.command import CommandResult, Run, refused
 from support.junit_schema import read
 
-SMALL = ("--nodes", "2", "--ballots", "1", "--no-cross-check")
+SMALL = ("--nodes", "2", "--ballots", "1", "--crashes", "0", "--no-cross-check")
 
 # A user's models: mutants of Paxos, and a refinement of a spec that lacks a guard.
 OWN = '''
@@ -174,7 +174,7 @@ def test_the_chain_of_multi_paxos_ends_in_a_replicated_log(paxiom: Run) -> None:
 @pytest.mark.parametrize(
     ("model", "protocol"),
     [
-        (["vr"], "ViewstampedReplication"),
+        (["vr", "--crashes=0"], "ViewstampedReplication"),
         (["zab", "--leaders", "1", "--elections", "1", "--crashes", "1"], "Zab"),
     ],
     ids=["vr", "zab"],
@@ -203,7 +203,7 @@ def test_the_chain_of_pbft_holds(paxiom: Run) -> None:
 
 @pytest.mark.slow  # its spec has six times the obligations
 def test_the_chain_of_raft_holds(paxiom: Run) -> None:
-    ran = paxiom("verify", "raft", "--terms", "2", "--max-log", "1")
+    ran = paxiom("verify", "raft", "--terms", "2", "--max-log", "1", "--requests=0", "--crashes=0")
     out = one_line(ran)
 
     assert ran.code == 0
@@ -253,7 +253,7 @@ def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
 @pytest.mark.thorough
 def test_disjoint_quorums_break_link_1(paxiom: Run) -> None:
     """The model is no instance of the spec, nor of the theorem."""
-    ran = paxiom("verify", "paxos", "--phase1", "1", "--no-cross-check", "--json")
+    ran = paxiom("verify", "paxos", "--phase1", "1", "--crashes=0", "--no-cross-check", "--json")
     broken = json.loads(ran.out)["links"][0]["failure"]
 
     assert ran.code == 1

@@ -7,7 +7,8 @@ import pytest
 
 import paxiom.protocols
 from paxiom import UserError, Verdict, check, simulate
-from paxiom.protocols import paxos, raft_elections
+from paxiom.protocols import raft_elections
+from support.fault_free import paxos
 from support.raises import raises
 
 

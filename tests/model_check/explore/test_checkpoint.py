@@ -23,11 +23,10 @@ from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.result import MANIFEST, Verdict
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
-from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.property import Kind, Property, Subject, always, reachable, step
 from support.agreement import summary
 from support.command import COMMAND
+from support.fault_free import paxos, raft
 
 KILLED = """
 import os, signal, sys
@@ -49,7 +48,7 @@ sys.addaudithook(kill)
 explore(paxos(ballots=2, value_count=1), checkpoint=Path(sys.argv[1]), checkpoint_seconds=0)
 """
 
-KILLABLE = "paxos --ballots 3 --values 1 --no-reduction --no-symmetry --json"
+KILLABLE = "paxos --ballots 3 --values 1 --crashes 0 --no-reduction --no-symmetry --json"
 
 # Timers, receivers and messages all come in the iteration order of a set.
 SETS = """

@@ -23,7 +23,9 @@ class Forgetful(Paxos):
         return proposer.value
 
 
-model = paxos(protocol=Forgetful, nodes=2, ballots=2, network=Network(lossy=True, drops=1))
+model = paxos(
+    protocol=Forgetful, nodes=2, ballots=2, network=Network(lossy=True, drops=1), faults=Faults()
+)
 faulty = paxos(nodes=2, ballots=2, faults=Faults(crashes=1))
 
 
@@ -34,7 +36,7 @@ def all_decide(seen):
 
 
 endless = replace(
-    paxos(nodes=2, ballots=2),
+    paxos(nodes=2, ballots=2, faults=Faults()),
     properties=(all_decide,),
     observe=lambda server: server.decided is not None,
 )

@@ -16,10 +16,10 @@ from paxiom.impl.raft import Peer, Raft, Server
 from paxiom.model_check.analyses.record import warnings
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Bound, Delivery, Model, Network, Requests
-from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.property import Subject, always
 from support.command import Run, write
 from support.explorers import Explore, both_explorers
+from support.fault_free import raft
 
 ONE, TWO = node_ids(2)
 

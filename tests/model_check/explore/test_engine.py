@@ -14,8 +14,8 @@ from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Delivery, Faults, Network
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
-from paxiom.model_check.protocols.paxos.model import paxos
 from support.agreement import exhausted, summary
+from support.fault_free import paxos
 from support.faults import NONE_OR_ONE
 from support.two_phase import two_phase
 

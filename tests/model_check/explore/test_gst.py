@@ -21,12 +21,8 @@ from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Delivery, Model, Network
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.pbft.model import pbft
-from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.protocols.vr.model import vr
-from paxiom.model_check.protocols.zab.model import zab
+from support.fault_free import multi_paxos, paxos, raft, vr, zab
 from support.mutants import assert_caught, assert_holds
 
 Make = Callable[..., Model]

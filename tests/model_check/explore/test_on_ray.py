@@ -14,9 +14,8 @@ from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.model.model import UserError
-from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.protocols.raft.model import raft
 from support.command import refused, spawn
+from support.fault_free import paxos, raft
 from support.partitions import comparable
 from support.tools import missing
 

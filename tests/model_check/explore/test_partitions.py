@@ -12,8 +12,7 @@ from paxiom.model_check.explore.engine import checkpoint, explore, store
 from paxiom.model_check.explore.engine.memory import map_file
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.protocols.raft.model import raft
+from support.fault_free import paxos, raft
 from support.partitions import comparable, explore_partitioned
 
 

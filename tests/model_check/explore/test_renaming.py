@@ -18,10 +18,10 @@ from paxiom.impl.protocol import Send
 from paxiom.model_check.explore.renaming import Renaming, key
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Emitted, ModelError, Received, Status
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.budgets import Budgets, Loss
 from paxiom.model_check.semantics.environment import Deliver, Envelope, LocalState
 from paxiom.spec.properties.consensus import ConsensusHistory, Decision
+from support.fault_free import paxos
 from support.gossip import Announce, GossipState, SendTo, gossip
 from support.symmetric import renaming, renamings
 

@@ -15,8 +15,8 @@ from paxiom.model_check.model.model import (
 )
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
-from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.property import Subject, always_eventually
+from support.fault_free import raft
 
 
 def cycle_of(result: Result) -> list[str]:

@@ -21,10 +21,10 @@ from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import Bound, Delivery, Faults, Model, Network
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes, bugs
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.spec.property import Subject, always, step
 from support import mutants
 from support.agreement import no_violation
+from support.fault_free import paxos
 from support.random.protocols import random_models
 from support.two_phase import two_phase
 from support.walks import assert_uniform, is_counterexample, possible, walked

@@ -13,7 +13,6 @@ from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.symmetry import Symmetry, permute_by_node, rename_state, walk_orbit
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network, Status
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import Envelope, LocalState
 from paxiom.model_check.semantics.global_state import (
@@ -25,6 +24,7 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.spec.properties.consensus import ConsensusHistory
 from paxiom.spec.property import Subject, always
 from support.agreement import no_violation
+from support.fault_free import paxos
 from support.gossip import Announce, Gossip, GossipState, SendTo, gossip
 from support.symmetric import (
     canonical_orbit_count,

@@ -15,9 +15,9 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.learn.comparison.fault_tolerance import ToleranceRecord, check_tolerance
 from paxiom.model_check.learn.comparison.protocols import PROTOCOLS, ComparedProtocol
 from paxiom.model_check.model.model import Faults, Model
-from paxiom.model_check.protocols.vr.model import vr
 from paxiom.model_check.targets.search import SearchOptions
 from support.command import Run
+from support.fault_free import vr
 
 pytestmark = pytest.mark.thorough
 

@@ -1,4 +1,4 @@
-"""Built-in models with two nodes: they hold, and both explorers count the same states."""
+"""The built-in models: their defaults, and their numbers of states with two nodes."""
 
 from typing import Any
 
@@ -10,18 +10,19 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Faults, Network
 from paxiom.model_check.targets import models as load
 from support.agreement import summary
+from support.command import Run
 
 # States and transitions. A changed count means that the protocol has changed. New protocols pin
 # their counts in their own tests.
 COUNTS: dict[str, tuple[dict[str, Any], int, int]] = {
-    "multi-paxos": ({}, 1_824, 11_350),
+    "multi-paxos": ({"window": 2, "faults": Faults()}, 1_824, 11_350),
     "multi-paxos-lease": ({"network": Network(capacity=1)}, 2_443, 5_913),
     "multi-paxos-witness": ({}, 96, 291),
-    "paxos": ({"ballots": 2}, 1_225, 2_772),
-    "raft": ({"terms": 2, "max_log": 1}, 266, 1_052),
+    "paxos": ({"ballots": 2, "faults": Faults()}, 1_225, 2_772),
+    "raft": ({"terms": 2, "max_log": 1, "requests": 0, "faults": Faults()}, 266, 1_052),
     "register": ({}, 1_937, 5_164),
-    "vr": ({}, 448, 1_278),
-    "zab": ({}, 1_217, 2_068),
+    "vr": ({"faults": Faults()}, 448, 1_278),
+    "zab": ({"elections": 2, "faults": Faults()}, 1_217, 2_068),
     "zyzzyva": ({"faults": Faults()}, 145, 200),
 }
 
@@ -36,3 +37,47 @@ def test_a_model_has_as_many_states_as_recorded(name: str) -> None:
     assert (result.states, result.transitions) == (states, transitions)
     assert all(result.examples.values())
     assert summary(result) == summary(reference.explore(model))
+
+
+CORE = ("paxos", "multi-paxos", "raft", "zab", "vr")
+
+
+@pytest.mark.parametrize("name", CORE)
+def test_a_core_model_has_a_crash_and_a_request_by_default(name: str) -> None:
+    model = load.find(name).model([])
+
+    assert len(model.nodes) == 3
+    assert model.faults == Faults(crashes=1)
+    assert model.requests is not None
+
+
+@pytest.mark.parametrize("name", CORE)
+@pytest.mark.parametrize(
+    ("option", "faults"),
+    [
+        ("--crashes=0", Faults()),
+        ("--disk-losses=1", Faults(disk_losses=1)),
+        ("--liveness", Faults()),
+        ("--refinement", Faults()),
+    ],
+)
+def test_an_option_removes_the_default_crash(name: str, option: str, faults: Faults) -> None:
+    assert load.find(name).model([option]).faults == faults
+
+
+# These models exist to show a violation.
+VIOLATED = ()
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(name, marks=() if name == "raft-recovery" else pytest.mark.slow)
+        for name in load.built_in()
+    ],
+)
+def test_a_model_passes_strict_at_its_defaults(paxiom: Run, name: str) -> None:
+    ran = paxiom("check", name, "--strict")
+
+    assert "warning:" not in ran.out
+    assert (ran.code, ran.out.split()[0]) == ((1, "VIOLATED") if name in VIOLATED else (0, "HOLDS"))

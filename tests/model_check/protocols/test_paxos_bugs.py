@@ -11,8 +11,8 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.paxos.bugs import DUPLICATING, bugs
-from paxiom.model_check.protocols.paxos.model import paxos
 from support.agreement import no_violation
+from support.fault_free import paxos
 
 
 def test_each_mutant_names_the_rule_and_what_goes_wrong() -> None:

@@ -6,8 +6,8 @@ import pytest
 
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.model import Delivery, Model, ModelError, Network
-from paxiom.model_check.protocols.paxos.model import paxos
 from support.agreement import no_violation
+from support.fault_free import paxos
 
 # Any sent message may arrive at any time, or never. This has fewer states than delivery once.
 ANY = Network(delivery=Delivery.DUPLICATING)

@@ -14,8 +14,8 @@ from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.model import Delivery, Faults, Model, ModelError, Network
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.paxos.bugs import bugs
-from paxiom.model_check.protocols.paxos.model import paxos
 from support.agreement import no_violation
+from support.fault_free import paxos
 from support.traces import explanation_of
 
 ZOO = {bug.number: bug for bug in bugs.listed}

@@ -9,9 +9,9 @@ from runpy import run_path
 import pytest
 
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.protocols.paxos.model import paxos
 from support.command import ENDLESS, spawn
 from support.counter import COUNTER
+from support.fault_free import paxos
 from support.junit_schema import properties
 
 pytestmark = pytest.mark.thorough

@@ -15,11 +15,11 @@ from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.analyses.record import ModelCheckWarning
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.testing.saved_run import check_saved_run, require_holds
 from paxiom.model_check.view.export.pytest_file import to_pytest
 from support.command import Run, refused
 from support.counting import Count, Counter, counting, silence, violation_of
+from support.fault_free import paxos
 from support.traces import read
 from support.zoo_runs import EACH_BUG, zoo_run
 

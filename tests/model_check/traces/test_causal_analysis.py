@@ -12,7 +12,6 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Delivery, Model, Network
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.global_state import initial_state
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.causal_analysis import CausalAnalysis, analyse_trace
@@ -21,6 +20,7 @@ from paxiom.model_check.traces.format import InFlightRecord, StepRecord, TraceDo
 from paxiom.model_check.traces.recording import behaviour_document, trace_document
 from support import counting
 from support.causal_cone import replay_causal_cone
+from support.fault_free import paxos
 from support.random.protocols import random_models
 from support.runs import runs
 from support.traces import as_json, read

@@ -11,7 +11,6 @@ from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Faults
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.traces.files import dumps, load
 from paxiom.spec.property import Subject, always
 from support.counting import (
@@ -26,6 +25,7 @@ from support.counting import (
     twice,
     violation_of,
 )
+from support.fault_free import paxos
 
 
 @pytest.fixture(scope="module")

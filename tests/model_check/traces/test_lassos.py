@@ -19,7 +19,6 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Delivery, Model, Network
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.model_check.testing.saved_run import require_holds
 from paxiom.model_check.traces.files import parse
@@ -28,6 +27,7 @@ from paxiom.model_check.traces.messages import messages_of
 from paxiom.model_check.view.export.itf import to_itf
 from support.checkout import SOURCE
 from support.command import Run, write
+from support.fault_free import paxos
 from support.lassos import FOR_EVER
 from support.traces import as_json, read
 

@@ -11,11 +11,11 @@ from msgspec.structs import replace
 
 from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.view.reports.baseline import compare
 from paxiom.model_check.view.reports.suites import CaseOutcome
 from support.command import Run, refused
 from support.counter import COUNTER
+from support.fault_free import paxos
 from support.junit_schema import read
 
 pytestmark = pytest.mark.thorough

@@ -15,12 +15,12 @@ from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.model import Faults, Model, Network
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.semantics.global_state import initial_state, successors
 from paxiom.model_check.view.explorer.find import GoalError, find
 from paxiom.model_check.view.explorer.server import Server
 from paxiom.model_check.view.explorer.session import PATH_MAX, PathError, Session
 from support.command import COMMAND, Run, refused
+from support.fault_free import raft
 from support.raises import raises
 from support.traces import read
 

@@ -11,14 +11,14 @@ from markdown_it import MarkdownIt
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.model.source import SourceLocation
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.view.reports.github import MESSAGE_MAX, annotations, summary
 from paxiom.model_check.view.reports.suites import Case, CaseOutcome, Suite, suite_of
 from support.command import Run, refused
+from support.fault_free import paxos
 
 pytestmark = pytest.mark.thorough
 
-SMALL = ("paxos", "--nodes", "2", "--ballots", "1", "--reference")
+SMALL = ("paxos", "--nodes", "2", "--ballots", "1", "--crashes", "0", "--reference")
 COMMAND = re.compile(r"::(error|warning|notice) ([^:]*)::(.*)")
 
 STUBBORN = """
@@ -86,7 +86,7 @@ def test_the_counts_of_a_model_that_holds_are_a_notice(paxiom: Run, on_github: P
 
     assert ran.code == 0
     assert kind == "notice"
-    assert pairs == {"title": "paxos --nodes 2 --ballots 1: HOLDS"}
+    assert pairs == {"title": "paxos --nodes 2 --ballots 1 --crashes 0: HOLDS"}
     assert message.startswith(
         f"{expected.states:,} distinct states, depth {expected.depth}, "
         f"{expected.transitions:,} transitions"

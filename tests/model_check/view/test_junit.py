@@ -12,7 +12,6 @@ from paxiom.model_check.analyses.chain.records import ProofVerdict, QuorumProofs
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.model.json_values import Json
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.view.reports.junit import junit
 from paxiom.model_check.view.reports.suites import (
     CaseOutcome,
@@ -23,11 +22,12 @@ from paxiom.model_check.view.reports.suites import (
 from paxiom.spec.properties.consensus import agreement
 from support.checkout import SOURCE
 from support.command import Run, refused
+from support.fault_free import paxos
 from support.junit_schema import read
 
 pytestmark = pytest.mark.thorough
 
-SMALL = ("paxos", "--nodes", "2", "--ballots", "1", "--reference")
+SMALL = ("paxos", "--nodes", "2", "--ballots", "1", "--crashes", "0", "--reference")
 EXAMPLE = SOURCE / "examples" / "two_phase_commit.py"
 HOSTILE = "a<b>&\"'\x00\x1b[31m\ud800\ufffe]]>\N{RIGHT-TO-LEFT OVERRIDE}é"
 SHOWN = "a<b>&\"'\\x00\\x1b[31m\\ud800\\ufffe]]>\\u202eé"
@@ -45,7 +45,7 @@ def test_a_model_that_holds_is_a_suite_that_passes(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert ran.out.startswith("HOLDS")
-    assert suite.get("name") == "paxos --nodes 2 --ballots 1"
+    assert suite.get("name") == "paxos --nodes 2 --ballots 1 --crashes 0"
     assert [case.get("name") for case in suite.iter("testcase")] == [
         "agreement",
         "validity",

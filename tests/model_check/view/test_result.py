@@ -11,10 +11,11 @@ from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Faults, Model, Network
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.view.text.layout import count, duration, hang, rate, size
 from paxiom.model_check.view.text.progress import progress
 from paxiom.model_check.view.text.result import result_lines
+from support.command import Run
+from support.fault_free import paxos
 
 EVERY_STEP = dict.fromkeys(
     ["request", "receive Prepare", "receive Promise", "receive Accept", "receive Accepted"], 5
@@ -279,3 +280,22 @@ def test_quiet_suppresses_progress(capsys: pytest.CaptureFixture[str]) -> None:
         watch(SearchProgress("exploring"))
 
     assert capsys.readouterr() == ("", "")
+
+
+@pytest.mark.parametrize(
+    ("command", "has_note"),
+    [
+        ("paxos --nodes 2 --ballots 1 --crashes 0", True),
+        ("paxos --nodes 2 --ballots 1 --values 1 --crashes 1", False),
+        ("paxos --nodes 2 --ballots 1 --crashes 0 --lossy", False),
+        ("paxos --nodes 1 --ballots 1 --crashes 0", False),
+        ("spec:consensus", False),
+    ],
+)
+def test_holds_without_faults_says_so(paxiom: Run, command: str, *, has_note: bool) -> None:
+    """The note is not a warning, so --strict accepts it."""
+    ran = paxiom("check", *command.split(), "--reference", "--strict")
+    below_verdict = ran.out.splitlines()[1]
+
+    assert ran.code == 0
+    assert ("no node failed" in below_verdict and "--sweep" in below_verdict) is has_note

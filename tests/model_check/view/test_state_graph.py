@@ -16,11 +16,10 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.model import Faults, Model, Network, UserError
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.view.export.state_graph import state_graph, to_dot, to_graphml
 from paxiom.spec.property import Subject, always
 from support.command import Run, refused
+from support.fault_free import paxos, raft
 from support.tools import tool
 
 pytestmark = pytest.mark.thorough

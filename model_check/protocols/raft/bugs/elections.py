@@ -40,6 +40,7 @@ TWO_LEADERS_NOTE = (
 
 bugs = Bugs(
     raft,
+    base={"max_log": 2, "requests": 0, "faults": Faults()},
     violates="election safety",
     omitted={
         "R06": "A voter compares logs by leader ID before it compares them by index. Here a term "

@@ -26,7 +26,7 @@ from paxiom.impl.raft import (
     term_at,
 )
 from paxiom.impl.raft.core import with_log
-from paxiom.model_check.model.model import Delivery, Network
+from paxiom.model_check.model.model import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.bugs.elections import CRASH, NO_FAULT, ONE_AT_A_TIME
 from paxiom.model_check.protocols.raft.model import raft
@@ -46,6 +46,7 @@ ONLY_VIOLATION = "No other property is violated within these bounds."
 
 bugs = Bugs(
     raft,
+    base={"max_log": 2, "requests": 0, "faults": Faults()},
     omitted={
         "R28": "A leader fails to step down. Without leases, that affects only liveness.",
         "R30": "The report combines two bugs. One is R29; the other needs reads and a persisted "

@@ -19,7 +19,7 @@ bugs = Bugs(
     "F01",
     violates="state machine safety",
     length=7,
-    found_at={"lost": 0, "terms": 2, "max_log": 2},
+    found_at={"nodes": 3, "lost": 0, "terms": 2, "max_log": 2},
     missed_at={"lost": 1},
     source="etcd-io/etcd#14009; etcd-io/etcd#2331",
     note="One server forms a new cluster while the other two continue in the old one, so their "

@@ -135,6 +135,7 @@ def raft_membership(
         network=network,
         faults=faults,
         liveness=liveness,
+        requests=0,
     )
     voters, spares = base_model.nodes[:nodes], base_model.nodes[nodes:]
     commands = changes(voters, spares, add, remove)

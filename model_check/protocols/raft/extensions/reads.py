@@ -116,6 +116,7 @@ def raft_reads(
         network=network,
         faults=faults,
         liveness=liveness,
+        requests=0,
     )
     commands = (
         *(Request(WRITER, 1, Write(each)) for each in values(1)),

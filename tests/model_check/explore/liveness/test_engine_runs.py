@@ -15,9 +15,9 @@ from paxiom.model_check.explore.liveness.graph import Graph, GraphResult
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.spec.property import Subject, always_eventually, stays_reachable
 from support.agreement import exhausted, summary
+from support.fault_free import paxos
 from support.liveness import CASES, graph_of, is_fair_violation, random_graph
 from support.random.protocols import models_with_cycles
 from support.state_graphs import labels_of, state_graph_of

@@ -8,8 +8,8 @@ from paxiom.impl.multi_paxos import Acceptor, Candidate, MultiPaxos, Promise, Vo
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.model import Faults
-from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
 from support.agreement import no_violation
+from support.fault_free import multi_paxos
 from support.traces import explanation_of
 
 REFINES = "refines FlexibleMultiPaxos"

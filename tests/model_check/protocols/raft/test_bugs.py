@@ -5,6 +5,7 @@ import pytest
 from paxiom.impl.raft import Raft
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.elections import WinsWithHalfTheVotes
 from paxiom.model_check.protocols.raft.model import raft
@@ -49,7 +50,15 @@ def test_a_mutant_removes_exactly_one_rule(bug: Bug) -> None:
 def test_half_of_an_even_cluster_elects_two_leaders(nodes: int, length: int) -> None:
     """With four nodes, two candidates each get one vote. With two, each elects itself."""
     result = explore(
-        raft(protocol=WinsWithHalfTheVotes, nodes=nodes, terms=1, max_log=0, noop=False)
+        raft(
+            protocol=WinsWithHalfTheVotes,
+            nodes=nodes,
+            terms=1,
+            max_log=0,
+            noop=False,
+            requests=0,
+            faults=Faults(),
+        )
     )
 
     assert result.violation is not None
@@ -58,4 +67,8 @@ def test_half_of_an_even_cluster_elects_two_leaders(nodes: int, length: int) -> 
 
 @pytest.mark.thorough
 def test_half_of_an_odd_cluster_rounded_up_is_a_majority() -> None:
-    assert no_violation(explore(raft(protocol=WinsWithHalfTheVotes, terms=2, max_log=1)))
+    assert no_violation(
+        explore(
+            raft(protocol=WinsWithHalfTheVotes, terms=2, max_log=1, requests=0, faults=Faults())
+        )
+    )

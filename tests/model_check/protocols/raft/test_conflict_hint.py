@@ -12,8 +12,8 @@ from paxiom.impl.raft import AppendEntries, Raft, Server
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.raft.bugs.elections import ONE_AT_A_TIME
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
-from paxiom.model_check.protocols.raft.model import raft
 from support.agreement import both_hold
+from support.fault_free import raft
 from support.mutants import assert_holds
 
 TWO_ENTRIES: dict[str, Any] = {"max_log": 2, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}

@@ -10,8 +10,8 @@ from paxiom.model_check.model.model import Faults, Model
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.elections import bugs as elections
 from paxiom.model_check.protocols.raft.bugs.logs import bugs as logs
-from paxiom.model_check.protocols.raft.model import raft
 from support.agreement import no_violation
+from support.fault_free import raft
 from support.traces import explanation_of
 
 ZOO = {bug.number: bug for bug in (*elections.listed, *logs.listed)}

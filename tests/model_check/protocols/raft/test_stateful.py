@@ -8,11 +8,11 @@ import pytest
 from paxiom.impl.raft import Raft
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
 from paxiom.model_check.protocols.raft.bugs.elections import VotesForAnyLog
-from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.testing.schedule import Move
 from paxiom.model_check.testing.stateful import Violated, run
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Subject, reachable
+from support.fault_free import raft
 
 ELECT, COMMIT, CONFLICT = "some leader", "some commit", "logs conflict"
 TROUBLE = ("crash", Move.DROP, Move.DUPLICATE, Move.PARTITION, Move.RECOVER)

@@ -13,8 +13,8 @@ from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.model import Faults, Model, ModelError
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.vr.bugs import bugs
-from paxiom.model_check.protocols.vr.model import vr
 from support.agreement import no_violation
+from support.fault_free import vr
 from support.traces import explanation_of
 
 ZOO = {bug.number: bug for bug in bugs.listed}

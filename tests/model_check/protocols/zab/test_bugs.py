@@ -6,8 +6,8 @@ from paxiom.impl.zab import Server, Zab
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.zab.bugs import ONE_ELECTION, FollowsAnyLeader, bugs
-from paxiom.model_check.protocols.zab.model import zab
 from support.agreement import no_violation
+from support.fault_free import zab
 
 
 class AcceptsFromThePast(Zab):

@@ -9,10 +9,10 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.model import Faults, Model, ModelError
 from paxiom.model_check.protocols.zab.bugs import DeliversUncommitted
-from paxiom.model_check.protocols.zab.model import zab
 from paxiom.model_check.testing.schedule import Move
 from paxiom.model_check.testing.stateful import Violated, run
 from support.agreement import both_hold, exhausted, holds, summary
+from support.fault_free import zab
 from support.faults import NONE_OR_ONE
 
 

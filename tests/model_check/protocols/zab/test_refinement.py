@@ -9,9 +9,9 @@ from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.zab.bugs import bugs
-from paxiom.model_check.protocols.zab.model import zab
 from paxiom.model_check.protocols.zoo import bug
 from support.agreement import no_violation
+from support.fault_free import zab
 from support.traces import explanation_of
 
 CRASH = Faults(crashes=1)

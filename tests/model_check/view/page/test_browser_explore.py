@@ -10,11 +10,11 @@ import pytest
 
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.pbft.model import pbft
-from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.traces.files import parse
 from paxiom.model_check.view.explorer.server import Server
 from paxiom.model_check.view.explorer.session import Session
 from support.browser import Reader
+from support.fault_free import raft
 from support.raises import raises
 
 if TYPE_CHECKING:

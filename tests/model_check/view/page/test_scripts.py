@@ -15,14 +15,13 @@ import pytest
 
 from paxiom.model_check.model.json_values import short
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
-from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.semantics.global_state import Transition, initial_state, successors
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.model_check.view import page
 from paxiom.model_check.view.page.page import TitledTrace
+from support.fault_free import paxos, raft
 from support.tools import missing
 from support.traces import read
 from support.zoo_runs import SAMPLE_THEN_ALL, zoo_run

@@ -1,0 +1,11 @@
+"""The core models without their default crash, at the bounds for which the tests pin counts."""
+
+from functools import partial
+
+from paxiom import Faults, protocols
+
+paxos = partial(protocols.paxos, faults=Faults())
+multi_paxos = partial(protocols.multi_paxos, window=2, faults=Faults())
+raft = partial(protocols.raft, max_log=2, requests=0, noop=True, faults=Faults())
+vr = partial(protocols.vr, faults=Faults())
+zab = partial(protocols.zab, elections=2, faults=Faults())
