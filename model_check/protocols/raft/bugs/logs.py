@@ -35,7 +35,7 @@ Effects = tuple[Effect, ...]
 IN_ORDER = Network(delivery=Delivery.FIFO, capacity=2)
 ONE_ENTRY = {"nodes": 2, "terms": 1, "max_log": 1}
 ONE_COMMAND = {**ONE_ENTRY, "noop": False, "requests": 1}
-RESTART = {**ONE_ENTRY, "requests": 1, "faults": CRASH}
+RESTART = {**ONE_ENTRY, "requests": 1, "noop": True, "faults": CRASH}
 FIGURE_8 = {"nodes": 3, "max_log": 2, "batch": 1, "network": ONE_AT_A_TIME}
 OLD_LOGS = {**ONE_COMMAND, "nodes": 3, "terms": 2, "network": ONE_AT_A_TIME}
 STALE_TAIL = {"nodes": 3, "terms": 2, "max_log": 1, "network": ONE_AT_A_TIME}
