@@ -199,11 +199,12 @@ def warnings(model: Model, result: Result) -> list[str]:
         for name in model.expected_actions
         if name not in kinds
     ]
-    messages += [
-        f"{action.split(', ')[0]} was always interrupted by a fault"
-        for action in sorted(result.actions)
-        if ", " in action and action.split(", ")[0] not in result.actions
-    ]
+    if not result.pruned:  # otherwise, a bound may have pruned the uninterrupted step
+        messages += [
+            f"{action.split(', ')[0]} was always interrupted by a fault"
+            for action in sorted(result.actions)
+            if ", " in action and action.split(", ")[0] not in result.actions
+        ]
     messages += _vacuity_warnings(result)
     messages += result.warnings
     if not (result.transitions or messages):

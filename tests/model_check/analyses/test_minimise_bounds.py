@@ -40,7 +40,7 @@ from paxiom.model_check.protocols.raft.model import raft
 def model(nodes: int = 4, terms: int = 3, max_log: int = 2, requests: int = 1,
           network: Network = Network(lossy=True), faults: Faults = Faults(crashes=2)):
     return raft(protocol=zoo.bug("R05").protocol, nodes=nodes, terms=terms, max_log=max_log,
-                requests=requests, network=network, faults=faults)
+                requests=requests, noop=True, network=network, faults=faults)
 
 fixed = zoo.bug("R05").mutant_model()
 """

@@ -66,7 +66,7 @@ def test_an_option_removes_the_default_crash(name: str, option: str, faults: Fau
 
 
 # These models exist to show a violation.
-VIOLATED = ()
+VIOLATED = ("paxos-dueling", "raft-elections")
 
 
 @pytest.mark.parametrize(

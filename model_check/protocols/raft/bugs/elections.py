@@ -77,7 +77,7 @@ class ComparesLengthsOnly(Raft):
     "R04",
     violates="leader completeness",
     length=15,
-    found_at={"nodes": 3, "terms": 2, "max_log": 2, "requests": 1, "network": ONE_AT_A_TIME},
+    found_at={"nodes": 3, "terms": 2, "requests": 1, "noop": True, "network": ONE_AT_A_TIME},
     missed_at={"max_log": 1},
     source="a classic error, the opposite of R03",
     note="A client request adds a second entry in the same term. The trace has ten steps plus "

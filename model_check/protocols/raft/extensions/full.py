@@ -151,7 +151,11 @@ def raft_full(
             spec.uses_latest_configuration,
         ),
         bounds=tuple(map(of_server, base_model.bounds)),
-        expected_actions=(f"fire {SNAPSHOT}", "receive InstallSnapshot", "receive TimeoutNow"),
+        expected_actions=(
+            f"fire {SNAPSHOT}",
+            "receive InstallSnapshot",
+            *(("receive TimeoutNow",) if terms > 1 else ()),  # it starts a new term
+        ),
     )
     if not refinement:
         return model
