@@ -104,7 +104,7 @@ class Axis:
     @property
     def is_ordered(self) -> bool:
         """Whether the values are ascending integers, like those of a bound."""
-        return bool(self._numbers) and self._numbers == sorted(self._numbers)
+        return bool(self.numbers) and self.numbers == sorted(self.numbers)
 
     @property
     def default(self) -> int:
@@ -118,20 +118,24 @@ class Axis:
 
     @property
     def labels(self) -> list[str]:
-        """The values as text. A dataclass is written as its options, omitting defaults."""
+        """The values as text. A dataclass is written as its options that vary and are set."""
         if len(self.settings[0]) == 1:
             return [str(*option_values(setting).values()) for setting in self.settings]
-        return [_changed_flags(setting) or "(the default)" for setting in self.settings]
+        varying = [key for key in self.settings[0] if len({at[key] for at in self.settings}) > 1]
+        return [
+            f"({flags({key: at[key] for key in varying if _is_set(at[key])})})"
+            for at in self.settings
+        ]
 
     def smaller(self, index: int) -> list[int]:
         """Return the indexes to shrink to, best first: lower integers, or else earlier values."""
-        if numbers := self._numbers:
+        if numbers := self.numbers:
             lower = (each for each, number in enumerate(numbers) if number < numbers[index])
             return sorted(lower, key=numbers.__getitem__)
         return list(range(index))
 
     @property
-    def _numbers(self) -> list[int]:
+    def numbers(self) -> list[int]:
         """The values if they are all integers, and otherwise an empty list."""
         values: list[Any] = [value for setting in self.settings for value in setting.values()]
         return values if len(values) == len(self.settings) and {*map(type, values)} == {int} else []
@@ -155,6 +159,9 @@ class Space:
         self.function, self.fixed, self.options = function, fixed or {}, options_of(function)
         declared = _declared(function, self.options)
         given = function.keywords if isinstance(function, partial) else {}
+        self.has_fixed_options = bool(fixed) or any(
+            each.parameter in given for each in self.options
+        )
         self.axes = tuple(
             axis
             for parameter, vary in declared.items()
@@ -191,7 +198,7 @@ class Space:
 
     def flags(self, point: Point) -> str:
         """Return the command-line options that select a configuration, omitting defaults."""
-        return _changed_flags(self.setting(point))
+        return flags(without_defaults(self.setting(point)))
 
     def point(self, text: str) -> Point:
         """Return the valid configuration that ``flags`` wrote as ``text``, or raise UserError."""
@@ -236,8 +243,8 @@ class Space:
         )
 
 
-def _changed_flags(setting: Setting) -> str:
-    return flags(without_defaults(setting))
+def _is_set(value: object) -> bool:
+    return value is not None and value is not False
 
 
 def _declared(function: ModelFunction, options: Sequence[Option]) -> dict[str, Vary]:

@@ -43,8 +43,8 @@ OffOrOn = Annotated[bool, Vary(False, True)]
 FEW_CRASHES = Vary(crashes=range(4), disk_losses=range(3))
 CrashFaults = Annotated[Faults, FEW_CRASHES]
 OptionalCrashFaults = Annotated[Faults | None, FEW_CRASHES]
-AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY, Network())]
-QuorumSize = Annotated[int | None, Vary(None, 1, 3, where=quorums_intersect)]
+AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY)]
+QuorumSize = Annotated[int | None, Vary(None, 1, where=quorums_intersect)]
 # For models whose state space is too large on other networks, except at the lowest bounds.
 LowCapacityFirst = Annotated[Network, Vary(Network(lossy=True, capacity=1), DUPLICATING, Network())]
 # The margin and the skew do not vary: by default, the margin is the smallest that is safe.

@@ -8,74 +8,86 @@ candidates, it chooses the one that covers the most new interactions per predict
 The planner is a heuristic. It decides what is searched, never what is reported.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import chain, product
 from math import log
 
 import numpy as np
 from numpy.typing import NDArray
 
-from paxiom.model_check.model.ranges import Point, Space
+from paxiom.model_check.model.ranges import Axis, Point, Space
 
-INTERACTIONS, CANDIDATES = 2000, 300
-# The prior over interactions. A value is *usual* if it is the first of its range or, on an ordered
-# axis, at most the default.
-UNUSUAL = (0.3, 0.35, 0.25, 0.1)  # the probability that a bug needs 0, 1, 2 or 3 unusual values
+INTERACTIONS, CANDIDATES, CLIMBS = 2000, 200, 3
+# The prior over interactions. See _highest_usual for the values that are *usual*.
+UNUSUAL = (0.25, 0.35, 0.3, 0.1)  # the probability that a bug needs 0, 1, 2 or 3 unusual values
 DECAY = 0.5  # each unusual value is needed this many times as often as the one before it
-EXACT = 0.4  # the probability that a bug needs the highest usual value of an axis
+SECOND_VALUE = 0.55  # the probability that a bug needs the higher of two usual values
+INTERCHANGEABLE = 0.6  # the probability that the next value of an unordered axis also exposes a bug
 EXACT_BOUND = 0.02  # the probability that a higher value on an ordered axis hides a bug
 SAMPLED = 0.6  # the share of an interaction's weight that remains after an incomplete search
 WALK_PENALTY = 0.3  # the exponent with which the size of a configuration dilutes random walks
 BASE_SECONDS, GROWTH = 0.1, 3.0  # prior: the cost of the origin, and its factor per step of a bound
+NOISE, CAUTION = 0.1, 0.3  # the variance of a log cost; standard deviations added to an estimate
+OVERHEAD = 0.05  # the share of its time limit that is added to the cost of every search
 
 Points = NDArray[np.int64]  # shape (configurations, axes)
+Floats = NDArray[np.float64]
 
 
 class CostModel:
     """Predicts the duration of an exhaustive search from earlier ones.
 
-    This is kernel ridge regression on log seconds. The kernel is quadratic, because the effects of
-    two parameters are not independent: another term costs more with more nodes.
+    This is Gaussian process regression on log seconds. The kernel is quadratic, because parameters
+    interact: one more term costs more if there are more nodes.
     """
 
     def __init__(self, space: Space) -> None:
         self.space = space
         self.seconds: dict[Point, float] = {}
 
-    def predict(self, points: Points) -> NDArray[np.float64]:
-        """Return the predicted seconds of each configuration."""
-        features = self._features(points)
-        prediction = self._prior(points)
-        if self.seconds:
-            known = np.array([*self.seconds])
-            residuals = np.log([*self.seconds.values()]) - self._prior(known)
-            basis = self._features(known)
-            gram = self._kernel(basis, basis) + 0.1 * np.eye(len(known))
-            prediction += (self._kernel(features, basis) * np.linalg.solve(gram, residuals)).sum(
-                axis=1
-            )
-        seconds: NDArray[np.float64] = np.exp(prediction.clip(log(BASE_SECONDS), 30))
+    def predict(self, points: Points) -> Floats:
+        """Return the seconds that each configuration may take; uncertainty raises the estimate."""
+        known = np.array([*self.seconds], np.int64).reshape(-1, points.shape[1])
+        features, basis = self._features(points), self._features(known)
+        # Unlike the @ operator, einsum starts no BLAS threads.
+        gram = _kernel(np.einsum("ik,jk->ij", basis, basis)) + NOISE * np.eye(len(known))
+        covariance = _kernel(np.einsum("ik,jk->ij", features, basis))
+        weights = np.einsum("ik,kj->ij", covariance, np.linalg.inv(gram))
+        residuals = np.log([*self.seconds.values()]) - self._prior(known)
+        mean = self._prior(points) + (weights * residuals).sum(axis=1)
+        variance = _kernel(features.sum(axis=1)) - (weights * covariance).sum(axis=1)
+        estimate = mean + CAUTION * np.sqrt(variance.clip(0))
+        seconds: Floats = np.exp(estimate.clip(log(BASE_SECONDS), 30))
         return seconds
 
-    def _prior(self, points: Points) -> NDArray[np.float64]:
-        steps = np.where([axis.is_ordered for axis in self.space.axes], points, (points > 0) / 2)
-        prior: NDArray[np.float64] = log(BASE_SECONDS) + log(GROWTH) * steps.sum(axis=1)
+    def _prior(self, points: Points) -> Floats:
+        steps = np.where([axis.is_ordered for axis in self.space.axes], points, 0)
+        prior: Floats = log(BASE_SECONDS) + log(GROWTH) * steps.sum(axis=1)
         return prior
 
-    def _features(self, points: Points) -> NDArray[np.float64]:
+    def _features(self, points: Points) -> Floats:
         """Encode values as thresholds on an ordered axis, and one-hot on any other."""
         columns = [
             column >= index if axis.is_ordered else column == index
             for axis, column in zip(self.space.axes, points.T, strict=True)
             for index in range(1, len(axis.settings))
         ]
-        return np.array(columns, float).reshape(-1, len(points)).T
+        return np.array(columns, float).reshape(len(columns), len(points)).T
 
-    @staticmethod
-    def _kernel(left: NDArray[np.float64], right: NDArray[np.float64]) -> NDArray[np.float64]:
-        # Unlike the @ operator, einsum starts no BLAS threads.
-        shared: NDArray[np.float64] = np.einsum("ik,jk->ij", left, right)
-        return 1 + shared + 0.1 * shared**2
+
+def _kernel(shared: Floats) -> Floats:
+    """Return the covariance of two log costs, given the number of features that they share."""
+    return 1 + 0.5 * shared + 0.2 * shared**2
+
+
+def _highest_usual(axis: Axis) -> int:
+    """Return the index of the last value that many bugs are expected to need.
+
+    That is the first value, except for a long range of a bound, such as 1 to 4 terms. A range that
+    starts at 0 counts something optional, such as crashes.
+    """
+    is_long_bound = axis.is_ordered and len(axis.numbers) > 2 and axis.numbers[0] > 0  # noqa: PLR2004
+    return int(is_long_bound)
 
 
 class Planner:
@@ -88,20 +100,19 @@ class Planner:
         self.low, self.high = self._interactions()
         self.search_weights, self.walk_weights = np.ones(INTERACTIONS), np.ones(INTERACTIONS)
 
-    def searches(self, overhead: float) -> Iterator[Point]:
-        """Yield configurations to search exhaustively: the best first, and eventually all.
+    def searches(self, max_seconds: float) -> Iterator[Point]:
+        """Yield configurations to search within ``max_seconds``: the best first, eventually all."""
 
-        ``overhead`` seconds are added to each cost, so a higher value favours larger searches.
-        """
-        points = self._candidates(self.search_weights)
-        gains = (self._covers(points) * self.search_weights).sum(axis=1)
-        return self._ranked(points, gains / (overhead + self.costs.predict(points)))
+        def cost(seconds: Floats) -> Floats:  # a search that times out covers little
+            return (OVERHEAD * max_seconds + seconds) * np.maximum(
+                2 * seconds / max_seconds, 1
+            ) ** 2
+
+        return self._ranked(self.search_weights, cost)
 
     def walks(self) -> Iterator[Point]:
         """Yield configurations for random walks: the best first, and eventually all."""
-        points = self._candidates(self.walk_weights)
-        gains = (self._covers(points) * self.walk_weights).sum(axis=1)
-        return self._ranked(points, gains / self.costs.predict(points) ** WALK_PENALTY)
+        return self._ranked(self.walk_weights, lambda seconds: seconds**WALK_PENALTY)
 
     def seconds(self, point: Point) -> float:
         """Return the predicted duration of an exhaustive search."""
@@ -125,16 +136,16 @@ class Planner:
         rng, last = self.rng, np.array(self.space.shape) - 1
         size = (INTERACTIONS, len(last))
         is_ordered = np.array([axis.is_ordered for axis in self.space.axes])
-        usual = np.array([axis.default if axis.is_ordered else 0 for axis in self.space.axes])
-        ranks = (rng.exponential(size=size) / np.where(is_ordered, 2, 1)).argsort().argsort()
+        usual = np.array([_highest_usual(axis) for axis in self.space.axes])
+        rates = np.where(is_ordered, 2, 1) * (last + 1e-9)  # a longer range matters more often
+        ranks = (rng.exponential(size=size) / rates).argsort().argsort()
         is_unusual = ranks < rng.choice(len(UNUSUAL), (INTERACTIONS, 1), p=UNUSUAL)
         higher = usual + 1 + (rng.geometric(DECAY, size) - 1) % np.maximum(last - usual, 1)
-        lower = np.where(rng.random(size) < EXACT, usual, rng.integers(usual + 1, size=size))
+        lower = np.where(rng.random(size) < SECOND_VALUE, usual, 0)
         needed = np.where(is_unusual, np.minimum(higher, last), lower)
-        is_exact = np.where(
-            is_ordered, rng.random(size) < EXACT_BOUND, is_unusual | (rng.random(size) < EXACT)
-        )
-        return needed, np.where(is_exact, needed, last)
+        is_exact = np.where(is_ordered, rng.random(size) < EXACT_BOUND, is_unusual)
+        highest = np.where(is_ordered, last, rng.geometric(1 - INTERCHANGEABLE, size) - 1)
+        return needed, np.where(is_exact, needed, highest)
 
     def _covers(self, points: Points) -> NDArray[np.bool_]:
         """Return whether each configuration (row) satisfies each interaction (column)."""
@@ -143,17 +154,40 @@ class Planner:
             covers &= (low <= values[:, None]) & (values[:, None] <= high)
         return covers
 
-    def _candidates(self, weights: NDArray[np.float64]) -> Points:
+    def _candidates(self, weights: Floats) -> Points:
         """Draw configurations: known ones, each changed just enough to cover some interactions."""
         rng, known = self.rng, np.array([self.space.origin, *self.exhausted])
         points = known[rng.integers(len(known), size=CANDIDATES)]
-        points[::2] = 0
+        points[::3] = 0
+        is_redrawn = rng.random(points.shape) < 1 / points.shape[1]
+        points = np.where(is_redrawn, rng.integers(self.space.shape, size=points.shape), points)
         probabilities = (weights + 1e-9) / (weights + 1e-9).sum()
         for count in (CANDIDATES, CANDIDATES // 3, CANDIDATES // 9):
             chosen = rng.choice(INTERACTIONS, count, p=probabilities)
             points[:count] = points[:count].clip(self.low[chosen], self.high[chosen])
         return points
 
-    def _ranked(self, points: Points, scores: NDArray[np.float64]) -> Iterator[Point]:
-        order = np.lexsort((self.costs.predict(points), -scores))
-        return chain(map(tuple, points[order].tolist()), product(*map(range, self.space.shape)))
+    def _neighbours(self, points: Points) -> Points:
+        """Return the configurations that differ from one of ``points`` on one axis."""
+        positions = np.arange(points.shape[1])
+        return np.concatenate(
+            [
+                np.where(positions == position, index, points)
+                for position, size in enumerate(self.space.shape)
+                for index in range(size)
+            ]
+        )
+
+    def _ranked(self, weights: Floats, cost: Callable[[Floats], Floats]) -> Iterator[Point]:
+        """Rank random candidates by gain per cost, and improve the best ones by hill climbing."""
+        scores: dict[Point, float] = {}
+        points = self._candidates(weights)
+        for _ in range(CLIMBS + 1):
+            gains = np.einsum("ij,j->i", self._covers(points), weights) + 1e-9
+            scores |= zip(
+                map(tuple, points.tolist()), gains / cost(self.costs.predict(points)), strict=True
+            )
+            valid = (each for each in scores if each not in self.space.rejected)
+            ranking = sorted(valid, key=lambda each: -scores[each])
+            points = self._neighbours(np.array(ranking[:2] or [self.space.origin]))
+        return chain(ranking, product(*map(range, self.space.shape)))

@@ -154,8 +154,8 @@ class Sweep:
         return trial
 
     def _searches(self, max_memory: int | None) -> Iterator[Trial]:
-        longest = MIN_SECONDS + self.seconds / 3
-        for point in self._valid(self.planner.searches(overhead=longest / 5)):
+        longest = 2 * MIN_SECONDS + self.seconds / 8
+        for point in self._valid(self.planner.searches(longest)):
             seconds = min(max(4 * self.planner.seconds(point), MIN_SECONDS, longest / 3), longest)
             if trial := self._search(point, seconds, max_memory):
                 yield trial

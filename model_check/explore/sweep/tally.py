@@ -9,7 +9,6 @@ from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
 from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary
 from paxiom.model_check.model.model import Model, UserError
-from paxiom.model_check.model.options import flags
 from paxiom.model_check.model.ranges import Point, Space
 from paxiom.spec.property import Kind, Property
 
@@ -126,17 +125,19 @@ class Tally:
                 yield f"no trial decided the temporal property {name!r}"
 
     def _warnings(self) -> Iterator[str]:
-        """Warn about values that were rejected in every combination, and about unused rules."""
+        """Warn about values that are never valid, and about code that no search exercised."""
         space, tried = self.space, [*self.exhausted, *self.sampled]
-        for position, axis in enumerate(space.axes):
-            for index, setting in enumerate(axis.settings):
-                reasons = [why for at, why in space.rejected.items() if at[position] == index]
-                if reasons and all(at[position] != index for at in tried) and not axis.where:
-                    yield f"no configuration with {flags(setting)} was searched: {reasons[0]}"
+        # Fixing an option may well rule out values of another, and a constraint is meant to.
+        for position, axis in enumerate(() if space.has_fixed_options else space.axes):
+            for index in set(range(len(axis.settings))) - {at[position] for at in tried}:
+                smallest = islice(self._by_size(), MAX_VISITED)
+                points = [(*at[:position], index, *at[position + 1 :]) for at in smallest]
+                if not axis.where and not any(map(space.model, points)):
+                    value = f"{axis.name} {axis.labels[index]}"
+                    yield f"no valid configuration has {value}: {space.rejected[points[0]]}"
         warnings = [each.warnings for each in self.exhausted.values()]
-        yield from (
-            each for each in next(iter(warnings), ()) if all(each in others for others in warnings)
-        )
+        if warnings and not self.sampled and len(tried) + len(space.rejected) == space.size:
+            yield from (each for each in warnings[0] if all(each in others for others in warnings))
 
     def _summary(
         self, violating: Point | None = None, *, is_reproduced: bool = False

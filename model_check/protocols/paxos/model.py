@@ -59,7 +59,7 @@ def paxos(
     proposers: Annotated[int | None, Vary(None, 2)] = None,
     value_count: int = 2,
     requests: OneOrTwo = 1,
-    learners: Annotated[int, Vary(0, 1, 2)] = 0,
+    learners: Annotated[int, Vary(0, 2, 1)] = 0,
     acceptors: Annotated[int | None, Vary(None, 1)] = None,
     phase1: QuorumSize = None,
     phase2: QuorumSize = None,

@@ -64,6 +64,12 @@ def with_fields(
     return cls(**{each.name: getattr(observed, each.name) for each in fields(observed)} | extra)
 
 
+def has_entries(model: Model) -> bool:
+    """Whether a log can grow: leaders append no-ops, or clients send requests."""
+    protocol: Any = model.protocol
+    return bool(protocol.noop or model.requests)
+
+
 def raft(
     *,
     protocol: type[Raft] = Raft,
@@ -73,7 +79,7 @@ def raft(
     value_count: int = 1,
     requests: Annotated[int | None, Vary(0, 1, 2)] = None,
     batch: Annotated[int, Vary(1, 2)] = 2,
-    noop: Annotated[bool | None, Vary(True, False)] = None,
+    noop: Annotated[bool | None, Vary(True, False, where=has_entries)] = None,
     network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
     faults: OptionalCrashFaults = None,
     liveness: bool = False,
