@@ -59,7 +59,7 @@ def zab(
     nodes: NodeCount = 3,
     leaders: OneOrTwo = 2,
     epochs: Annotated[int, Vary(1, 2, 3)] = 2,
-    elections: Annotated[int, Vary(1, 2, 3)] = 1,
+    elections: Annotated[int | None, Vary(1, 2, 3)] = None,
     requests: OneOrTwo = 1,
     value_count: int = 1,
     network: Network = Network(delivery=Delivery.FIFO),
@@ -80,7 +80,8 @@ def zab(
         nodes: Number of nodes.
         leaders: Number of nodes that the oracle may name.
         epochs: Maximum number of epochs.
-        elections: Maximum number of times that a node consults the oracle after each start.
+        elections: Maximum number of times that a node consults the oracle after each start
+            (default: 1 if nodes may crash and recover, and otherwise 2).
         requests: Maximum number of client requests per leader.
         value_count: Number of distinct values that clients propose.
         network: Delivery guarantees, message loss and capacity.
@@ -103,6 +104,8 @@ def zab(
         'HOLDS'
     """
     faults = faults or default_faults(liveness=liveness, refinement=refinement)
+    if elections is None:
+        elections = 1 if faults.crashes else 2
     require_counts("zab", 1, MAX_LABELS, nodes=nodes, values=value_count)
     require_counts("zab", 1, epochs=epochs, elections=elections, requests=requests)
     require_counts("zab", 1, nodes, leaders=leaders)
