@@ -42,6 +42,7 @@ from paxiom.model_check.semantics.environment import (
     Outcome,
     Recover,
     cached_outcomes,
+    local_events,
     memoized,
     outcomes,
 )
@@ -233,7 +234,10 @@ class Schedule:
         if isinstance(event, Fail):
             weight = 0  # a last resort, since _fault injects faults right after a step
         elif isinstance(event, Fire | ClientRequest):
-            weight *= BACKOFF ** self.moves[move] / len(self.model.nodes)
+            # More nodes, timers or commands should not leave less room for deliveries.
+            events = local_events(self.model, self.state.locals[index])
+            rivals = len(self.model.nodes) * sum(type(each) is type(event) for each in events)
+            weight *= BACKOFF ** self.moves[move] / rivals
         elif isinstance(event, Lose) and network.delivery is not Delivery.FIFO:
             weight *= 1 if network.capacity else NEEDLESS
         candidate = Candidate(index, event, move, weight * self._priority() + MIN_WEIGHT)

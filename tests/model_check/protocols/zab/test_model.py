@@ -94,7 +94,7 @@ def test_random_traces_hold_and_make_progress(
     nodes: int, lead: float, commit: float, carry: float
 ) -> None:
     """Check the shares of runs that elect, commit, and begin an epoch with a history."""
-    tally = run(with_faults(nodes), runs=60, steps=100, seed=1)
+    tally = run(with_faults(nodes), runs=60, steps=50 * (nodes - 1), seed=1)
 
     assert tally.share("some leader") > lead
     assert tally.share("some commit") > commit
