@@ -107,16 +107,6 @@ class Axis:
         return bool(self.numbers) and self.numbers == sorted(self.numbers)
 
     @property
-    def default(self) -> int:
-        """The index of the parameter's default value, or 0 if that is not in the range."""
-        matching = (
-            index
-            for index, setting in enumerate(self.settings)
-            if all(value == option.default for option, value in setting.items())
-        )
-        return next(matching, 0)
-
-    @property
     def labels(self) -> list[str]:
         """The values as text. A dataclass is written as its options that vary and are set."""
         if len(self.settings[0]) == 1:
