@@ -1,0 +1,189 @@
+"""Blind detection: how many mutants are found by someone who does not know their bounds.
+
+Each mutant is given as a protocol only, without its bounds or the property that it violates. Three
+methods try it: the default check, the sweep and the Hypothesis tests. A counterexample counts only
+if it does not also violate the property in the correct protocol.
+
+Results are appended to a file, so an interrupted run resumes. The report needs the extra "plots".
+"""
+
+import argparse
+import json
+import multiprocessing
+import shlex
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import Path
+from statistics import median
+from typing import NamedTuple
+
+from paxiom import Model, Violation, check, protocols
+from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
+from paxiom.model_check.explore.rerun import rerun, steps_of
+from paxiom.model_check.explore.sweep.sweep import Sweep
+from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.protocols.bug import Bug
+from paxiom.model_check.protocols.zoo import BUGS, bug
+from paxiom.model_check.targets.models import Target
+from paxiom.model_check.testing import stateful
+
+CORE_MODELS = (protocols.paxos, protocols.multi_paxos, protocols.raft, protocols.zab, protocols.vr)
+CORE = [
+    each
+    for each in BUGS
+    if each.model in CORE_MODELS and not each.misconfiguration and not each.found_at.get("liveness")
+]
+GROUPS = {"core": CORE, "rest": [each for each in BUGS if each not in CORE]}
+
+Function = partial[Model]
+
+
+class Measurement(NamedTuple):
+    """One method on one mutant; ``seconds`` and ``limit`` are CPU time."""
+
+    mutant: str
+    method: str
+    limit: float
+    seconds: float
+    violated: str | None
+    configuration: str
+
+
+Finding = tuple[Violation, str] | None  # with the options of its configuration
+
+
+def by_default(function: Function, seconds: float) -> Finding:
+    """Check the model at its default bounds."""
+    violation = check(function(), workers=1, max_seconds=seconds).violation
+    return (violation, "") if violation else None
+
+
+def by_sweep(function: Function, seconds: float) -> Finding:
+    """Sweep the model's ranges, without shrinking."""
+    sweep = Sweep(Space(function), check, max_seconds=seconds)
+    sweep.find(workers=1)
+    return (sweep.violating[1], sweep.space.flags(sweep.violating[0])) if sweep.violating else None
+
+
+def by_hypothesis(function: Function, seconds: float) -> Finding:
+    """Run the Hypothesis tests over the model's ranges, without shrinking."""
+    try:
+        stateful.run(function, runs=10**9, seed=1, cpu_seconds=seconds)
+    except stateful.Violated as failure:
+        return failure.violation, failure.flags or ""
+    return None
+
+
+METHODS: dict[str, Callable[[Function, float], Finding]] = {
+    "default check": by_default,
+    "sweep": by_sweep,
+    "Hypothesis": by_hypothesis,
+}
+
+
+def function_of(mutant: Bug, *, is_correct: bool = False) -> Function:
+    """Return the model function of a mutant. Liveness checking is on if the mutant needs it."""
+    liveness = {"liveness": True} if mutant.found_at.get("liveness") else {}
+    if is_correct:
+        return partial(mutant.model, protocol=mutant.original, **liveness)
+    return partial(mutant.model, protocol=mutant.protocol, **mutant.misconfiguration, **liveness)
+
+
+def is_false_alarm(mutant: Bug, violation: Violation, configuration: str) -> bool:
+    """Whether the steps of a counterexample also violate its property without the mutation."""
+    correct = function_of(mutant, is_correct=True)
+    model = Target(mutant.number, correct).model(shlex.split(configuration))
+    return rerun(model, steps_of(violation.trace), violation.name).violation is not None
+
+
+def measure(task: tuple[str, str, float]) -> Measurement:
+    """Try one method on one mutant, in a process of its own."""
+    number, method, limit = task
+    time.monotonic = time.process_time  # so that the limits do not depend on the machine's load
+    prepare(features=(LARGE_GROUPS, TEMPORAL))
+    start = time.process_time()
+    finding = METHODS[method](function_of(bug(number)), limit)
+    seconds = round(time.process_time() - start, 1)
+    if finding is None or seconds > limit:
+        return Measurement(number, method, limit, seconds, None, "")
+    if is_false_alarm(bug(number), *finding):
+        raise SystemError(f"{method} raised a false alarm on {number}: {finding[1]}")
+    return Measurement(number, method, limit, seconds, finding[0].name, finding[1])
+
+
+def read(path: Path) -> list[Measurement]:
+    """Return the measurements in a file."""
+    lines = path.read_text().splitlines() if path.exists() else []
+    return [Measurement(**json.loads(line)) for line in lines]
+
+
+def series(measurements: list[Measurement]) -> Iterator[tuple[str, str, list[Measurement]]]:
+    """Yield each group of mutants and method that has measurements."""
+    for group, mutants in GROUPS.items():
+        numbers = {each.number for each in mutants}
+        for method in METHODS:
+            if rows := [at for at in measurements if at.method == method and at.mutant in numbers]:
+                yield group, method, rows
+
+
+def report(measurements: list[Measurement]) -> None:
+    """Print a Markdown table that lists the misses."""
+    print("| mutants | method | limit | found | median of those | missed |")
+    print("| --- | --- | ---: | ---: | ---: | --- |")
+    for group, method, rows in series(measurements):
+        seconds = [each.seconds for each in rows if each.violated]
+        missed = ", ".join(sorted(each.mutant for each in rows if not each.violated))
+        limit = max(each.limit for each in rows)
+        figures = f"{limit:g} s | {len(seconds)} of {len(rows)} | {median(seconds or [0]):.1f} s"
+        print(f"| {group} | {method} | {figures} | {missed} |")
+
+
+def plot(measurements: list[Measurement], path: Path) -> None:
+    """Plot the core mutants found against CPU time."""
+    from matplotlib import pyplot as plt  # noqa: PLC0415 - an extra
+
+    plt.rcParams |= {"svg.fonttype": "none", "svg.hashsalt": "paxiom"}
+    figure, axes = plt.subplots(figsize=(7, 3.6), layout="constrained")
+    for group, method, rows in series(measurements):
+        if group == "core":
+            seconds = sorted(each.seconds for each in rows if each.violated)
+            counts = [*range(len(seconds) + 1), len(seconds)]
+            label = f"{method}: {len(seconds)}"
+            axes.step([0, *seconds, rows[0].limit], counts, where="post", label=label)
+    axes.set(xlabel="CPU seconds per mutant", ylabel=f"mutants found, of {len(CORE)}")
+    axes.set(xlim=(0, None), ylim=(0, len(CORE)))
+    axes.legend(loc="lower right")
+    axes.grid(alpha=0.3)
+    figure.savefig(path, metadata={"Date": None})
+
+
+def main() -> None:
+    """Measure what the results file lacks, and report."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("mutants", nargs="*", help="core, rest, or numbers; none only reports")
+    parser.add_argument("--method", action="append", choices=METHODS, help="default: all")
+    parser.add_argument("--seconds", type=float, default=60, help="CPU time for each mutant")
+    parser.add_argument("--jobs", type=int, default=1, help="mutants to try at the same time")
+    parser.add_argument("--results", type=Path, default=Path("blind.jsonl"))
+    parser.add_argument("--plot", type=Path, help="write the plot to this file")
+    args = parser.parse_args()
+    measured = {(each.mutant, each.method) for each in read(args.results)}
+    tasks = [
+        (mutant.number, method, args.seconds)
+        for method in args.method or METHODS
+        for name in args.mutants
+        for mutant in GROUPS.get(name) or [bug(name)]
+        if (mutant.number, method) not in measured
+    ]
+    with multiprocessing.Pool(args.jobs, maxtasksperchild=1) as pool:
+        for measurement in pool.imap_unordered(measure, tasks):
+            with args.results.open("a") as file:
+                print(json.dumps(measurement._asdict()), file=file)
+    report(read(args.results))
+    if args.plot:
+        plot(read(args.results), args.plot)
+
+
+if __name__ == "__main__":
+    main()
