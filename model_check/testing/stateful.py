@@ -1,9 +1,9 @@
 """Testing a model with Hypothesis: many configurations, long runs, many faults.
 
 The steps, faults and properties are the same as in model checking. A Hypothesis example consists of
-a seed and a configuration, from which :mod:`~paxiom.model_check.testing.schedule` derives a batch
-of runs. Hypothesis does not draw the individual steps: that costs more than the steps themselves,
-and it builds most examples by mutating earlier ones, so that most runs would be repetitions.
+a seed and a configuration, from which :mod:`~paxiom.model_check.explore.walks.schedule` derives a
+batch of runs. Hypothesis does not draw the individual steps: that costs more than the steps
+themselves, and it builds most examples by mutating earlier ones, so most runs would be repetitions.
 """
 
 import inspect
@@ -25,6 +25,7 @@ from hypothesis import strategies as st
 
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.model.model import Model, ModelError, UserError
 from paxiom.model_check.model.options import option_values
 from paxiom.model_check.model.ranges import Axis, ModelFunction, NothingToVaryError, Point, Space
@@ -32,7 +33,6 @@ from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.semantics.hidden_state import requiring_purity
 from paxiom.model_check.targets.models import describe_value, find, recorded_name
-from paxiom.model_check.testing.schedule import Schedule
 from paxiom.model_check.traces import files as trace_file
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document

@@ -23,6 +23,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import RAISED
+from paxiom.model_check.explore.walks.schedule import Move, Schedule
 from paxiom.model_check.model.model import (
     Delivery,
     Faults,
@@ -44,7 +45,6 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_step,
 )
 from paxiom.model_check.semantics.trace import Trace, replay
-from paxiom.model_check.testing.schedule import Move, Schedule
 from paxiom.model_check.testing.stateful import RUNS_PER_EXAMPLE, RunStats, Violated, machine, run
 from paxiom.model_check.traces import files as trace_file
 from paxiom.spec.property import Subject, always

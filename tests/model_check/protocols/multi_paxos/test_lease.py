@@ -5,10 +5,10 @@ import pytest
 from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.model import Delivery, Faults, ModelError, Network
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 from paxiom.model_check.protocols.multi_paxos.lease_bugs import PromisesDuringLease
-from paxiom.model_check.testing.schedule import Move
 from paxiom.model_check.testing.stateful import run
 from support.agreement import both_hold, holds, summary
 from support.faults import NONE_OR_ONE

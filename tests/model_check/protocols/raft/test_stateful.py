@@ -6,9 +6,9 @@ from itertools import combinations
 import pytest
 
 from paxiom.impl.raft import Raft
+from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
 from paxiom.model_check.protocols.raft.bugs.elections import VotesForAnyLog
-from paxiom.model_check.testing.schedule import Move
 from paxiom.model_check.testing.stateful import Violated, run
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Subject, reachable

@@ -1,4 +1,4 @@
-"""Random runs of a model, for the Hypothesis tests.
+"""Random runs of a model, for the Hypothesis tests and for sweeps.
 
 A run takes the steps that :mod:`~paxiom.model_check.semantics.global_state` enables, and chooses
 among them by weight. The weight of an event is the product of two factors:
