@@ -11,6 +11,7 @@ import argparse
 import json
 import multiprocessing
 import shlex
+import sys
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -18,7 +19,7 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
-from paxiom import Model, Violation, check, protocols
+from paxiom import Model, ModelError, Violation, check, protocols
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.sweep.sweep import Sweep
@@ -103,7 +104,11 @@ def measure(task: tuple[str, str, float]) -> Measurement:
     time.monotonic = time.process_time  # so that the limits do not depend on the machine's load
     prepare(features=(LARGE_GROUPS, TEMPORAL))
     start = time.process_time()
-    finding = METHODS[method](function_of(bug(number)), limit)
+    try:
+        finding = METHODS[method](function_of(bug(number)), limit)
+    except ModelError as error:  # for example, the mutation makes a handler depend on set order
+        print(f"{method} rejected {number}: {str(error)[:200]}", file=sys.stderr)
+        finding = None
     seconds = round(time.process_time() - start, 1)
     if finding is None or seconds > limit:
         return Measurement(number, method, limit, seconds, None, "")

@@ -15,17 +15,22 @@ from math import log
 import numpy as np
 from numpy.typing import NDArray
 
-from paxiom.model_check.model.ranges import Axis, Point, Space
+from paxiom.model_check.model.ranges import REFINEMENT, Axis, Point, Space
 
 INTERACTIONS, CANDIDATES, CLIMBS = 2000, 200, 3
 # The prior over interactions. See _highest_usual for the values that are *usual*.
 UNUSUAL = (0.25, 0.35, 0.3, 0.1)  # the probability that a bug needs 0, 1, 2 or 3 unusual values
 DECAY = 0.5  # each unusual value is needed this many times as often as the one before it
-SECOND_VALUE = 0.55  # the probability that a bug needs the higher of two usual values
-INTERCHANGEABLE = 0.6  # the probability that the next value of an unordered axis also exposes a bug
+SECOND_VALUE = 0.65  # the probability that a bug needs the higher of two usual values
+INTERCHANGEABLE = (
+    0.45  # the probability that the next value of an unordered axis also exposes a bug
+)
 EXACT_BOUND = 0.02  # the probability that a higher value on an ordered axis hides a bug
+NEEDS_REFINEMENT = (
+    0.2  # the probability that only refinement exposes a bug; the same for the reverse
+)
 SAMPLED = 0.6  # the share of an interaction's weight that remains after an incomplete search
-WALK_PENALTY = 0.3  # the exponent with which the size of a configuration dilutes random walks
+WALK_PENALTY = 0.1  # the exponent with which the size of a configuration dilutes random walks
 BASE_SECONDS, GROWTH = 0.1, 3.0  # prior: the cost of the origin, and its factor per step of a bound
 NOISE, CAUTION = 0.1, 0.3  # the variance of a log cost; standard deviations added to an estimate
 OVERHEAD = 0.05  # the share of its time limit that is added to the cost of every search
@@ -110,9 +115,13 @@ class Planner:
 
         return self._ranked(self.search_weights, cost)
 
-    def walks(self) -> Iterator[Point]:
-        """Yield configurations for random walks: the best first, and eventually all."""
-        return self._ranked(self.walk_weights, lambda seconds: seconds**WALK_PENALTY)
+    def walks(self, *, is_cached: bool) -> Iterator[Point]:
+        """Yield configurations for random walks: the best first, and eventually all.
+
+        Walks that are fast only once the handlers' results are cached need smaller configurations.
+        """
+        exponent = WALK_PENALTY * (3 if is_cached else 1)
+        return self._ranked(self.walk_weights, lambda seconds: seconds**exponent)
 
     def seconds(self, point: Point) -> float:
         """Return the predicted duration of an exhaustive search."""
@@ -125,7 +134,7 @@ class Planner:
 
     def searched(self, point: Point, seconds: float, *, is_exhausted: bool) -> None:
         """Record the duration of an exhaustive search, which may have stopped at a limit."""
-        self.costs.seconds[point] = seconds if is_exhausted else seconds * GROWTH**2
+        self.costs.seconds[point] = seconds if is_exhausted else seconds * GROWTH
         if is_exhausted:
             self.exhausted.append(point)
             covered = self._covers(np.array([point]))[0]
@@ -137,7 +146,7 @@ class Planner:
         size = (INTERACTIONS, len(last))
         is_ordered = np.array([axis.is_ordered for axis in self.space.axes])
         usual = np.array([_highest_usual(axis) for axis in self.space.axes])
-        rates = np.where(is_ordered, 2, 1) * (last + 1e-9)  # a longer range matters more often
+        rates = np.where(is_ordered, 3, 1) * (last + 1e-9)  # a longer range matters more often
         ranks = (rng.exponential(size=size) / rates).argsort().argsort()
         is_unusual = ranks < rng.choice(len(UNUSUAL), (INTERACTIONS, 1), p=UNUSUAL)
         higher = usual + 1 + (rng.geometric(DECAY, size) - 1) % np.maximum(last - usual, 1)
@@ -145,7 +154,14 @@ class Planner:
         needed = np.where(is_unusual, np.minimum(higher, last), lower)
         is_exact = np.where(is_ordered, rng.random(size) < EXACT_BOUND, is_unusual)
         highest = np.where(is_ordered, last, rng.geometric(1 - INTERCHANGEABLE, size) - 1)
-        return needed, np.where(is_exact, needed, highest)
+        highest = np.where(is_exact, needed, highest)
+        for position, axis in enumerate(self.space.axes):
+            if axis.name == REFINEMENT and axis.labels == ["False", "True"]:
+                # A refinement check finds most bugs, and many of them in fewer steps.
+                kind = rng.random(INTERACTIONS)
+                needed[:, position] = kind < NEEDS_REFINEMENT
+                highest[:, position] = kind < 1 - NEEDS_REFINEMENT
+        return needed, highest
 
     def _covers(self, points: Points) -> NDArray[np.bool_]:
         """Return whether each configuration (row) satisfies each interaction (column)."""

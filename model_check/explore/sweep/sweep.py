@@ -21,6 +21,7 @@ from paxiom.model_check.explore.sweep.planner import Planner
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.explore.sweep.tally import Tally
 from paxiom.model_check.explore.sweep.trials import (
+    Method,
     Runner,
     Trial,
     TrialOutcome,
@@ -34,7 +35,8 @@ from paxiom.model_check.model.ranges import Point, Space
 
 DEFAULT_SECONDS = 60.0
 SERIAL_SECONDS = 1.0  # a sweep that ends within this time starts no processes
-WALK_SHARE = 0.25  # of the time
+WALK_SHARE = 0.35  # of the time
+SIMULATION_EVERY = 5  # one in this many trials with random walks is a uniform simulation
 MIN_SECONDS = 1.0  # the shortest time limit of a trial; limits grow with the time already spent
 SHRINK_SHARE = 0.25  # of the budget: the additional time for searches of smaller configurations
 
@@ -146,33 +148,38 @@ class Sweep:
             trials = (self._search(each, inf, max_memory) for each in self._valid(self.repeat))
             return next(filter(None, trials), None)
         kinds = [self._searches(max_memory), self._walks(max_memory)]
-        if self._spent[True] < WALK_SHARE * self._spent.total() and self.seconds > 3 * MIN_SECONDS:
+        if (
+            self._spent[True] < WALK_SHARE * self._spent.total()
+            and self.seconds > 1.5 * MIN_SECONDS
+        ):
             kinds.reverse()
         trial = next(kinds[0], None) or next(kinds[1], None)
         if trial:
-            self.planner.started(trial.point, is_walk=trial.seed is not None)
+            self.planner.started(trial.point, is_walk=trial.method is not Method.SEARCH)
         return trial
 
     def _searches(self, max_memory: int | None) -> Iterator[Trial]:
-        longest = 2 * MIN_SECONDS + self.seconds / 8
+        longest = 3 * MIN_SECONDS + self.seconds / 8
         for point in self._valid(self.planner.searches(longest)):
-            seconds = min(max(4 * self.planner.seconds(point), MIN_SECONDS, longest / 3), longest)
+            seconds = min(max(6 * self.planner.seconds(point), longest / 2), longest)
             if trial := self._search(point, seconds, max_memory):
                 yield trial
 
     def _search(self, point: Point, seconds: float, max_memory: int | None) -> Trial | None:
         """Return an exhaustive trial, unless the configuration already had about as much time."""
-        if seconds <= 2 * self._limits.get(point, 0):
+        if seconds <= 1.5 * self._limits.get(point, 0):
             return None
         self._limits[point] = seconds
         return Trial(point, self._within_budget(seconds), max_memory)
 
     def _walks(self, max_memory: int | None) -> Iterator[Trial]:
-        for point in self._valid(self.planner.walks()):
+        method, seconds = Method.SWARM, MIN_SECONDS + self.seconds / 60
+        if self._seed % SIMULATION_EVERY == SIMULATION_EVERY - 1:
+            method, seconds = Method.SIMULATION, 2.5 * seconds
+        for point in self._valid(self.planner.walks(is_cached=method is Method.SIMULATION)):
             if not self._model(point).rounds:  # which only the reference explorer supports
                 self._seed += 1
-                seconds = self._within_budget(2 * MIN_SECONDS + self.seconds / 20)
-                yield Trial(point, seconds, max_memory, self._seed)
+                yield Trial(point, self._within_budget(seconds), max_memory, method, self._seed)
 
     def _within_budget(self, seconds: float) -> float | None:
         limit = max(min(seconds, self.budget - self.seconds), 0.01)
@@ -197,7 +204,11 @@ class Sweep:
     def _record(self, trial: Trial, outcome: TrialOutcome) -> None:
         if self.violating:
             return
-        result, model, is_walk = outcome.result, self._model(trial.point), trial.seed is not None
+        result, model, is_walk = (
+            outcome.result,
+            self._model(trial.point),
+            trial.method is not Method.SEARCH,
+        )
         if outcome.violated:
             violation = rerun(model, outcome.schedule, outcome.violated, exactly=True).violation
             if violation is None:  # a lasso is more than a schedule, so repeat the search

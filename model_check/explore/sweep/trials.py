@@ -9,30 +9,44 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass, replace
+from enum import Enum, auto
 from functools import lru_cache, partial
+from random import Random
 
 import psutil
 
 from paxiom.model_check.explore.distributed.loading import pickled, require_ray
-from paxiom.model_check.explore.progress import ProgressCallback
+from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
 from paxiom.model_check.explore.rerun import ScheduledStep, steps_of
-from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.result import Result, Verdict
+from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.explore.walks.simulate import simulate
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Point, Space
+from paxiom.model_check.semantics.hidden_state import requiring_purity
 
-DEPTHS, FAULT_ONE_IN = (40, 100), (20, 3, 100)  # simulations take turns with these
+WALK_STEPS = 100
 IDLE_SECONDS = 5  # an idle worker exits, so that none survives a parent that was killed
 WORKER_BYTES = 400_000_000  # the memory that a worker needs to be useful
 
 
+class Method(Enum):
+    """How a trial explores its configuration."""
+
+    SEARCH = auto()  # exhaustive
+    SIMULATION = auto()  # uniform random walks: millions of steps, once the handlers are cached
+    SWARM = auto()  # weighted random walks: thousands of steps, which reach deeper
+
+
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """An exhaustive search or, given a ``seed``, random walks; limits are seconds and bytes."""
+    """One method on one configuration; the limits are in seconds and bytes."""
 
     point: Point
     max_seconds: float | None
     max_memory: int | None
-    seed: int | None = None
+    method: Method = Method.SEARCH
+    seed: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,14 +78,16 @@ class Runner:
         model = self.space.model(trial.point)
         assert model is not None
         limits = {"max_seconds": trial.max_seconds, "max_memory": trial.max_memory}
-        if trial.seed is None:
+        if trial.method is Method.SEARCH:
             return self.search(model, workers=1, on_progress=on_progress, **limits)
         safety = tuple(each for each in model.properties if not each.kind.is_temporal)
+        model = replace(model, properties=safety, after_gst=None)
+        if trial.method is Method.SWARM:
+            return _swarm(model, trial, on_progress)
         return simulate(
-            replace(model, properties=safety, after_gst=None),
+            model,
             walks=sys.maxsize,
-            depth=DEPTHS[trial.seed % len(DEPTHS)],
-            fault_one_in=FAULT_ONE_IN[trial.seed % len(FAULT_ONE_IN)],
+            depth=WALK_STEPS // 2,
             seed=trial.seed,
             workers=1,
             max_seconds=trial.max_seconds,
@@ -89,6 +105,35 @@ class Runner:
             result.violation.name if result.violation else None,
             steps_of(result.violation.trace) if result.violation else [],
         )
+
+
+def _swarm(model: Model, trial: Trial, on_progress: ProgressCallback | None) -> Result:
+    """Take weighted random walks until one violates a property or a limit is reached."""
+    assert trial.max_seconds is not None
+    deadline, process = time.monotonic() + trial.max_seconds, psutil.Process()
+    rng = Random(trial.seed)  # noqa: S311 - not for cryptography
+    fingerprints, reached, lengths = set[int](), set[str](), list[int]()
+    with requiring_purity(model):
+        while True:
+            walk = Schedule(model, Random(rng.random()), WALK_STEPS)  # noqa: S311
+            fingerprints.update(hash(step.target) for step in walk.steps)
+            reached |= walk.reached
+            lengths.append(len(walk.steps))
+            is_full = trial.max_memory and process.memory_info().rss > trial.max_memory
+            if walk.violation or is_full or time.monotonic() > deadline:
+                break
+            if on_progress:
+                on_progress(SearchProgress("walking"))
+    return Result(
+        model=model.name,
+        explorer="swarm",
+        verdict=Verdict.VIOLATED if walk.violation else Verdict.INCOMPLETE,
+        violation=walk.violation,
+        states=len(fingerprints),
+        transitions=sum(lengths),
+        depth=max(lengths),
+        examples=dict.fromkeys(reached, True),
+    )
 
 
 @dataclass(frozen=True, slots=True)
