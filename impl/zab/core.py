@@ -273,7 +273,7 @@ class Server:
 class Zab(LogProtocol[Server, Message]):
     """Zab among ``nodes``, of which only ``leaders`` (default: all) can be elected.
 
-    Any two quorums must intersect; ``majority(nodes)`` is the usual choice. The network must
+    Any two quorums must intersect; ``majority(nodes)`` is the usual choice. The ``network`` must
     deliver messages between two nodes in order, and lose none.
     """
 
