@@ -175,7 +175,7 @@ def _option_type(hint: object, default: object) -> tuple[type | None, bool]:
 
 
 def parse_options(
-    owner: str, options: Sequence[Option], args: Sequence[str]
+    owner: str, options: Sequence[Option], args: Sequence[str], *, allow_missing: bool = False
 ) -> dict[Option, object]:
     """Parse the options of a model; ``owner`` names the model in error messages."""
     values = {}
@@ -196,7 +196,7 @@ def parse_options(
             problem = "takes no value" if equals else "needs a value"
             raise UserError(f"{option} {problem}: {option.usage()}")
     for option in options:
-        if option.default is REQUIRED and option not in values:
+        if option.default is REQUIRED and option not in values and not allow_missing:
             raise UserError(f"{owner} needs {option.usage()}")
     return values
 

@@ -3,12 +3,12 @@
 import inspect
 import shlex
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, fields
 from functools import partial
 from itertools import product
 from math import prod
-from typing import Annotated, Any, get_origin
+from typing import Any, get_args
 
 from paxiom.model_check.model.model import Model, ModelError, UserError
 from paxiom.model_check.model.options import (
@@ -190,6 +190,18 @@ class Space:
         """Return the command-line options that select a configuration, omitting defaults."""
         return flags(without_defaults(self.setting(point)))
 
+    def describe(self, point: Point) -> str:
+        """Name a configuration in a message."""
+        return f"with {self.flags(point) or 'the default options'}"
+
+    @contextmanager
+    def naming_errors(self, point: Point) -> Iterator[None]:
+        """Add the configuration to any ModelError that the block raises."""
+        try:
+            yield
+        except ModelError as error:
+            raise ModelError(f"{self.describe(point)}: {error}") from error.__cause__ or error
+
     def point(self, text: str) -> Point:
         """Return the valid configuration that ``flags`` wrote as ``text``, or raise UserError."""
         with suppress(UserError, ValueError):
@@ -217,6 +229,9 @@ class Space:
         except (ModelError, ValueError) as error:
             self.rejected[point] = str(error)
             return None
+        except Exception as error:
+            problem = f"the model function raised {error!r}"
+            raise ModelError(f"{self.describe(point)}: {problem}") from error
         if not isinstance(model, Model):
             raise UserError(f"the model function returned {type(model).__name__}, not a Model")
         for axis in self.axes:
@@ -244,9 +259,15 @@ def _declared(function: ModelFunction, options: Sequence[Option]) -> dict[str, V
         hint: Any = hints.get(name)
         if isinstance(hint, Vary) or isinstance(parameter.default, Vary):
             raise UserError(f"the range of {name} belongs inside Annotated. {HOW_TO_DECLARE}")
-        for each in hint.__metadata__ if get_origin(hint) is Annotated else ():
-            if isinstance(each, Vary):
-                declared[name] = each
+        if not hints and isinstance(text := parameter.annotation, str) and "Vary(" in text:
+            raise UserError(
+                f"the range of {name} cannot be read, because an annotation uses a name that is "
+                "not global: remove 'from __future__ import annotations'"
+            )
+        for part in (hint, *get_args(hint)):  # Annotated[...] may be a member of a union
+            for each in getattr(part, "__metadata__", ()):
+                if isinstance(each, Vary):
+                    declared[name] = each
     if declared and any(each.name == REFINEMENT and each.kind is bool for each in options):
         declared.setdefault(REFINEMENT, Vary((False, True)))
     return declared
@@ -261,7 +282,7 @@ def _axes(parameter: str, vary: Vary, options: Sequence[Option]) -> Iterator[Axi
             "float, bool, str or Enum, or a dataclass of these with a default"
         )
     if vary.values and vary.field_values:
-        raise UserError(f"the range of {parameter} has both values and fields: give one kind")
+        raise UserError(f"the range of {parameter} has both values and fields. {HOW_TO_DECLARE}")
     ranges: Mapping[Any, tuple[object, ...]] = vary.field_values
     for name, values in ranges.items() or [(None, vary.values)]:
         if not values:
@@ -273,7 +294,9 @@ def _axes(parameter: str, vary: Vary, options: Sequence[Option]) -> Iterator[Axi
             settings = [_setting_of(each, [*by_field.values()]) for each in values]
         else:
             hint = suggestion(name, filter(None, by_field))
-            raise UserError(f"{parameter} has no field {name!r} that can vary{hint}")
+            raise UserError(
+                f"{parameter} has no field {name!r} that can vary{hint}. {HOW_TO_DECLARE}"
+            )
         distinct = [each for index, each in enumerate(settings) if each not in settings[:index]]
         yield Axis(spelling(name or parameter), tuple(distinct), vary.where)
 
@@ -290,7 +313,10 @@ def _setting_of(record: Any, options: Sequence[Option]) -> Setting:
         if field.name not in settable and getattr(record, field.name) != getattr(
             default, field.name
         ):
-            raise UserError(f"{parameter}.{field.name} cannot vary: it is no command-line option")
+            raise UserError(
+                f"{parameter}.{field.name} cannot vary, because no command-line option could set "
+                "it: give it the same value as in the parameter's default"
+            )
     return {each: getattr(record, each.field or "") for each in options}
 
 
@@ -299,5 +325,8 @@ def _checked(option: Option, value: object) -> object:
     kinds = (int, float) if option.kind is float else (option.kind,)
     if type(value) not in kinds and not (value is None and option.nullable):
         name = option.field or option.parameter
-        raise UserError(f"the range of {name} contains {value!r}, not {option.kind.__name__}")
+        raise UserError(
+            f"the range of {name} contains {value!r}: "
+            f"write only values of type {option.kind.__name__}"
+        )
     return value

@@ -224,7 +224,8 @@ def sweep(
     from paxiom.model_check.explore.sweep.sweep import Sweep  # noqa: PLC0415 - imports Numba
 
     with redirect_stdout(sys.stderr), _locating_errors(target):
-        space = Space(target.source, parse_options(target.name, target.options(), args))
+        fixed = parse_options(target.name, target.options(), args, allow_missing=True)
+        space = Space(target.source, fixed)
         points = None if repeat is None else [space.point(each) for each in repeat]
         per_search = ("symmetry", "reduce", "reference", "max_states")
         return Sweep(

@@ -5,6 +5,7 @@ import sys
 import sysconfig
 from collections.abc import Iterator
 from importlib import import_module
+from pickle import PicklingError
 from types import ModuleType
 
 import cloudpickle
@@ -30,6 +31,10 @@ def pickled(value: object) -> bytes:
         cloudpickle.register_pickle_by_value(module)
     try:
         content: bytes = cloudpickle.dumps(value)
+    except (PicklingError, TypeError) as error:
+        raise UserError(
+            f"the model cannot be sent to other processes ({error}): use --workers 1, without --ray"
+        ) from None
     finally:
         for module in modules.values():
             cloudpickle.unregister_pickle_by_value(module)

@@ -17,6 +17,7 @@ class Searched(Struct, frozen=True):
         states: Its number of distinct states; if only sampled, the most that one trial visited.
         transitions: The number of steps taken by that trial.
         properties: The names of its properties.
+        reached: The names of the ``reachable`` properties that the trial satisfied.
         maximal: Whether no other configuration in its list has the same or higher bounds.
     """
 
@@ -24,6 +25,7 @@ class Searched(Struct, frozen=True):
     states: int
     transitions: int
     properties: list[str]
+    reached: list[str]
     maximal: bool
 
 
@@ -66,13 +68,14 @@ class SweepResult(Result):
         checked: Every property that some trial checked.
 
     Example:
-        >>> from functools import partial
-        >>> from paxiom import Faults, Network, check
-        >>> from paxiom.protocols import vr
-        >>> small = partial(vr, nodes=2, views=1, network=Network(), faults=Faults())
-        >>> result = check(small, sweep=True)
-        >>> result.verdict.name, list(result.sweep.ranges)
-        ('PASSED', ['clients', 'operations', 'requests', 'refinement'])
+        >>> from typing import Annotated
+        >>> from paxiom import Vary, check
+        >>> from paxiom.protocols import paxos
+        >>> def small_paxos(nodes: Annotated[int, Vary(1, 2)] = 3):
+        ...     return paxos(nodes=nodes, ballots=1)
+        >>> result = check(small_paxos, sweep=True)
+        >>> result.verdict.name, [each.options for each in result.sweep.exhausted]
+        ('PASSED', ['--nodes 2', '--nodes 1'])
 
     """
 

@@ -30,7 +30,7 @@ from paxiom.model_check.explore.sweep.trials import (
     ray_workers,
     worker_count,
 )
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Point, Space
 
 DEFAULT_SECONDS = 60.0
@@ -109,7 +109,7 @@ class Sweep:
     def _drive(self, workers: Workers, until: float = inf) -> bool:
         """Keep ``workers`` busy; return whether the sweep ended within ``until`` seconds."""
         self.workers, running = workers.count, dict[Future[TrialOutcome | None], Trial]()
-        while not self.violating and self.seconds < until:
+        while not (self.violating or self.stopped) and self.seconds < until:
             while len(running) < workers.count and (trial := self._next(workers.max_memory)):
                 running[workers.submit(trial)] = trial
             if not running:
@@ -118,7 +118,7 @@ class Sweep:
             for future in wait(running, POLL_SECONDS, FIRST_COMPLETED).done:
                 trial = running.pop(future)
                 self._record(trial, future.result() or self._outcome(trial))
-        return self.violating is not None
+        return bool(self.violating or self.stopped)
 
     def _run_here(self, trial: Trial) -> Future[TrialOutcome | None]:
         future = Future[TrialOutcome | None]()
@@ -127,11 +127,8 @@ class Sweep:
 
     def _outcome(self, trial: Trial) -> TrialOutcome:
         """Run a trial in this process. An error in the model names the configuration."""
-        try:
+        with self.space.naming_errors(trial.point):
             return self.runner.outcome(trial, self._report)
-        except ModelError as error:
-            options = self.space.flags(trial.point) or "the default options"
-            raise ModelError(f"with {options}: {error}") from error.__cause__ or error
 
     def _report(self, trial: SearchProgress | None = None) -> None:
         if trial and trial.phase == "compiling":
@@ -212,8 +209,12 @@ class Sweep:
         if outcome.violated:
             violation = rerun(model, outcome.schedule, outcome.violated, exactly=True).violation
             if violation is None:  # a lasso is more than a schedule, so repeat the search
-                violation = self.runner.result(replace(trial, max_seconds=None)).violation
-            assert violation is not None
+                unlimited = replace(trial, max_seconds=None, max_memory=self.max_memory)
+                result = self.runner.result(unlimited, self._report)
+                violation = result.violation
+            if violation is None:  # the repetition was stopped, but the sweep must not pass
+                self.stopped = result.stopped
+                return
             self.violating, self.last_search = (trial.point, violation), None if is_walk else result
             return
         self.tally.record(trial.point, model, result)
@@ -266,7 +267,8 @@ class Sweep:
     def _finds(self, point: Point, seconds: float) -> bool:
         """Move the violation to a configuration, if an exhaustive search finds one there."""
         assert self.violating is not None
-        result = self.runner.result(Trial(point, seconds, self.max_memory), self._report)
+        with self.space.naming_errors(point):
+            result = self.runner.result(Trial(point, seconds, self.max_memory), self._report)
         if result.violation:
             self.violating = point, result.violation
         else:
@@ -280,7 +282,8 @@ class Sweep:
     def _result(self) -> SweepResult:
         if self.violating is None:
             missing = [each for each in self.repeat or () if each not in self.tally.complete]
-            unfinished = f"{len(missing)} configurations to repeat were not exhausted"
-            result = self.tally.result(self.stopped or (unfinished if missing else None))
+            unfinished = f"{len(missing)} of the recorded configurations could not be exhausted"
+            stopped = self.stopped or (unfinished if missing else None)
+            result = self.tally.result(stopped, is_repeat=self.repeat is not None)
             return replace(result, seconds=self.seconds, workers=self.workers)
         return self.tally.violated(*self.violating, self.last_search)

@@ -51,8 +51,11 @@ class Tally:
             sampled=len(self.sampled),
         )
 
-    def result(self, stopped: str | None) -> SweepResult:
+    def result(self, stopped: str | None, *, is_repeat: bool = False) -> SweepResult:
         """Return the result of a sweep without a violation; ``stopped`` is why it ended early.
+
+        A repetition need not satisfy every ``reachable`` property, since the recorded sweep may
+        have done so only by sampling. Its baseline records which ones it must satisfy.
 
         Raises:
             UserError: No configuration is valid.
@@ -64,9 +67,11 @@ class Tally:
             if each.kind is Kind.REACHABLE
         }
         is_finished = not summary.not_reached and not self.sampled
-        if not stopped and not is_finished:
+        if not (stopped or is_finished or is_repeat):
             stopped = next(self._omissions(examples), None)
-        verdict = Verdict.PASSED if all(examples.values()) else Verdict.UNREACHED
+        verdict = (
+            Verdict.UNREACHED if is_finished and not all(examples.values()) else Verdict.PASSED
+        )
         return SweepResult(
             model=model.name,
             explorer="sweep",
@@ -111,8 +116,8 @@ class Tally:
             if model := self.space.model(point):
                 return model
         point, reason = next(iter(self.space.rejected.items()))
-        options = self.space.flags(point) or "the default options"
-        raise UserError(f"no configuration in the ranges is valid; with {options}: {reason}")
+        example = f"{self.space.describe(point)}: {reason}"
+        raise UserError(f"no configuration in the ranges is valid; {example}")
 
     def _omissions(self, examples: Mapping[str, bool]) -> Iterator[str]:
         """Yield the reasons that the trials are too few for PASSED."""
@@ -164,6 +169,7 @@ class Tally:
                 result.states,
                 result.transitions,
                 self.names[point],
+                [name for name, is_reached in result.examples.items() if is_reached],
                 maximal=not any(other != point and includes(other, point) for other in results),
             )
             for point, result in sorted(results.items(), key=lambda at: (-at[1].states, at[0]))

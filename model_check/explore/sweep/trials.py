@@ -11,11 +11,15 @@ from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from functools import lru_cache, partial
+from math import inf
+from multiprocessing import resource_tracker
 from random import Random
+from types import SimpleNamespace
 
 import psutil
 
 from paxiom.model_check.explore.distributed.loading import pickled, require_ray
+from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
 from paxiom.model_check.explore.rerun import ScheduledStep, steps_of
 from paxiom.model_check.explore.result import Result, Verdict
@@ -109,8 +113,7 @@ class Runner:
 
 def _swarm(model: Model, trial: Trial, on_progress: ProgressCallback | None) -> Result:
     """Take weighted random walks until one violates a property or a limit is reached."""
-    assert trial.max_seconds is not None
-    deadline, process = time.monotonic() + trial.max_seconds, psutil.Process()
+    deadline, process = time.monotonic() + (trial.max_seconds or inf), psutil.Process()
     rng = Random(trial.seed)  # noqa: S311 - not for cryptography
     fingerprints, reached, lengths = set[int](), set[str](), list[int]()
     with requiring_purity(model):
@@ -151,13 +154,16 @@ def local_workers(runner: Runner, count: int, max_memory: int | None) -> Iterato
     from loky import ProcessPoolExecutor  # noqa: PLC0415 - short sweeps do not need it
 
     content = pickled(runner)
-    pool = ProcessPoolExecutor(count, timeout=IDLE_SECONDS, initializer=_start_worker)
+    resource_tracker.ensure_running()  # starting it later would unblock SIGINT
+    pool = ProcessPoolExecutor(count, timeout=IDLE_SECONDS)
+
+    def submit(trial: Trial) -> Future[TrialOutcome | None]:
+        with _deferring_sigint():  # submitting starts the processes
+            future: Future[TrialOutcome | None] = pool.submit(run_pickled, content, trial)
+        return future
+
     try:
-        yield Workers(
-            count,
-            _spare_memory(max_memory) // count,
-            partial(pool.submit, run_pickled, content),
-        )
+        yield Workers(count, _spare_memory(max_memory) // count, submit)
     finally:
         pool.shutdown(kill_workers=True)
 
@@ -183,8 +189,21 @@ def _spare_memory(max_memory: int | None) -> int:
     return int(limit - psutil.Process().memory_info().rss)
 
 
-def _start_worker() -> None:
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent handles Ctrl-C
+@contextmanager
+def _deferring_sigint() -> Iterator[None]:
+    """Defer Ctrl-C until the block ends. Processes that the block starts never receive it.
+
+    They inherit the signal mask, so they are protected even while Python starts.
+    """
+    deferred = SimpleNamespace(interrupted=False)
+    with interruptible(deferred):
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+        try:
+            yield
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    if deferred.interrupted:
+        raise KeyboardInterrupt
 
 
 _unpickled = lru_cache(1)(pickle.loads)

@@ -89,7 +89,8 @@ def _entry(result: ResultRecord) -> Entry:
             for each in sweep.exhausted
         }
         claim = {"ranges": sweep.ranges, "properties": checked}
-        return Entry(result.paxiom, claim, {EXHAUSTED: exhausted})
+        reached = sorted({name for each in sweep.exhausted for name in each.reached})
+        return Entry(result.paxiom, claim, {EXHAUSTED: exhausted, "reached": reached})
     names = [each.name for each in result.properties]
     counts = {name: getattr(result, name) for name in COUNT_FIELDS}
     verdicts = {each.name: each.verdict for each in result.properties}

@@ -51,7 +51,8 @@ PER_STATE_THRESHOLD = 10_000  # with fewer states, fixed costs dominate the memo
 def result_lines(result: ResultRecord, width: int, view: View = DEFAULT) -> list[Text]:
     """Render a result."""
     lines = [*verdict_lines(result, width), *_no_faults_note(result, width), Text()]
-    properties = [Text("Properties", HEAD), *rows(_properties(result), width)]
+    verdicts = _properties_by_verdict(result) if result.sweep else _properties(result)
+    properties = [Text("Properties", HEAD), *rows(verdicts, width)]
     if result.sweep and not result.trace:
         return [*lines, *properties, Text(), *sweep_lines(result.sweep, width)]
     lines += [Text("Checked", HEAD), *rows(checked(result), width), Text(), *properties]
@@ -101,7 +102,8 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
                 )
             reason = f"{stopped}; {claim}"
         case Verdict.PASSED if result.sweep:
-            reason = f"no violation in {totals(result.sweep)} and {duration(result.seconds)}"
+            searched = count(len(result.sweep.exhausted + result.sweep.sampled), "configuration")
+            reason = f"no violation in {searched}, after {duration(result.seconds)}"
             descriptions = ["Nothing is claimed about the configurations that were not exhausted."]
         case Verdict.PASSED:
             assert result.simulation is not None
@@ -210,6 +212,13 @@ def _properties(result: ResultRecord) -> Iterator[Row]:
     for name, each in zip(names, result.properties, strict=True):
         style = PROPERTY_STYLES.get(each.verdict, "yellow")
         yield Text.assemble((name.ljust(column), DIM), (each.verdict, style)), each.description
+
+
+def _properties_by_verdict(result: ResultRecord) -> Iterator[Row]:
+    """List only the names, since a sweep with a refinement check has dozens of properties."""
+    for verdict in dict.fromkeys(each.verdict for each in result.properties):
+        names = (plain(each.name) for each in result.properties if each.verdict == verdict)
+        yield Text(verdict, PROPERTY_STYLES.get(verdict, "yellow")), ", ".join(names)
 
 
 def visited(result: ResultRecord) -> str:

@@ -8,7 +8,7 @@ from paxiom.model_check.explore.sweep.result import Searched, SweepSummary
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import HEAD, Row, count, rows
 
-MAX_ROWS = 4  # of each kind of configuration
+MAX_ROWS = 3  # of each kind of configuration
 DEFAULTS = "(the defaults)"
 
 
@@ -16,7 +16,7 @@ def sweep_lines(sweep: SweepSummary, width: int) -> list[Text]:
     """Render the ranges, and the configurations that were and were not searched."""
     lines = [Text("Ranges", HEAD), *range_lines(sweep.ranges, width)]
     for title, body in sections(sweep, MAX_ROWS):
-        lines += [Text(), Text(title, HEAD), *rows(body, width)]
+        lines += [Text(), Text(title, HEAD), *(rows(body, width) if body else ())]
     return lines
 
 
@@ -30,13 +30,13 @@ def sections(sweep: SweepSummary, limit: int | None = None) -> Iterator[tuple[st
     for kind, searched in (("Exhausted", sweep.exhausted), ("Only sampled", sweep.sampled)):
         maximal = [each for each in searched if each.maximal]
         shown = maximal[:limit]
-        which = "" if shown == maximal else f", of which the largest {len(shown)}"
+        which = "" if shown == maximal else f", the largest {len(shown)} shown"
         title = f"{kind}: {count(len(searched), 'configuration')}"
-        yield f"{title}; {len(maximal):,} maximal{which}" if maximal else title, _rows(shown)
+        yield f"{title} ({len(maximal):,} maximal{which})" if maximal else title, _rows(shown)
     smallest = sweep.smallest_not_reached[:limit]
     title = f"Not reached: {count(sweep.not_reached, 'configuration')}"
     yield (
-        f"{title}, valid or not; the smallest" if smallest else title,
+        f"{title} (some may be invalid; the smallest shown)" if smallest else title,
         [("", options or DEFAULTS) for options in smallest],
     )
 
@@ -53,7 +53,6 @@ def totals(sweep: SweepSummary) -> str:
 
 
 def reproduction_lines(sweep: SweepSummary) -> list[Text]:
-    """Render the command that reproduces a violation. It is never wrapped, so it can be copied."""
-    command = sweep.command or f"paxiom check MODEL {sweep.violating}".strip()
-    title = f"Found after {totals(sweep)}. To reproduce it:"
-    return [Text(title, HEAD), Text(f"  {plain(command)}")]
+    """Render a violation's command or configuration. It is never wrapped, so it can be copied."""
+    title = "To reproduce it" if sweep.command else "Configuration"
+    return [Text(title, HEAD), Text(f"  {plain(sweep.command or sweep.violating or DEFAULTS)}")]

@@ -74,7 +74,7 @@ def test_a_violation_exits_with_1_and_shows_and_saves_its_trace(
 
     assert code == 1
     assert out.startswith("VIOLATED")
-    assert "agreement" in out
+    assert "\nCounterexample to agreement" in out  # not "Shortest counterexample"
     assert "holds" not in out.lower()
     saved = trace_file.load(tmp_path / "trace.json", sys.stdin.buffer)
     assert saved.property is not None

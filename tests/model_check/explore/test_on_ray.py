@@ -5,14 +5,16 @@ from collections.abc import Iterator
 from dataclasses import replace
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 import psutil
 import pytest
 
+from paxiom import Model, SweepResult, Vary, check
 from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.sweep.trials import Runner
 from paxiom.model_check.model.model import UserError
 from support.command import refused, spawn
 from support.fault_free import paxos, raft
@@ -81,6 +83,19 @@ def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
     assert any("lost" in phase for phase in phases)
     alone = comparable(explore(model, reduce=False))
     assert replace(comparable(result), handler_calls=alone.handler_calls) == alone
+
+
+@pytest.mark.usefixtures("cluster")
+def test_a_sweep_runs_its_trials_on_the_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
+    def model(ballots: Annotated[int, Vary(1, 2)] = 1) -> Model:
+        return paxos(protocol=Forgetful, nodes=2, ballots=ballots)
+
+    monkeypatch.delattr(Runner, "outcome")  # so that this process cannot step in for a worker
+
+    result = check(model, sweep=True, ray="", max_seconds=600)
+
+    assert isinstance(result, SweepResult)
+    assert result.sweep.violating == "--ballots 2"
 
 
 def test_temporal_properties_are_rejected(cluster: Any) -> None:

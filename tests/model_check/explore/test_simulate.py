@@ -394,6 +394,12 @@ def test_a_time_limit_ends_a_simulation() -> None:
     assert result.walks < 10**9
 
 
+def test_a_memory_limit_ends_a_simulation() -> None:
+    result = simulate(paxos(nodes=2), walks=10**12, max_memory=10**7)
+
+    assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "reached 0.01 GB of memory")
+
+
 @pytest.mark.parametrize(
     "numbers",
     [{"walks": 0}, {"depth": 0}, {"seed": -1}, {"seed": 2**64}, {"fault_one_in": 0}],

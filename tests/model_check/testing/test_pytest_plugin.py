@@ -324,3 +324,45 @@ def test_the_plugin_is_invisible_unless_used(pytester: pytest.Pytester) -> None:
 
     ran.assert_outcomes(passed=1)
     assert not Path(pytester.path / ".paxiom").exists()
+
+
+# --- sweeps ------------------------------------------------------------------------------------
+
+SWEEPS = """
+from functools import partial
+from typing import Annotated
+from paxiom import Vary
+
+def ranged(nodes: Annotated[int, Vary(1, 2)] = 1, limit: int = 4):
+    within = replace(small, predicate=lambda count: count <= limit)
+    return replace(model(nodes=nodes), properties=(within,))
+
+def test_it(model_check):
+    result = model_check(partial(ranged, limit={limit}), sweep=True, workers=1)
+    print("exhausted:", [each.options for each in result.sweep.exhausted])
+"""
+
+
+def test_a_sweep_fails_with_the_trace_and_its_configuration(pytester: pytest.Pytester) -> None:
+    ran = run(pytester, SWEEPS.format(limit=2))
+
+    ran.assert_outcomes(failed=1)
+    ran.stdout.fnmatch_lines(["*counterexample to small*", "Configuration: the defaults"])
+
+
+def test_a_sweep_repeats_the_configurations_of_its_baseline(pytester: pytest.Pytester) -> None:
+    text, options = SWEEPS.format(limit=4), ("-s", "--paxiom-baseline", "counts.json")
+    run(pytester, text, *options, "--paxiom-update-baseline").assert_outcomes(passed=1)
+    file = pytester.path / "counts.json"
+    baseline = json.loads(file.read_text())
+    exhausted = baseline["models"]["test_mine.py::test_it"]["found"]["exhausted"]
+    del exhausted["--nodes 2"]
+    file.write_text(json.dumps(baseline))
+
+    ran = run(pytester, text, *options)
+
+    ran.assert_outcomes(passed=1)
+    assert "exhausted: ['']" in ran.stdout.str()
+    exhausted[""] = "1 states, 0 transitions"
+    file.write_text(json.dumps(baseline))
+    run(pytester, text, *options).assert_outcomes(failed=1)

@@ -1,0 +1,361 @@
+"""Sweeps in one process. Each ends by exhausting its configurations or by finding its bug."""
+
+import json
+import shlex
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom import SweepResult, Verdict, check
+from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.sweep.sweep import Sweep
+from paxiom.model_check.explore.sweep.tally import Tally
+from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
+from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.protocols.raft.bugs.elections import ForgetsVote
+from paxiom.model_check.targets.search import find, make
+from paxiom.model_check.view.display import ResultDisplay
+from paxiom.model_check.view.text.progress import ProgressLine
+from paxiom.protocols import raft
+from support.command import Run, refused
+from support.junit_schema import properties
+from support.ranged import RANGED, functions, ranged
+
+pytestmark = pytest.mark.usefixtures("paxiom")  # for its working directory
+
+SWEEP = ("check", "ranged.py", "--sweep", "--workers", "1")
+BASELINE = (*SWEEP, "--baseline", "counts.json")
+REACHING = "def model(top: Top = 1): return counter(top, below(99), three)\n"
+FIND = Sweep.find
+NEXT_LINE = RANGED.count("\n") + 1
+
+
+def sweep(more: str = "", **options: Any) -> SweepResult:
+    result = check(functions(more)["model"], sweep=True, workers=1, **options)
+    assert isinstance(result, SweepResult)
+    return result
+
+
+def printed_command(out: str) -> list[str]:
+    program, *words = shlex.split(out.splitlines()[-1])
+    assert program == "paxiom"
+    return words
+
+
+# --- without a violation -----------------------------------------------------------------------
+
+
+def test_exhausting_every_configuration_is_passed_and_not_holds() -> None:
+    result = sweep()
+
+    assert result
+    assert result.verdict is Verdict.PASSED
+    assert "holds" not in str(result).lower()
+    assert {each.options: (each.states, each.maximal) for each in result.sweep.exhausted} == {
+        "": (2, False),
+        "--top 2": (3, False),
+        "--top 3": (4, True),
+        "--spare": (2, False),
+        "--top 2 --spare": (3, False),
+        "--top 3 --spare": (4, True),
+    }
+    assert (result.sweep.sampled, result.sweep.not_reached) == ([], 0)
+
+
+def test_an_option_on_the_command_line_is_fixed(paxiom: Run) -> None:
+    ranged()
+
+    ran = paxiom(*SWEEP, "--top", "7", "--json")
+
+    assert ran.code == 0
+    exhausted = json.loads(ran.out)["sweep"]["exhausted"]
+    assert {each["options"] for each in exhausted} == {"--top 7", "--top 7 --spare"}
+
+
+def test_a_parameter_with_a_range_needs_no_default(paxiom: Run) -> None:
+    ranged("def model(top: Top): return counter(top)")
+
+    assert paxiom(*SWEEP).code == 0
+
+
+def test_a_value_that_is_always_rejected_is_a_warning() -> None:
+    result = sweep("def model(top: Top = 1): return counter(top if top < 3 else int('x'))")
+
+    assert len(result.sweep.exhausted) == 2
+    assert [each for each in result.warnings if "top" in each and "invalid literal" in each]
+
+
+def test_ranges_without_a_valid_configuration_are_refused(paxiom: Run) -> None:
+    ranged("def model(top: Top = 1): raise ValueError('too few nodes')")
+
+    assert "too few nodes" in refused(paxiom(*SWEEP))
+
+
+@pytest.mark.parametrize(("top", "verdict"), [(2, Verdict.UNREACHED), (3, Verdict.PASSED)])
+def test_a_reachable_property_needs_one_configuration(top: int, verdict: Verdict) -> None:
+    assert sweep(f"Top = Annotated[int, Vary(1, {top})]\n{REACHING}").verdict is verdict
+
+
+def test_a_temporal_property_that_is_never_decided_is_incomplete() -> None:
+    result = sweep(
+        "def model(top: Annotated[int, Vary(3, 4)] = 3):\n"
+        "    later = replace(two, predicate=lambda count: count == 3)\n"
+        "    return counter(top, later, bounds=(Bound('count < 2', lambda count: count < 2),))"
+    )
+
+    assert result.verdict is Verdict.INCOMPLETE
+    assert result.stopped == "no trial decided the temporal property 'two'"
+
+
+def test_a_sweep_that_ends_before_a_reachable_property_is_satisfied_is_incomplete() -> None:
+    model = functions(REACHING)["model"]
+    tally = Tally(Space(model))
+    tally.record((0,), model(), check(model()))
+
+    result = tally.result(None)
+
+    assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "no trial reached 'three'")
+
+
+def test_progress_counts_the_configurations() -> None:
+    line, texts = ProgressLine(lambda: 0), list[str]()
+
+    def watch(progress: SearchProgress) -> None:
+        line.update(progress)
+        texts.append(line.text())
+
+    sweep(on_progress=watch)
+
+    assert any("5 exhausted, 0 sampled" in each for each in texts)
+
+
+@pytest.mark.parametrize("option", [["--deadlock"], ["--checkpoint", "saved"]])
+def test_options_of_a_single_search_are_refused(paxiom: Run, option: list[str]) -> None:
+    assert f"does not support {option[0]}" in refused(paxiom(*SWEEP, *option))
+
+
+# --- the three lists ---------------------------------------------------------------------------
+
+
+@pytest.fixture
+def one_of_each(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make a sweep end after it has exhausted one configuration and sampled another."""
+    del paxiom  # only its working directory is needed
+
+    def two_trials(self: Sweep, **_: object) -> None:
+        for point, limit in (((0,), None), ((1,), 5)):
+            model = self.space.model(point)
+            assert model is not None
+            self.tally.record(point, model, check(model, max_states=limit))
+
+    monkeypatch.setattr(Sweep, "find", two_trials)
+    ranged(REACHING.replace("Top = 1", "Annotated[int, Vary(2, 50, 60, 70)] = 1"))
+
+
+@pytest.mark.usefixtures("one_of_each")
+def test_text_json_and_junit_have_the_three_lists(paxiom: Run) -> None:
+    text = paxiom(*SWEEP).out
+    summary = json.loads(paxiom(*SWEEP, "--json", "--junit", "report.xml").out)["sweep"]
+    junit = properties(Path("report.xml").read_bytes())
+
+    assert [each["options"] for each in summary["exhausted"]] == ["--top 2"]
+    assert [each["options"] for each in summary["sampled"]] == ["--top 50"]
+    assert (summary["not_reached"], summary["smallest_not_reached"]) == (2, ["--top 60"])
+    assert text.startswith("PASSED")
+    for title, top in (("Exhausted", 2), ("Only sampled", 50), ("Not reached", 60)):
+        assert text.partition(f"\n{title}: ")[2].splitlines()[1].endswith(f"--top {top}")
+        assert junit[title.lower()].splitlines()[1:] == [f"--top {top}"]
+
+
+# --- violations --------------------------------------------------------------------------------
+
+
+def test_the_printed_check_command_reproduces_a_violation(paxiom: Run) -> None:
+    ranged()
+
+    ran = paxiom(*SWEEP, "--limit", "2")
+    words = printed_command(ran.out)
+    again = paxiom(*words)
+
+    assert words == ["check", "ranged.py", "--limit", "2", "--top", "2"]
+    assert ran.code == again.code == 1
+    assert "Shortest counterexample to small" in ran.out
+    assert "Shortest counterexample to small" in again.out
+
+
+def test_every_axis_of_the_configuration_is_shrunk() -> None:
+    space = Space(partial(functions()["model"], limit=2))
+
+    result = Sweep(space, check, repeat=[(2, 1)]).run(workers=1)
+
+    assert not result
+    assert result.sweep.violating == "--top 2"
+    assert ResultDisplay(result.instance).text(result).endswith("Configuration\n  --top 2")
+
+
+def test_a_configuration_is_shrunk_by_search_if_the_trace_does_not_replay() -> None:
+    """The smaller configurations have a longer counterexample."""
+    model = functions("def model(top: Top = 3): return counter(9, below(5 - top))")["model"]
+
+    result = Sweep(Space(model), check, max_seconds=600, repeat=[(2,)]).run(workers=1)
+
+    assert result.violation is not None
+    assert (result.sweep.violating, len(result.violation.trace)) == ("--top 1", 4)
+
+
+@pytest.mark.thorough
+def test_a_bug_beyond_every_search_is_found_by_walks_shrunk_and_replayed(paxiom: Run) -> None:
+    """One of three nodes must take 8 steps. The steps of the others are not needed."""
+    ranged(
+        "def model(top: Annotated[int, Vary(9, 8)] = 1):\n"
+        "    return counter(top, below(8), protocol=lambda top: Count(top, node_ids(3)))"
+    )
+    ran = paxiom(*SWEEP, "--max-states", "5", "--no-reduction")
+    words = printed_command(ran.out)
+    again = paxiom(*words)
+    trace = json.loads(Path(words[2]).read_text())
+
+    assert words[:2] == ["trace", "replay"]
+    assert ran.code == again.code == 1
+    assert "Shortest" not in ran.out
+    assert "Counterexample to small" in again.out
+    assert len(trace["steps"]) == 8
+    assert trace["origin"]["options"] == {"top": 8}
+
+
+@pytest.mark.parametrize("method", Method)
+def test_each_method_reports_a_violation_with_its_schedule(method: Method) -> None:
+    runner = Runner(Space(partial(functions()["model"], limit=2)), check)
+
+    outcome = runner.outcome(Trial((2, 0), None, None, method))
+
+    assert (outcome.violated, len(outcome.schedule)) == ("small", 2)
+
+
+def test_a_sweep_finds_a_lasso(paxiom: Run) -> None:
+    ranged("def model(top: Annotated[int, Vary(3, 2, 1)] = 3): return counter(top, two)")
+
+    ran = paxiom(*SWEEP)
+
+    assert ran.out.startswith("VIOLATED  count: two")
+    assert printed_command(ran.out) == ["check", "ranged.py", "--top", "1"]
+    assert ran.code == paxiom(*printed_command(ran.out)).code == 1
+
+
+@pytest.mark.thorough
+def test_a_raft_that_does_not_persist_its_vote_is_found_without_bounds() -> None:
+    result = check(partial(raft, protocol=ForgetsVote), sweep=True, workers=1, max_seconds=600)
+
+    assert isinstance(result, SweepResult)
+    assert result.verdict is Verdict.VIOLATED
+    assert result.sweep.violating is not None
+    assert check(make(find("raft"), shlex.split(result.sweep.violating)))  # the mutant is to blame
+
+
+def test_an_exception_in_a_handler_is_a_violation() -> None:
+    result = sweep("Count.fire = lambda self, count, timer: Step(count + 1 + 0 // (2 - count))")
+
+    assert result.violation is not None
+    assert (result.violation.name, result.sweep.violating) == ("no handler raises", "--top 3")
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "counter(top + 0 // (top - 3))",
+        "counter(top, replace(below(9), predicate=lambda count: 1 // (count - 3) < 9))",
+    ],
+    ids=["model function", "property"],
+)
+def test_an_error_names_the_configuration_file_and_line(paxiom: Run, body: str) -> None:
+    ranged(f"def model(top: Top = 1): return {body}")
+
+    message = refused(paxiom(*SWEEP))
+
+    assert f"ranged.py, line {NEXT_LINE}: with --top 3: " in message
+    assert "ZeroDivisionError" in message
+
+
+def test_an_impure_model_is_refused_with_its_configuration_file_and_line(paxiom: Run) -> None:
+    ranged(
+        "class Dice(Count):\n"
+        "    def fire(self, count, timer): return Step(count + 1 + random.random())\n"
+        "def model(top: Top = 1): return counter(top, protocol=Dice if top == 3 else Count)"
+    )
+
+    message = refused(paxiom(*SWEEP))
+
+    assert "with --top 3: " in message
+    assert "ranged.py" in message
+    assert str(NEXT_LINE + 1) in message
+
+
+def test_ctrl_c_reports_what_was_searched(paxiom: Run) -> None:
+    ranged(
+        "built = set()\n"
+        "def model(top: Top = 1):\n"
+        "    built.add(top)\n"
+        "    if len(built) == 3 and 0 not in built:\n"
+        "        built.add(0)\n"
+        "        signal.raise_signal(signal.SIGINT)\n"
+        "    return counter(top)"
+    )
+
+    ran = paxiom(*SWEEP)
+
+    assert ran.code == 130
+    assert ran.out.startswith("INCOMPLETE  count: interrupted")
+    assert "Exhausted: 2 configurations" in ran.out
+
+
+# --- baselines ---------------------------------------------------------------------------------
+
+
+@pytest.mark.usefixtures("one_of_each")
+def test_a_baseline_repeats_exactly_the_exhausted_configurations(
+    paxiom: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Only the sampled configuration satisfies the ``reachable`` property."""
+    assert paxiom(*BASELINE, "--update-baseline").code == 0
+    monkeypatch.setattr(Sweep, "find", FIND)
+
+    ran = paxiom(*BASELINE, "--json")
+
+    summary = json.loads(ran.out)["sweep"]
+    assert [each["options"] for each in summary["exhausted"]] == ["--top 2"]
+    assert summary["sampled"] == []
+    assert ran.code == 0
+    assert "unchanged" in ran.err
+
+
+@pytest.mark.parametrize(
+    ("change", "code", "message"),
+    [
+        ("Count.start = lambda self, node: Step(-1)", 1, '+ "--top 3": "5 states, 4 transitions"'),
+        ("Top = Annotated[int, Vary(1, 2, 3, 4)]", 1, "The claim has changed"),
+        ("Top = Annotated[int, Vary(1, 3)]", 2, "'--top 2' is no longer within the model's ranges"),
+        ("three = replace(three, predicate=lambda count: False)", 1, '- "three"'),
+    ],
+    ids=["count", "wider range", "narrower range", "reachability"],
+)
+def test_a_baseline_fails_on_a_change(paxiom: Run, change: str, code: int, message: str) -> None:
+    ranged(REACHING)
+    paxiom(*BASELINE, "--update-baseline")
+    ranged(f"{change}\n{REACHING}")
+
+    ran = paxiom(*BASELINE)
+
+    assert ran.code == code
+    assert message in " ".join(ran.err.split())
+
+
+def test_a_repetition_that_stops_at_a_limit_is_incomplete(paxiom: Run) -> None:
+    ranged("def model(top: Annotated[int, Vary(1, 50)] = 1): return counter(top)")
+    paxiom(*BASELINE, "--update-baseline")
+
+    ran = paxiom(*BASELINE, "--max-states", "5")
+
+    assert ran.code == 3
+    assert "1 of the recorded configurations" in ran.out

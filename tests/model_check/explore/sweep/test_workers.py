@@ -1,0 +1,180 @@
+"""Sweeps in worker processes: the user's code, errors, memory and Ctrl-C."""
+
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Annotated, Any
+
+import psutil
+import pytest
+
+from paxiom import Model, SweepResult, Vary, Verdict, check
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.sweep import sweep as sweeping
+from paxiom.model_check.explore.sweep.trials import (
+    WORKER_BYTES,
+    Runner,
+    local_workers,
+    worker_count,
+)
+from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.ranges import Space
+from paxiom.protocols import paxos
+from support.command import Run, refused
+from support.ranged import RANGED, functions, ranged
+
+pytestmark = pytest.mark.usefixtures("paxiom")  # for its working directory
+
+SWEEP = ("check", "ranged.py", "--sweep", "--workers", "2", "--max-seconds", "600")
+COMMAND = (
+    "from paxiom.model_check.explore.sweep import sweep; sweep.SERIAL_SECONDS = 0\n"
+    "from paxiom.model_check.cli.main import main; main()"
+)
+
+
+@pytest.fixture(autouse=True)
+def workers_start_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sweeping, "SERIAL_SECONDS", 0)
+
+
+@pytest.mark.thorough
+def test_workers_search_a_closure(monkeypatch: pytest.MonkeyPatch) -> None:
+    counter, extra = functions()["counter"], 10
+
+    def model(top: Annotated[int, Vary(1, 2, 3)] = 1) -> Model:
+        made: Model = counter(top + extra)
+        return made
+
+    monkeypatch.delattr(Runner, "outcome")  # so that this process cannot step in for a worker
+
+    result = check(model, sweep=True, workers=2, max_seconds=600)
+
+    assert isinstance(result, SweepResult)
+    assert (result.verdict, result.workers) == (Verdict.PASSED, 2)
+    assert [each.states for each in result.sweep.exhausted] == [14, 13, 12]
+
+
+@pytest.mark.thorough
+def test_workers_find_a_violation_in_a_users_file(
+    paxiom: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ranged()
+    monkeypatch.delattr(Runner, "outcome")
+
+    ran = paxiom(*SWEEP, "--limit", "3")
+
+    assert ran.code == 1
+    assert ran.out.endswith("paxiom check ranged.py --limit 3 --top 3\n")
+
+
+@pytest.mark.thorough
+def test_an_impure_model_is_refused_when_a_worker_finds_it(paxiom: Run) -> None:
+    """The impurity has no effect on the results, so only an inspection of the code finds it."""
+    ranged(
+        "class Dice(Count):\n"
+        "    def fire(self, count, timer): return Step(count + 1 + int(random.random()))\n"
+        "def model(top: Top = 1): return counter(top, protocol=Dice if top == 3 else Count)"
+    )
+
+    message = refused(paxiom(*SWEEP))
+
+    assert "with --top 3: " in message
+    assert "ranged.py" in message
+    assert str(RANGED.count("\n") + 2) in message
+
+
+def test_a_model_that_cannot_be_pickled_is_refused() -> None:
+    lock = threading.Lock()
+
+    def model(nodes: Annotated[int, Vary(1, 2)] = 1) -> Model:
+        with lock:
+            return paxos(nodes=nodes)
+
+    with pytest.raises(UserError, match="use --workers 1"):
+        check(model, sweep=True, workers=2)
+
+
+def test_workers_share_the_memory_limit() -> None:
+    resident = psutil.Process().memory_info().rss
+    limit = resident + 5 * WORKER_BYTES // 2
+
+    assert (worker_count(8, limit), worker_count(8, 1)) == (2, 1)
+    with local_workers(Runner(Space(paxos), check), 2, limit) as workers:
+        assert workers.max_memory is not None
+        assert WORKER_BYTES < workers.max_memory < 3 * WORKER_BYTES // 2
+
+
+def test_every_search_has_the_memory_limit() -> None:
+    limits = set()
+
+    def search(model: Model, **options: Any) -> Result:
+        limits.add(options["max_memory"])
+        return check(model, **options)
+
+    space = Space(partial(functions()["model"], limit=3))
+    sweeping.Sweep(space, search, max_memory=10**12).run(workers=1)
+
+    assert limits == {10**12}
+
+
+def started_workers(process: psutil.Process) -> list[psutil.Process]:
+    return [each for each in process.children() if "LokyProcess" in " ".join(each.cmdline())]
+
+
+def is_importing(worker: psutil.Process) -> bool:
+    """Whether Python has started far enough to turn SIGINT into a traceback."""
+    return bool(worker.memory_info().rss > 20_000_000)
+
+
+def wait_until(condition: Callable[[], bool], command: subprocess.Popen[str]) -> None:
+    while not condition():
+        assert command.poll() is None
+        time.sleep(0.01)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("moment", ["starting", "searching"])
+def test_ctrl_c_ends_every_worker_quietly(moment: str) -> None:
+    """Like a terminal, the test sends SIGINT to the whole process group."""
+    ranged(
+        "from pathlib import Path\n"
+        "PARENT = os.getpid()\n"
+        "def model(top: Top = 1):\n"
+        "    if os.getpid() != PARENT: Path('searching').touch()\n"
+        "    return counter(top * 10**9, below(10**10))"
+    )
+    with subprocess.Popen(  # noqa: S603 - our own command
+        [sys.executable, "-P", "-c", COMMAND, *SWEEP],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    ) as command:
+        try:
+            process = psutil.Process(command.pid)
+            wait_until(lambda: any(map(is_importing, started_workers(process))), command)
+            workers = started_workers(process)
+            if moment == "searching":
+                for worker in workers:  # they must survive it even if the parent is slow to react
+                    worker.send_signal(signal.SIGINT)
+                wait_until(Path("searching").exists, command)
+            os.killpg(command.pid, signal.SIGINT)
+            out, err = command.communicate()  # returns once every process has closed the pipes
+        except BaseException:
+            with suppress(ProcessLookupError):
+                os.killpg(command.pid, signal.SIGKILL)
+            raise
+
+    assert command.returncode == 130
+    assert out.startswith("INCOMPLETE  count: interrupted")
+    assert "Not reached" in out
+    assert [line for line in err.splitlines() if "configurations: " not in line] == []
+    assert workers
+    assert not any(each.is_running() for each in workers)
