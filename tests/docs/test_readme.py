@@ -21,6 +21,7 @@ WALKTHROUGHS = (
     "docs/tutorial/first-proof.md",
     "docs/how-to/refinement.md",
     "docs/how-to/rules.md",
+    "docs/how-to/sweep.md",
 )
 TESTED_ELSEWHERE = ("docs/tutorial/cluster.md", "docs/how-to/members.md")
 PAGES = {
@@ -84,12 +85,13 @@ def test_a_walkthrough_works_as_written(paxiom: Run, page: str) -> None:
 @pytest.mark.thorough
 @pytest.mark.usefixtures("readers_files")
 def test_the_pytest_examples_have_the_stated_outcomes(tmp_path: Path) -> None:
-    """The four tests of the tutorial pass, and the README's fails with its counterexample."""
-    command = [sys.executable, "-m", "pytest", "-q", "test_election.py", "test_vote.py"]
+    """The README's test fails with its counterexample, and those of the other pages pass."""
+    files = ["test_election.py", "test_vote.py", "test_sweep.py"]
+    command = [sys.executable, "-m", "pytest", "-q", *files]
 
     ran = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)  # noqa: S603 - our own pages
 
-    assert "1 failed, 4 passed in" in ran.stdout
+    assert "1 failed, 5 passed in" in ran.stdout
     assert "FAILED test_vote.py" in ran.stdout
     assert "violates one leader" in ran.stdout
 
