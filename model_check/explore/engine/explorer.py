@@ -225,8 +225,12 @@ class Interruptible(Protocol):
 
 @contextmanager
 def interruptible(target: Interruptible) -> Iterator[None]:
-    """Make Ctrl-C stop the search after this superstep; a second Ctrl-C stops it at once."""
-    if threading.current_thread() is not threading.main_thread():
+    """Make Ctrl-C stop the search after this superstep; a second Ctrl-C stops it at once.
+
+    If the caller has installed its own handler for Ctrl-C, that handler stays.
+    """
+    is_main = threading.current_thread() is threading.main_thread()
+    if not is_main or signal.getsignal(signal.SIGINT) is not signal.default_int_handler:
         yield
         return
 

@@ -17,23 +17,23 @@ from numpy.typing import NDArray
 
 from paxiom.model_check.model.ranges import REFINEMENT, Axis, Point, Space
 
-INTERACTIONS, CANDIDATES, CLIMBS = 2000, 200, 3
-# The prior over interactions. See _highest_usual for the values that are *usual*.
-UNUSUAL = (0.25, 0.35, 0.3, 0.1)  # the probability that a bug needs 0, 1, 2 or 3 unusual values
-DECAY = 0.5  # each unusual value is needed this many times as often as the one before it
-SECOND_VALUE = 0.65  # the probability that a bug needs the higher of two usual values
-INTERCHANGEABLE = (
-    0.45  # the probability that the next value of an unordered axis also exposes a bug
-)
-EXACT_BOUND = 0.02  # the probability that a higher value on an ordered axis hides a bug
-NEEDS_REFINEMENT = (
-    0.2  # the probability that only refinement exposes a bug; the same for the reverse
-)
+INTERACTIONS, CANDIDATES, CLIMBS = 2000, 200, 3  # numbers of samples, and steps of hill climbing
+
+# The distribution of interactions, as probabilities. `_highest_usual` defines the usual values.
+UNUSUAL = (0.25, 0.35, 0.3, 0.1)  # a bug needs 0, 1, 2 or 3 unusual values
+DECAY = 0.5  # a bug that needs an unusual value needs an even later one
+SECOND_VALUE = 0.65  # a bug needs the higher of two usual values
+INTERCHANGEABLE = 0.45  # the next value of an unordered axis also exposes a bug
+EXACT_BOUND = 0.02  # a higher value on an ordered axis hides a bug
+NEEDS_REFINEMENT = 0.2  # only refinement checking exposes a bug; equally, only the properties do
+
 SAMPLED = 0.6  # the share of an interaction's weight that remains after an incomplete search
-WALK_PENALTY = 0.1  # the exponent with which the size of a configuration dilutes random walks
-BASE_SECONDS, GROWTH = 0.1, 3.0  # prior: the cost of the origin, and its factor per step of a bound
-NOISE, CAUTION = 0.1, 0.3  # the variance of a log cost; standard deviations added to an estimate
+WALK_PENALTY = 0.1  # random walks count as less effective by this power of the cost of a search
 OVERHEAD = 0.05  # the share of its time limit that is added to the cost of every search
+
+BASE_SECONDS, GROWTH = 0.1, 3.0  # the initial guess: the least cost, and a factor per higher value
+NOISE = 0.1  # the variance of a measured log cost
+CAUTION = 0.3  # the number of standard deviations that are added to a predicted log cost
 
 Points = NDArray[np.int64]  # shape (configurations, axes)
 Floats = NDArray[np.float64]
@@ -108,10 +108,10 @@ class Planner:
     def searches(self, max_seconds: float) -> Iterator[Point]:
         """Yield configurations to search within ``max_seconds``: the best first, eventually all."""
 
-        def cost(seconds: Floats) -> Floats:  # a search that times out covers little
-            return (OVERHEAD * max_seconds + seconds) * np.maximum(
-                2 * seconds / max_seconds, 1
-            ) ** 2
+        def cost(seconds: Floats) -> Floats:
+            risk_of_timeout = np.maximum(2 * seconds / max_seconds, 1) ** 2
+            costs: Floats = (OVERHEAD * max_seconds + seconds) * risk_of_timeout
+            return costs
 
         return self._ranked(self.search_weights, cost)
 
@@ -197,7 +197,7 @@ class Planner:
     def _ranked(self, weights: Floats, cost: Callable[[Floats], Floats]) -> Iterator[Point]:
         """Rank random candidates by gain per cost, and improve the best ones by hill climbing."""
         scores: dict[Point, float] = {}
-        points = self._candidates(weights)
+        points, ranking = self._candidates(weights), list[Point]()
         for _ in range(CLIMBS + 1):
             gains = np.einsum("ij,j->i", self._covers(points), weights) + 1e-9
             scores |= zip(

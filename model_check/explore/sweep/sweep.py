@@ -4,12 +4,15 @@ Exhaustive searches and random walks share the time, as in swarm verification (H
 Groce, 2008). A counterexample is replayed through the handlers before it is reported.
 """
 
+import signal
+import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Future, wait
-from contextlib import suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from math import inf
 
 from paxiom.model_check.explore.engine.compiling import prepare
@@ -39,6 +42,18 @@ WALK_SHARE = 0.35  # of the time
 SIMULATION_EVERY = 5  # one in this many trials with random walks is a uniform simulation
 MIN_SECONDS = 1.0  # the shortest time limit of a trial; limits grow with the time already spent
 SHRINK_SHARE = 0.25  # of the budget: the additional time for searches of smaller configurations
+
+
+@contextmanager
+def _immediate_interrupts() -> Iterator[None]:
+    """Keep searches from deferring Ctrl-C: one that finishes meanwhile would not report it."""
+    is_main = threading.current_thread() is threading.main_thread()
+    with ExitStack() as stack:
+        if is_main and signal.getsignal(signal.SIGINT) is signal.default_int_handler:
+            # A search replaces only the default handler itself, so install a wrapper of it.
+            previous = signal.signal(signal.SIGINT, partial(signal.default_int_handler))
+            stack.callback(signal.signal, signal.SIGINT, previous)
+        yield
 
 
 class Sweep:
@@ -82,10 +97,11 @@ class Sweep:
 
     def run(self, *, workers: int | None = None, ray: str | None = None) -> SweepResult:
         """Search for a violation, shrink it, and return the result."""
-        self.find(workers=workers, ray=ray)
-        if self.violating:
-            with suppress(KeyboardInterrupt):  # report the violation as far as it is shrunk
-                self._shrink()
+        with _immediate_interrupts():
+            self.find(workers=workers, ray=ray)
+            if self.violating:
+                with suppress(KeyboardInterrupt):  # report the violation as far as it is shrunk
+                    self._shrink()
         return self._result()
 
     def find(self, *, workers: int | None = None, ray: str | None = None) -> None:
@@ -145,10 +161,8 @@ class Sweep:
             trials = (self._search(each, inf, max_memory) for each in self._valid(self.repeat))
             return next(filter(None, trials), None)
         kinds = [self._searches(max_memory), self._walks(max_memory)]
-        if (
-            self._spent[True] < WALK_SHARE * self._spent.total()
-            and self.seconds > 1.5 * MIN_SECONDS
-        ):
+        are_walks_behind = self._spent[True] < WALK_SHARE * self._spent.total()
+        if are_walks_behind and self.seconds > 1.5 * MIN_SECONDS:  # tiny spaces need no walks
             kinds.reverse()
         trial = next(kinds[0], None) or next(kinds[1], None)
         if trial:
@@ -201,11 +215,8 @@ class Sweep:
     def _record(self, trial: Trial, outcome: TrialOutcome) -> None:
         if self.violating:
             return
-        result, model, is_walk = (
-            outcome.result,
-            self._model(trial.point),
-            trial.method is not Method.SEARCH,
-        )
+        result, model = outcome.result, self._model(trial.point)
+        is_walk = trial.method is not Method.SEARCH
         if outcome.violated:
             violation = rerun(model, outcome.schedule, outcome.violated, exactly=True).violation
             if violation is None:  # a lasso is more than a schedule, so repeat the search
@@ -213,7 +224,7 @@ class Sweep:
                 result = self.runner.result(unlimited, self._report)
                 violation = result.violation
             if violation is None:  # the repetition was stopped, but the sweep must not pass
-                self.stopped = result.stopped
+                self.stopped = result.stopped or "a counterexample could not be reproduced"
                 return
             self.violating, self.last_search = (trial.point, violation), None if is_walk else result
             return

@@ -2,13 +2,16 @@
 
 import json
 import shlex
+import signal
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from paxiom import SweepResult, Verdict, check
+from paxiom import Model, Result, SweepResult, Verdict, check
+from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.sweep.tally import Tally
@@ -308,6 +311,18 @@ def test_ctrl_c_reports_what_was_searched(paxiom: Run) -> None:
     assert ran.code == 130
     assert ran.out.startswith("INCOMPLETE  count: interrupted")
     assert "Exhausted: 2 configurations" in ran.out
+
+
+def test_ctrl_c_at_the_end_of_a_search_still_stops_the_sweep() -> None:
+    def search(model: Model, **options: Any) -> Result:
+        result = check(model, **options)
+        with interruptible(SimpleNamespace(interrupted=False)):  # as in the last superstep
+            signal.raise_signal(signal.SIGINT)
+        return result
+
+    result = Sweep(Space(functions()["model"]), search).run(workers=1)
+
+    assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "interrupted")
 
 
 # --- baselines ---------------------------------------------------------------------------------
