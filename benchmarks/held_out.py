@@ -1,0 +1,250 @@
+"""Ten held-out mutants: two each of Paxos, Multi-Paxos, Raft, Zab and Viewstamped Replication.
+
+They were written after the sweep's schedule was final, without reading or running the sweep, and
+are not in the zoo. The bounds ``found_at`` were derived by reasoning and confirmed with a plain
+search. They need not be the smallest, and no smaller bounds were tried: ``missed_at`` is empty.
+"""
+
+# As in the zoo, the docstring of a mutant describes its only method.
+# ruff: noqa: D102
+
+from collections.abc import Hashable
+from dataclasses import replace
+
+from paxiom.impl import multi_paxos as mp
+from paxiom.impl import paxos, raft, vr, zab
+from paxiom.impl.ballots import Ballot
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Persist, Send, Step
+from paxiom.model_check.model.model import Faults
+from paxiom.model_check.protocols.bug import Bug, Bugs
+from paxiom.model_check.protocols.multi_paxos.model import multi_paxos as multi_paxos_model
+from paxiom.model_check.protocols.paxos.model import paxos as paxos_model
+from paxiom.model_check.protocols.raft.model import raft as raft_model
+from paxiom.model_check.protocols.vr.model import vr as vr_model
+from paxiom.model_check.protocols.zab.model import zab as zab_model
+
+CRASH, NO_FAULT = Faults(crashes=1), Faults()
+
+paxos_bugs = Bugs(paxos_model)
+multi_paxos_bugs = Bugs(multi_paxos_model)
+raft_bugs = Bugs(raft_model)
+zab_bugs = Bugs(zab_model)
+vr_bugs = Bugs(vr_model)
+
+
+@paxos_bugs.add(
+    "N01",
+    violates="agreement",
+    length=18,
+    found_at={"nodes": 3, "ballots": 2, "faults": NO_FAULT},
+    missed_at={},
+    note="Two proposers finish phase 1 in the same round, and both ballots decide.",
+)
+class ComparesRoundsOnly(paxos.Paxos):
+    """An acceptor that votes compares only rounds, and ignores the proposer that breaks ties."""
+
+    def may_vote(self, acceptor: paxos.Acceptor, ballot: Ballot) -> bool:
+        return acceptor.promised is None or ballot.round >= acceptor.promised.round
+
+
+@paxos_bugs.add(
+    "N02",
+    violates="agreement",
+    length=20,
+    found_at={"nodes": 3, "ballots": 3, "proposers": 3, "faults": NO_FAULT},
+    missed_at={},
+    note="The first ballot decides. The second erases a vote, and the third decides another value.",
+)
+class PromiseErasesVote(paxos.Paxos):
+    """An acceptor reports its vote, then starts a blank record for the ballot that it promises."""
+
+    def on_prepare(
+        self, server: paxos.Server, source: NodeId, prepare: paxos.Prepare
+    ) -> Step[paxos.Server] | None:
+        acceptor = server.acceptor
+        if acceptor is None or not self.may_promise(acceptor, prepare.ballot):
+            return None
+        promise = Send(source, paxos.Promise(prepare.ballot, acceptor.accepted))
+        return self.persist_then(replace(server, acceptor=paxos.Acceptor(prepare.ballot)), promise)
+
+
+@multi_paxos_bugs.add(
+    "N03",
+    violates="leader has applied commands",
+    length=22,
+    found_at={
+        "nodes": 3,
+        "leaders": 2,
+        "ballots": 3,
+        "slots": 1,
+        "value_count": 2,
+        "faults": NO_FAULT,
+    },
+    missed_at={},
+    note="An acceptor votes in the first ballot, and helps the second to decide another command. "
+    "It reports its first vote to the third.",
+)
+class KeepsFirstVote(mp.MultiPaxos):
+    """An acceptor stores a vote only if the slot is empty, but acknowledges it in any case."""
+
+    def votes_to_keep(self, acceptor: mp.Acceptor, vote: mp.Vote) -> frozenset[mp.Vote]:
+        is_taken = any(old.slot == vote.slot for old in acceptor.votes)
+        return acceptor.votes if is_taken else acceptor.votes | {vote}
+
+
+@multi_paxos_bugs.add(
+    "N04",
+    violates="state machine safety",
+    length=17,
+    found_at={
+        "nodes": 3,
+        "ballots": 1,
+        "slots": 1,
+        "requests": 2,
+        "value_count": 2,
+        "faults": CRASH,
+    },
+    missed_at={},
+    note="The other acceptors decide a leader's command. The leader restarts without a vote of its "
+    "own, and proposes another command in the same slot and ballot.",
+)
+class ResumesOwnBallot(mp.MultiPaxos):
+    """A node that restarts with a promise to its own ballot leads again, without phase 1."""
+
+    def recover(self, node: NodeId, record: Hashable) -> Step[mp.Server]:
+        step = super().recover(node, record)
+        server = step.state
+        ballot = server.stable.used
+        if ballot is None or ballot != server.acceptor.promised:
+            return step
+        last = max((vote.slot for vote in server.acceptor.votes), default=0)
+        proposals = frozenset(mp.Accept(v.slot, ballot, v.command) for v in server.acceptor.votes)
+        return Step(replace(server, role=mp.Leader(ballot, last + 1, proposals)))
+
+
+@raft_bugs.add(
+    "N05",
+    violates="durability",
+    length=7,
+    found_at={"nodes": 4, "terms": 1, "max_log": 1, "requests": 0, "faults": NO_FAULT},
+    missed_at={},
+    note="A leader is elected (5 steps), and commits an entry that two of four servers store (2).",
+)
+class CommitsUpperMedian(raft.Raft):
+    """A leader commits the median match index, and takes the upper one of an even number."""
+
+    def is_stored(self, server: raft.Server, peers: frozenset[raft.Peer], index: int) -> bool:
+        matches = sorted((server.last_index, *(peer.match for peer in peers)))
+        return matches[len(matches) // 2] >= index
+
+
+@raft_bugs.add(
+    "N06",
+    violates="durability",
+    length=10,
+    found_at={"nodes": 3, "terms": 2, "max_log": 1, "requests": 0, "faults": CRASH},
+    missed_at={},
+    note="The second leader overwrites the first leader's entry, and commits its own. The first "
+    "leader restarts with its old entry.",
+)
+class WritesLogIfLengthChanged(raft.Raft):
+    """A server writes its log only if the last index changed, and so misses a replaced entry."""
+
+    def persist(self, before: raft.Stable, after: raft.Stable) -> tuple[Persist, ...]:
+        log = after.log if len(after.log) != len(before.log) else before.log
+        return super().persist(before, replace(after, log=log))
+
+
+@zab_bugs.add(
+    "N07",
+    violates="durability",
+    length=17,
+    found_at={
+        "nodes": 3,
+        "leaders": 1,
+        "epochs": 1,
+        "elections": 1,
+        "requests": 2,
+        "faults": NO_FAULT,
+    },
+    missed_at={},
+    note="A follower joins while the first transaction is outstanding, and never receives it. Its "
+    "acknowledgement of the second commits both.",
+)
+class SyncsOnlyCommitted(zab.Zab):
+    """A leader sends a late follower the committed history, but not the outstanding proposals."""
+
+    def admit(self, server: zab.Server, leader: zab.Leader, node: NodeId) -> Step[zab.Server]:
+        step = super().admit(server, leader, node)
+        if not self.is_established(server, leader):
+            return step
+        committed = server.history[: server.delivered]
+        return Step(step.state, (Send(node, zab.NewLeader(leader.epoch, committed)),))
+
+
+@zab_bugs.add(
+    "N08",
+    violates="durability",
+    length=22,
+    found_at={
+        "nodes": 3,
+        "leaders": 2,
+        "epochs": 2,
+        "elections": 2,
+        "requests": 1,
+        "faults": NO_FAULT,
+    },
+    missed_at={},
+    note="Two leaders each propose one transaction. The first leader then follows the second, and "
+    "keeps its own transaction.",
+)
+class SkipsSyncAtSameLength(zab.Zab):
+    """A follower takes its history to be up to date if it is as long as the leader's."""
+
+    def history_to_adopt(self, server: zab.Server, history: zab.History) -> zab.History:
+        return server.history if len(server.history) == len(history) else history
+
+
+@vr_bugs.add(
+    "N09",
+    violates="durability",
+    length=9,
+    found_at={"nodes": 3, "views": 2, "faults": NO_FAULT},
+    missed_at={},
+    note="A backup prepares a request in the second view. A duplicate of StartView erases it.",
+)
+class RestartsCurrentView(vr.ViewstampedReplication):
+    """A backup adopts the log of a late StartView for the view in which it is already normal."""
+
+    def on_start_view(self, replica: vr.Replica, start: vr.StartView) -> Step[vr.Replica] | None:
+        if start.view < replica.view:
+            return None
+        return self.enter_view(replica, start.view, start.log, start.commit)
+
+
+@vr_bugs.add(
+    "N10",
+    violates="durability",
+    length=9,
+    found_at={"nodes": 3, "views": 1, "faults": CRASH},
+    missed_at={},
+    note="A backup acknowledges a request, crashes, and recovers without it. The acknowledgement "
+    "then commits the request.",
+)
+class RecoversOnlyCommitted(vr.ViewstampedReplication):
+    """A primary sends a recovering replica only the committed part of its log."""
+
+    def on_recovery(
+        self, replica: vr.Replica, source: NodeId, recovery: vr.Recovery
+    ) -> Step[vr.Replica] | None:
+        committed = replace(replica, log=replica.log[: replica.commit])
+        step = super().on_recovery(committed, source, recovery)
+        return step and Step(replica, step.effects)
+
+
+HELD_OUT: list[Bug] = [
+    bug
+    for bugs in (paxos_bugs, multi_paxos_bugs, raft_bugs, zab_bugs, vr_bugs)
+    for bug in bugs.listed
+]
