@@ -52,7 +52,7 @@ class Layout(NamedTuple):
     word: U64  # [slots] the word that holds the field
     shift: U64  # [slots] the position of its lowest bit
     mask: U64  # [slots] its largest value
-    weight: U64  # [slots] the index's factor in the weighted sum, which is the same in every layout
+    weight: U64  # [slots] the slot's coefficient in the state's linear hash; independent of layout
 
 
 @intrinsic
@@ -92,11 +92,11 @@ def unpack(words, state, width, layout, slots, ids):
 
 @entry(np.uint64, np.uint64, np.uint64, forceinline=True)
 def shard_of(total, word, weight):
-    """Return a state's shard, given its weighted sum, its first word and the first slot's weight.
+    """Return a state's shard, given its linear hash, its first word and the first slot's weight.
 
-    The lowest SHARD_BITS bits of the first word belong to the first slot, and are added after
-    hashing. These bits can therefore be recovered from the shard and the other bits, so the visited
-    set omits them.
+    The shard is (hash(rest) + lowest) mod SHARDS, where ``lowest`` is the lowest SHARD_BITS bits of
+    the first word (part of the first slot) and ``rest`` is the remainder of the state. The shard
+    and ``rest`` thus determine ``lowest``, so the visited set does not store it (quotienting).
     """
     lowest = word & SHARD_MASK
     return (mix(total - lowest * weight) + lowest) & SHARD_MASK
