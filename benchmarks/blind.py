@@ -1,10 +1,10 @@
-"""Blind detection: how many mutants are found by someone who does not know their bounds.
+"""Blind detection: how many mutants are killed without knowing the bounds that expose them.
 
 Each mutant is given as a protocol only, without its bounds or the property that it violates. Three
-methods try it: the default check, the sweep and the Hypothesis tests. A counterexample counts only
-if it does not also violate the property in the correct protocol.
+methods are run on it: the default check, the sweep and the Hypothesis tests. A counterexample
+counts only if its steps do not also violate the property when replayed on the correct protocol.
 
-Results are appended to a file, so an interrupted run resumes. The report needs the extra "plots".
+Results are appended to a file, so an interrupted run resumes. Plotting needs the "plots" extra.
 """
 
 import argparse
@@ -41,7 +41,7 @@ Function = partial[Model]
 
 
 class Measurement(NamedTuple):
-    """One method on one mutant; ``seconds`` and ``limit`` are CPU time."""
+    """The result of one method on one mutant; ``seconds`` and ``limit`` are CPU times."""
 
     mutant: str
     method: str
@@ -51,7 +51,7 @@ class Measurement(NamedTuple):
     configuration: str
 
 
-Finding = tuple[Violation, str] | None  # with the options of its configuration
+Finding = tuple[Violation, str] | None  # a violation, and the options of its configuration
 
 
 def by_default(function: Function, seconds: float) -> Finding:
@@ -124,7 +124,7 @@ def read(path: Path) -> list[Measurement]:
 
 
 def series(measurements: list[Measurement]) -> Iterator[tuple[str, str, list[Measurement]]]:
-    """Yield each group of mutants and method that has measurements."""
+    """Yield (group of mutants, method, measurements) for each pair that has been measured."""
     for group, mutants in GROUPS.items():
         numbers = {each.number for each in mutants}
         for method in METHODS:
@@ -133,7 +133,7 @@ def series(measurements: list[Measurement]) -> Iterator[tuple[str, str, list[Mea
 
 
 def report(measurements: list[Measurement]) -> None:
-    """Print a Markdown table that lists the misses."""
+    """Print a Markdown table of the results, including the mutants that were missed."""
     print("| mutants | method | limit | found | median of those | missed |")
     print("| --- | --- | ---: | ---: | ---: | --- |")
     for group, method, rows in series(measurements):
@@ -145,8 +145,8 @@ def report(measurements: list[Measurement]) -> None:
 
 
 def plot(measurements: list[Measurement], path: Path) -> None:
-    """Plot the core mutants found against CPU time."""
-    from matplotlib import pyplot as plt  # noqa: PLC0415 - an extra
+    """Plot the number of detected core mutants as a function of CPU time."""
+    from matplotlib import pyplot as plt  # noqa: PLC0415 - an optional dependency
 
     plt.rcParams |= {"svg.fonttype": "none", "svg.hashsalt": "paxiom"}
     figure, axes = plt.subplots(figsize=(7, 3.6), layout="constrained")
@@ -164,9 +164,11 @@ def plot(measurements: list[Measurement], path: Path) -> None:
 
 
 def main() -> None:
-    """Measure what the results file lacks, and report."""
+    """Take the measurements that are missing from the results file, and print the report."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("mutants", nargs="*", help="core, rest, or numbers; none only reports")
+    parser.add_argument(
+        "mutants", nargs="*", help="core, rest, or mutant numbers; omit to print only the report"
+    )
     parser.add_argument("--method", action="append", choices=METHODS, help="default: all")
     parser.add_argument("--seconds", type=float, default=60, help="CPU time for each mutant")
     parser.add_argument("--jobs", type=int, default=1, help="mutants to try at the same time")

@@ -180,7 +180,7 @@ class Paxos(Protocol[Server, Message]):
         return self.phase2.is_quorum({node for node, cast in votes if cast == vote})
 
     def stable(self, server: Server) -> Stable:
-        """Persist the promise, the vote and the highest ballot used before sending (PMS §2.5)."""
+        """Before sending, persist the promise, the vote and the highest ballot used (PMS §2.5)."""
         return Stable(server.acceptor or Acceptor(), server.used)
 
     def acceptor_after_disk_loss(self) -> Acceptor | None:

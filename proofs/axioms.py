@@ -247,15 +247,15 @@ def _satisfied(
             for node, voter in enumerate(voters)
         )
 
-    for excess in (each.excess for each in hypotheses):
+    for slack in (each.slack for each in hypotheses):
         names = [
             name
-            for atom, _ in excess.terms
+            for atom, _ in slack.terms
             if isinstance(atom, Measure)
             for name in names_in(atom.nodes)
         ]
         distinct = {tuple(map(case.get, names)): case for case in cases}
-        formulas += [excess.value(partial(value, case)) >= 0 for case in distinct.values()]
+        formulas += [slack.value(partial(value, case)) >= 0 for case in distinct.values()]
     return satisfiability(formulas, context) is SatResult.SAT
 
 

@@ -53,9 +53,10 @@ class ByzantineProtocol(Protocol[State, Message]):
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
-        """Return the further messages that a Byzantine ``node`` can send once it has ``message``.
+        """Return a step with the messages that a Byzantine ``node`` can send given ``message``.
 
         Override this if the protocol has certificates, which are built from the signatures of
-        other nodes. ``collected`` is the state returned by the previous call, initially None.
+        other nodes. ``collected`` is the state of the step that was last returned, initially None.
+        Return None if the message is of no use to the node.
         """
         return None

@@ -8,8 +8,8 @@ Every node plays all roles. A *candidate* picks a ballot and runs phase 1 once f
 acceptors promise to ignore lower ballots, and report their last vote in each slot. With a quorum of
 promises it becomes the *leader* of its ballot: it re-proposes every command that may have been
 decided, fills the gaps with *no-ops*, and from then on runs only phase 2, for several slots at a
-time. A command is *decided* once a quorum has voted for it in one ballot. Slots are decided in any
-order, and *applied* to the state machine in order.
+time. A command is *decided* (in PMS, *chosen*) once a quorum has voted for it in one ballot. Slots
+are decided in any order, and *applied* to the state machine in order.
 
 Why it is safe: each slot is an instance of Paxos (see :mod:`paxiom.impl.paxos`). One promise covers
 all slots, and in a slot for which a quorum reports no vote, any command may be proposed, including
@@ -185,9 +185,9 @@ class MultiPaxos(LogProtocol[Server, Message]):
     """Multi-Paxos among ``nodes``, of which ``leaders`` (default: all) may lead.
 
     Every quorum of ``phase1`` must intersect every quorum of ``phase2``; ``majority(nodes)`` for
-    both is the classical choice. At most ``window`` slots are undecided at a time. Acceptors send
-    their votes to the leader and to the ``learners``; without learners, the leader announces
-    decisions to all nodes.
+    both is the classical choice. A leader pipelines new commands in at most ``window`` slots at a
+    time. Acceptors send their votes to the leader and to the ``learners``; without learners, the
+    leader announces decisions to all nodes.
     """
 
     nodes: tuple[NodeId, ...]
@@ -200,7 +200,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
     # Rules: phase 1.
 
     def next_ballot(self, server: Server) -> Ballot:
-        """Pick the node's lowest ballot above all used or promised so far (PMS §2.2, §2.5)."""
+        """Pick the node's lowest ballot above any that it has used or promised (PMS §2.2, §2.5)."""
         return ballot_above(server.id, (server.stable.used, server.acceptor.promised))
 
     def first_slot_to_prepare(self, server: Server) -> int:
@@ -221,11 +221,11 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return promise.ballot == candidate.ballot
 
     def votes_in_slot(self, candidate: Candidate, slot: int) -> Votes:
-        """Consider each reported vote in the slot it was cast in (PMS §3)."""
+        """Choose a slot's command only from the votes reported for that slot (PMS §3)."""
         return frozenset(v for _, votes in candidate.promises for v in votes if v.slot == slot)
 
     def command_to_propose(self, votes: Votes) -> Hashable:
-        """Propose the command of the highest vote, or a no-op if there is none (PMS §3, P2c)."""
+        """Propose the command of the highest-ballot vote, or else a no-op (PMS §2.2, P2c; §3)."""
         return max(votes, key=lambda vote: vote.ballot).command if votes else NOOP
 
     def slots_to_fill(self, server: Server, candidate: Candidate) -> set[int]:
@@ -241,7 +241,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
     # Rules: phase 2.
 
     def next_slot(self, leader: Leader) -> int:
-        """Propose one command per slot in a ballot (PMMC §3: one commander per slot)."""
+        """Never reuse a slot within a ballot (PMMC §3: one commander per slot)."""
         return leader.next + 1
 
     def may_propose(self, server: Server, slot: int) -> bool:
@@ -275,7 +275,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return isinstance(server.role, Candidate | Leader) and ballot > server.role.ballot
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
-        """Persist the promise, the votes and the highest ballot used before sending (PMS §2.5)."""
+        """Before sending, persist the promise, the votes and the highest ballot used (PMS §2.5)."""
         return (Persist(after),) if after != before else ()
 
     def after_disk_loss(self, node: NodeId) -> Server:
@@ -323,7 +323,7 @@ class MultiPaxos(LogProtocol[Server, Message]):
         return Step(replace(state, role=leader), broadcast(self.nodes, accept))
 
     def leader_hint(self, server: Server) -> NodeId | None:
-        """Return the leader, if this server knows it, so that clients can be redirected."""
+        """Return the presumed leader, for redirects: the owner of the highest ballot promised."""
         promised = server.acceptor.promised
         return promised.proposer if promised else None
 

@@ -78,7 +78,7 @@ class LeaseRaft(ReadIndexRaft):
     # Events.
 
     def after_restart(self, node: NodeId, stable: Stable) -> Server:
-        """Restart without a lease."""
+        """Restart without a lease, but with a full grant in force."""
         return replace(
             leased(super().after_restart(node, stable)), grant=self.grant_after_restart()
         )
@@ -98,7 +98,10 @@ class LeaseRaft(ReadIndexRaft):
         return set(timers) - {Timer.ELECTION}
 
     def read(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Leader: serve the read under a lease; otherwise start a round, which renews the lease."""
+        """Leader: serve the read locally if the lease is valid and the read index is applied.
+
+        Otherwise start a round, which renews the lease.
+        """
         read = PendingRead(command, 0, self.read_index(state))
         if self.holds_lease(leased(state)) and self.is_applied(state, read):
             return Step(state, (Reply(command),))

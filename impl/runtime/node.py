@@ -91,7 +91,7 @@ class LoopClock:
 
 @dataclass(frozen=True, kw_only=True)
 class NodeConfig:
-    """Where a node runs.
+    """The configuration of one node.
 
     Attributes:
         node: Its name.
@@ -276,7 +276,7 @@ class Node:
         self.stop()
 
     def leave(self) -> None:
-        """Stop the node. If it is the leader, first try to transfer leadership.
+        """Shut down gracefully: if the node is the leader, first try to transfer leadership.
 
         The node waits at most one election timeout for the transfer.
         """

@@ -1,7 +1,7 @@
 """Opening a journal (a node's write-ahead log), and upgrading the code of a service.
 
 A log entry must only ever be applied by the code under which it was proposed. Three rules ensure
-this: a node that stops cleanly replaces its log by a snapshot; new code is accepted only if the
+this: a node that stops cleanly replaces its log with a snapshot; new code is accepted only if the
 journal has no operations outside its snapshot; and nodes with different code fingerprints do not
 connect. After an upgrade, a lagging replica catches up from a snapshot, because no upgraded node
 has the old entries.

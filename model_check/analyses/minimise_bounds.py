@@ -1,9 +1,9 @@
-"""Shrink a counterexample to the smallest bounds: fewer nodes, terms, crashes and messages.
+"""Shrink a counterexample to locally minimal bounds: fewer nodes, terms, crashes and messages.
 
-Each option that bounds the model is called an *axis*. Along each axis, smaller values are tried in
+Each bound of the model (``axis`` in the code) is lowered in turn. Its smaller values are tried in
 ascending order until one reproduces the violation, either when the known trace is replayed or in a
-new search. Shrinking ends when no axis can be lowered. For each value below an axis's final value,
-the outcome is recorded: the property holds, or the search was incomplete.
+new search. Shrinking ends when no bound can be lowered. For each value below a bound's final value,
+the outcome is recorded: the property holds, the search was incomplete, or the model is invalid.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -23,7 +23,7 @@ AXES = (
     *("proposers", "learners", *(fault.plural.replace("_", "-") for fault in FAULTS)),
     *("lossy", "drops", "capacity"),
 )
-MAX_VALUES = 20  # per axis
+MAX_VALUES = 20  # per bound
 
 Values = dict[Option, object]
 
@@ -34,7 +34,7 @@ class ShrinkError(UserError):
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """A value tried for an axis. ``verdict`` is None if the value gives no valid model."""
+    """A value tried for a bound. ``verdict`` is None if the value gives no valid model."""
 
     value: object
     verdict: Verdict | None
@@ -65,7 +65,7 @@ class Shrinker:
         self.is_shortest = False  # true once a search has confirmed that the trace is shortest
 
     def run(self) -> None:
-        """Lower the axes until none can be lowered: first by replay alone, then by search.
+        """Lower the bounds until none can be lowered: first by replay alone, then by search.
 
         Raises:
             ShrinkError: The property is not violated within the initial bounds.
@@ -86,7 +86,7 @@ class Shrinker:
 
     @property
     def is_minimal(self) -> bool:
-        """Whether the result is minimal: lowering any single axis removes the violation."""
+        """Whether the result is locally minimal: lowering any one bound removes the violation."""
         attempts = (each for values in self.attempts.values() for each in values)
         return all(each.verdict in (Verdict.HOLDS, None) for each in attempts)
 
@@ -95,7 +95,7 @@ class Shrinker:
         return self.family.make(self.values)
 
     def _lower_all(self, *, searching: bool) -> bool:
-        """Try every axis once; return whether any was lowered."""
+        """Try every bound once; return whether any was lowered."""
         lowered = [self._lower(axis, searching=searching) for axis in self._options()]
         return any(lowered)
 
@@ -108,7 +108,7 @@ class Shrinker:
         ]
 
     def _lower(self, axis: Option, *, searching: bool) -> bool:
-        """Lower an axis to the smallest value that reproduces the violation, if there is one."""
+        """Lower a bound to the smallest value that reproduces the violation, if there is one."""
         attempts: list[Attempt] = []
         for value in smaller_values(axis, self.values[axis], self.violation.trace):
             attempt = self._try({**self.values, axis: value}, value, searching=searching)
@@ -156,16 +156,16 @@ class Shrinker:
 
 
 def require_axes(family: Family, names: Sequence[str]) -> None:
-    """Raise ShrinkError if one of ``names`` is not an axis of the family."""
+    """Raise ShrinkError if one of ``names`` is not a bound of the family."""
     options = [option.name for option in family.values if option.parameter not in family.fixed]
     for name in names:
         if name not in options:
             available = ", ".join(options) or "no options"
-            raise ShrinkError(f"there is no axis {name!r}; the model has {available}")
+            raise ShrinkError(f"there is no bound {name!r}; the model has {available}")
 
 
 def smaller_values(axis: Option, value: object, trace: Trace) -> Iterator[object]:
-    """Yield the values of an axis below ``value``, in ascending order.
+    """Yield the values of a bound below ``value``, in ascending order.
 
     If ``value`` is None (unlimited), yield values up to the limit that ``trace`` needs.
     """

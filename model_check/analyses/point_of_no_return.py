@@ -1,9 +1,10 @@
-"""The point of no return: the step of a counterexample after which a violation stays reachable.
+"""The point of no return: the step after which no continuation can make a violation unreachable.
 
 A state is *doomed* if a violation remains reachable whatever steps follow (in CTL, ``AG EF
-violation``). Every successor of a doomed state is doomed; the point of no return is the step into
-the first doomed state of the trace. Its analogue for liveness is the *critical transition* of
-MaceMC (Killian, Anderson, Jhala and Vahdat, NSDI 2007).
+violation``). The violation need not be inevitable (``AF violation``). Every successor of a doomed
+state is doomed; the point of no return is the step into the first doomed state of the trace. Its
+analogue for liveness is the *critical transition* of MaceMC (Killian, Anderson, Jhala and Vahdat,
+NSDI 2007).
 
 The analysis stays within the model's bounds: a pruned step does not count as a way to avoid the
 violation. Violating states are treated as terminal.
@@ -61,7 +62,7 @@ def find_point_of_no_return(
 class _Graph:
     """The states found so far, by number. An edge to ``VIOLATION`` is a violating step.
 
-    An unexpanded state conservatively has such an edge too.
+    An unexpanded state is assumed to reach a violation, so it has such an edge too.
     """
 
     def __init__(self, model: Model, name: str, limit: int) -> None:

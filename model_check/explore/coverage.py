@@ -34,8 +34,8 @@ from paxiom.spec.property import Kind
 
 Limits = ParamSpec("Limits")
 NO_EFFECT = {
-    "receive": "sent, never handled: {}; does receive() recognize it?",
-    "fire": "timer {} never changes anything: fire() returns the same state, no effects",
+    "receive": "{} is sent but never handled; does receive() recognize it?",
+    "fire": "timer {} never changes anything: fire() returns the same state and no effects",
     "request": "request {} never changes anything; does request() return a Step?",
 }
 HANDLERS = (
@@ -192,7 +192,7 @@ class _Coverage:
         for rule, differed in self.rules.items():
             name, original = f"{rule.owner.__name__}.{rule.name}", rule.original.__name__
             if differed is False:
-                yield f"{name} always returned the same as {original}'s: raise the bounds{bounds}"
+                yield f"{name} never differed from {original}.{rule.name}: raise the bounds{bounds}"
             elif differed is None and rule.name not in unused_handlers:
                 yield f"{name} was never called: raise the bounds{bounds}"
 

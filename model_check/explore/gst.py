@@ -39,7 +39,7 @@ def search_after_gst(
     search.visit_all(max_states, max_seconds, max_memory)
     if not (search.parents or search.stopped):
         raise ModelError(
-            f"model {model.name!r}: a message is in flight in every state, so GST never occurs: "
+            f"model {model.name!r}: no reachable state has an empty network, so GST never occurs; "
             "remove empty_at_gst=True"
         )
 

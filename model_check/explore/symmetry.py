@@ -1,16 +1,16 @@
 """Symmetry reduction: checking that interchangeable labels really are interchangeable.
 
-A model may declare *symmetry sets*: sets of interchangeable labels. Its *group* consists of all
-permutations of the labels within each set. A *renaming* applies one such permutation to states,
-disks, messages, histories and budgets, and permutes the nodes accordingly. States that are
-renamings of each other form an *orbit*, and the engine visits one state per orbit.
+A model may declare *symmetry sets*: sets of interchangeable labels, like Murphi's scalarsets. Its
+*symmetry group* consists of all permutations of the labels within each set. A *renaming* applies
+one such permutation to states, stable storage, messages, histories and budgets, and permutes the
+nodes accordingly. States that are renamings of each other form an *orbit*, and the engine visits
+one state per orbit.
 
 This is sound only if handlers, monitor, bounds (state constraints) and properties are equivariant:
 renaming the arguments of a call must rename its result. The engine therefore evaluates all
 renamings of each call, traversing the call's orbit with two *generators* per set. If every
 generator maps the result of each call in the orbit to the result of the renamed call, then so does
-every permutation. This check costs no extra calls: a search without symmetry reduction would make
-them all too.
+every permutation. The check makes no more calls than a search without symmetry reduction would.
 """
 
 from collections import Counter

@@ -28,7 +28,7 @@ from paxiom.model_check.model.options import (
 ModelFunction = Callable[..., Model]
 Point = tuple[int, ...]  # a configuration: for each axis, the index of its value
 Setting = Mapping[Option, object]
-REFINEMENT = "refinement"  # the parameter with which a model function selects its refinement check
+REFINEMENT = "refinement"  # name of the parameter that turns on a model's refinement check
 HOW_TO_DECLARE = """Declare a range on a parameter of the model function:
 
     from typing import Annotated
@@ -48,16 +48,16 @@ class Vary:
     """The range of a parameter of a model function, for sweeps and Hypothesis tests.
 
     Write it as the metadata of :data:`typing.Annotated`. It does not restrict the parameter or
-    change its default. The protocol should be safe in every combination of its ranges, since a
-    violation in any of them is reported.
+    change its default. The protocol should be safe for every combination of values from the ranges,
+    since a violation in any combination is reported.
 
     Earlier values are tried more often. Ascending integers are treated as a bound: a higher value
     is expected to include the behaviours of a lower one.
 
     Args:
         *values: The values of the parameter, or one ``range``, list or tuple of them.
-        where: A constraint. Configurations for whose model it returns False are skipped. It does
-            not apply if the parameter is fixed.
+        where: A predicate on the model. A configuration is skipped if the predicate is false. The
+            predicate is ignored if the parameter is fixed.
         **field_values: For a dataclass such as :class:`Faults`, the values of each field.
 
     Example:
@@ -108,7 +108,10 @@ class Axis:
 
     @property
     def labels(self) -> list[str]:
-        """The values as text. A dataclass is written as its options that vary and are set."""
+        """The values as text.
+
+        A dataclass is written as command-line options, omitting those that are constant or unset.
+        """
         if len(self.settings[0]) == 1:
             return [str(*option_values(setting).values()) for setting in self.settings]
         varying = [key for key in self.settings[0] if len({at[key] for at in self.settings}) > 1]
@@ -118,7 +121,10 @@ class Axis:
         ]
 
     def smaller(self, index: int) -> list[int]:
-        """Return the indexes to shrink to, best first: lower integers, or else earlier values."""
+        """Return the indexes of the values to try when shrinking, smallest first.
+
+        These are the lower values on an axis of integers, and the earlier values on any other axis.
+        """
         if numbers := self.numbers:
             lower = (each for each, number in enumerate(numbers) if number < numbers[index])
             return sorted(lower, key=numbers.__getitem__)
@@ -135,7 +141,8 @@ class Space:
     """The configurations of a model function: every combination of the values in its ranges.
 
     Args:
-        function: The model function. The keywords of a :func:`functools.partial` are fixed.
+        function: The model function. If it is a :func:`functools.partial`, the parameters that it
+            binds by keyword do not vary.
         fixed: Options that keep the given value in every configuration.
 
     Raises:
@@ -164,7 +171,7 @@ class Space:
         for option in self.options:
             if option.default is REQUIRED and option not in self.setting(self.origin):
                 raise UserError(f"{option.parameter} has no default and no range. {HOW_TO_DECLARE}")
-        self.rejected: dict[Point, str] = {}  # why the model function or a constraint rejected each
+        self.rejected: dict[Point, str] = {}  # why each invalid configuration was rejected
 
     @property
     def shape(self) -> tuple[int, ...]:
@@ -191,7 +198,7 @@ class Space:
         return flags(without_defaults(self.setting(point)))
 
     def describe(self, point: Point) -> str:
-        """Name a configuration in a message."""
+        """Return a phrase that identifies a configuration in an error message."""
         return f"with {self.flags(point) or 'the default options'}"
 
     @contextmanager
@@ -203,7 +210,7 @@ class Space:
             raise ModelError(f"{self.describe(point)}: {error}") from error.__cause__ or error
 
     def point(self, text: str) -> Point:
-        """Return the valid configuration that ``flags`` wrote as ``text``, or raise UserError."""
+        """Parse the output of :meth:`flags`; raise UserError if it is not a valid configuration."""
         with suppress(UserError, ValueError):
             given = parse_options("the model", self.options, shlex.split(text))
             values = {option: given.get(option, option.default) for option in self.options}.items()

@@ -11,12 +11,12 @@ from paxiom.model_check.model.model import Delivery, Faults, Model, Network
 from paxiom.model_check.model.ranges import Vary
 
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
-# With one message in flight to each node, a search can afford higher bounds on everything else.
+# With at most one message in flight to each node, a search can afford to raise the other bounds.
 LOW_CAPACITY = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 
 
 def default_faults(*, liveness: bool, refinement: bool) -> Faults:
-    """Return one crash, or no faults for the checks that a crash would slow down to minutes."""
+    """Allow one crash, except in liveness and refinement checks, which would then take minutes."""
     return Faults() if liveness or refinement else Faults(crashes=1)
 
 
@@ -29,7 +29,7 @@ def quorums_intersect(model: Model) -> bool:
 
 
 def byzantine_within_tolerance(model: Model) -> bool:
-    """Whether fewer than a third of the nodes may be Byzantine."""
+    """Whether the bound on Byzantine nodes is less than a third of all nodes."""
     return model.faults.byzantine <= max_byzantine(len(model.nodes))
 
 
@@ -45,9 +45,11 @@ CrashFaults = Annotated[Faults, FEW_CRASHES]
 OptionalCrashFaults = Annotated[Faults | None, FEW_CRASHES]
 AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY)]
 QuorumSize = Annotated[int | None, Vary(None, 1, where=quorums_intersect)]
-# For models whose state space is too large on other networks, except at the lowest bounds.
+# Tries the low-capacity network first. Use it for models that can be exhausted on the other
+# networks only at the lowest bounds.
 LowCapacityFirst = Annotated[Network, Vary(Network(lossy=True, capacity=1), DUPLICATING, Network())]
-# The margin and the skew do not vary: by default, the margin is the smallest that is safe.
+# Only the lease's duration varies. The skew is fixed, and the margin defaults to its smallest safe
+# value.
 LeaseTicks = Annotated[int, Vary(3, 4)]
 
 # Both ranges have the constraint, so that it still applies if one of them is fixed. The network

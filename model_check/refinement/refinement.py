@@ -45,8 +45,8 @@ from paxiom.spec.logic.formulas import (
 from paxiom.spec.logic.reasons import Reason, Reasons, is_literal
 from paxiom.spec.logic.structure import (
     Compiled,
+    CompiledAction,
     FalseAxiomError,
-    GroundAction,
     Row,
     Rows,
     Scope,
@@ -303,7 +303,7 @@ class Refinement:
                 if near and self._find_steps(result, after) is not None:
                     yield _DisabledAction(state, action, row, failing, len(prior_steps))
 
-    def _format_action(self, action: GroundAction, row: Row) -> str:
+    def _format_action(self, action: CompiledAction, row: Row) -> str:
         pairs = zip(action.action.parameters, row, strict=True)
         arguments = ", ".join(f"{v.name}={self._element_name(type(v), at)}" for v, at in pairs)
         return f"{action.action.name}({arguments})"
@@ -428,7 +428,7 @@ def _differences(first: State, second: State) -> tuple[Rows, ...]:
 class _ActionMatcher:
     """Finds the parameters with which an action accounts for a difference between two states."""
 
-    def __init__(self, scope: Scope, ground: GroundAction) -> None:
+    def __init__(self, scope: Scope, ground: CompiledAction) -> None:
         self.ground, self.name, self._scope = ground, ground.action.name, scope
         self._enabled = _ParameterSearch(scope, ground.action, ground.action.guards)
 

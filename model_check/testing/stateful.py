@@ -2,8 +2,9 @@
 
 The steps, faults and properties are the same as in model checking. A Hypothesis example consists of
 a seed and a configuration, from which :mod:`~paxiom.model_check.explore.walks.schedule` derives a
-batch of runs. Hypothesis does not draw the individual steps: that costs more than the steps
-themselves, and it builds most examples by mutating earlier ones, so most runs would be repetitions.
+batch of runs. Hypothesis does not draw the individual steps. Drawing a step costs more than
+executing it, and most runs would be repetitions, because Hypothesis builds most examples by
+mutating earlier ones.
 """
 
 import inspect
@@ -39,8 +40,8 @@ from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.view.text.trace import trace_lines
 
-RUNS_PER_EXAMPLE = 20  # they share a model, and with it the cached results of its handlers
-MAX_SHRINKS = 50  # the most configurations that are tested after the first failure
+RUNS_PER_EXAMPLE = 20  # these runs share a model, and therefore its handler cache
+MAX_SHRINKS = 50  # maximum number of configurations to test after the first failure
 SEEDS = st.binary(min_size=8, max_size=8)  # integers() would favour small and special values
 
 
@@ -81,7 +82,8 @@ class RunStats:
     steps: int = 0
     moves: Counter[str] = field(default_factory=Counter)
     actions: Counter[str] = field(default_factory=Counter)  # action -> times taken
-    reached: Counter[str] = field(default_factory=Counter)  # reachable property -> runs
+    # For each reachability property, the number of runs that satisfied it.
+    reached: Counter[str] = field(default_factory=Counter)
 
     def add(self, schedule: Schedule) -> None:
         """Count a run."""
@@ -122,7 +124,7 @@ class Machine:
         owner = self
 
         class TestCase(unittest.TestCase):
-            """Like the ``TestCase`` of a Hypothesis state machine, it has ``settings``."""
+            """A test case with ``settings``, like that of a Hypothesis state machine."""
 
             settings = hypothesis.settings(
                 max_examples=ceil(runs / RUNS_PER_EXAMPLE)
@@ -138,9 +140,13 @@ class Machine:
         self.TestCase: Any = TestCase
 
     def test(self, options: settings, *, name: str = "", seed: int | None = None) -> None:
-        """Run the test, or raise Violated. ``name`` is part of its key in the example database."""
+        """Run the test; raise Violated if it fails.
+
+        ``name`` is part of the test's key in the example database.
+        """
         space = self.models if isinstance(self.models, Space) else None
-        tested: dict[tuple[bytes, Point], Exception | None] = {}  # from the first failure on
+        # The outcomes of the first failing example and of those tested after it.
+        tested: dict[tuple[bytes, Point], Exception | None] = {}
         seeds: set[bytes] = set()
 
         def example(seed: bytes, point: Point) -> None:
@@ -170,7 +176,7 @@ class Machine:
             raise error from None
 
     def _example(self, seed: bytes, point: Point) -> Violated | ModelError | None:
-        """Take the runs of one example, and return the first error."""
+        """Execute the runs of one example, and return the first error."""
         model = self._model(point)
         rng, reached = Random(seed), set[str]()  # noqa: S311 - no secrets
         try:
@@ -193,7 +199,7 @@ class Machine:
         return None
 
     def _model(self, point: Point) -> Model:
-        """Return the model of a configuration with empty caches, which keeps memory bounded."""
+        """Return a fresh model for a configuration. Its caches start empty, which bounds memory."""
         if isinstance(self.models, Model):
             return replace(self.models)
         model = self.models.model(point) or reject()
@@ -212,7 +218,10 @@ class Machine:
 
 
 def _models(source: Model | ModelFunction, steps: int | None) -> Model | Space:
-    """Return the configurations of ``source``, or its only model, unbounded for ``steps``."""
+    """Return the configurations of ``source``, or its only model.
+
+    If ``steps`` is given, lift that model's bounds for runs of that length.
+    """
     model: object = source
     if callable(source):
         with suppress(NothingToVaryError):
@@ -220,12 +229,16 @@ def _models(source: Model | ModelFunction, steps: int | None) -> Model | Space:
         model = source()
     if not isinstance(model, Model):
         raise UserError(f"expected a Model or a function that returns one: {describe_value(model)}")
-    is_refined = model.unrefined() is not model  # the bounds determine the size of the spec
+    # A refinement check keeps its bounds, because they fix the spec's finite domains.
+    is_refined = model.unrefined() is not model
     return model if steps is None or is_refined else unbounded(model, steps)
 
 
 def _indexes(axis: Axis) -> st.SearchStrategy[int]:
-    """Draw a value of ``axis``, favouring high bounds and otherwise early values."""
+    """Draw the index of a value of ``axis``.
+
+    Favour large values if the axis is ordered, and the values listed first if it is not.
+    """
     count = len(axis.settings)
     choices = [
         index
@@ -262,18 +275,21 @@ def machine(
 ) -> Machine:
     """Return a Hypothesis test of ``model`` on random behaviours.
 
-    Use it for models that are too large to check exhaustively. Passing proves nothing. Hypothesis
-    saves a failure in its example database, and replays it first in the next test session.
+    Use it for models that are too large to check exhaustively. A passing test is not a proof.
+    Hypothesis saves a failure in its example database, and replays it first in the next test
+    session.
 
     Args:
         model: A model, or a function that returns one. Each example draws a configuration from the
-            function's ranges (see :class:`~paxiom.Vary`). Without ranges, its defaults apply.
+            function's ranges (see :class:`~paxiom.Vary`). A function without ranges is called with
+            its defaults.
         steps: The maximum number of steps in a run.
         runs: The number of runs, rounded up to whole examples of 20 runs. By default, there are
             ``max_examples`` examples, as set by the Hypothesis profile.
         bounded: Keep the model's bounds. By default, the state constraints and the network capacity
             are lifted, as are the limits on requests, message loss and crash-recovery faults.
-            Configurations drawn from ranges and refinement checks always keep their bounds.
+            The bounds are always kept in a refinement check, and in a configuration drawn from
+            ranges.
         directory: Where to save a counterexample; None to save nothing.
 
     Returns:

@@ -1,7 +1,7 @@
 """Explain a violation in terms of the conflicting events and the quorums that led to them.
 
 A violated property identifies the entries of the history variable that contradict each other. Each
-entry was recorded by some step. If that step's handler found a quorum, the explanation lists its
+entry was recorded by some step. If that step's handler reached a quorum, the explanation lists its
 members and the message from each of them. It also shows which members two such quorums share.
 """
 
@@ -18,7 +18,7 @@ from paxiom.model_check.traces.messages import Message
 
 @dataclass(frozen=True, slots=True)
 class _FoundQuorum:
-    """A step at which a node found a quorum, and the message that it counted from each member."""
+    """A step at which a node reached a quorum, and the message it counted from each member."""
 
     step: int
     node: str
@@ -38,13 +38,15 @@ class _FoundQuorum:
             if member not in self.messages_from
         ]
         reasons += [f"counts {_join_with_and(without_message)}"] if without_message else []
-        return f"At step {self.step} {self.node} {_join_with_and(reasons)}: {self.quorum}."
+        return (
+            f"At step {self.step}, {self.node} reaches {self.quorum}: it {_join_with_and(reasons)}."
+        )
 
     def reason(self, member: str) -> str:
         """Describe why a member was counted."""
         if member not in self.messages_from:
-            beneficiary = "itself" if member == self.node else f"for {self.node}"
-            return f"counted {beneficiary} at step {self.step}"
+            counted = "counted itself" if member == self.node else f"was counted by {self.node}"
+            return f"{counted} at step {self.step}"
         message = self.messages_from[member]
         to = "itself" if message.to == member else message.to
         when = f"at step {message.sent[0]}" if message.sent[0] else "before the first step"
@@ -90,12 +92,12 @@ def _intersection(first: _FoundQuorum, second: _FoundQuorum) -> Iterator[str]:
 def _disjoint_quorums(
     document: TraceDocument, quorum: _FoundQuorum, steps: set[int]
 ) -> Iterator[str]:
-    """Describe the quorums found in ``steps`` that share no member with ``quorum``."""
+    """Describe the quorums reached in ``steps`` that share no member with ``quorum``."""
     for step in document.steps:
         for each in step.quorums if step.number in steps else ():
             if not set(each.members) & set(quorum.members):
                 yield (
-                    f"{_quorum(each).capitalize()} that {step.node} found at step "
+                    f"{_quorum(each).capitalize()} that {step.node} reached at step "
                     f"{step.number}, {_set(each.members)}, shares no node with "
                     f"{_set(quorum.members)}."
                 )

@@ -34,14 +34,14 @@ class Nodes:
         return Combined("^", self, other)
 
     @property
-    def size(self) -> "Amount":
+    def size(self) -> "LinearExpression":
         """The number of nodes."""
-        return Amount(((Measure("size", self), 1),))
+        return LinearExpression(((Measure("size", self), 1),))
 
     @property
-    def weight(self) -> "Amount":
+    def weight(self) -> "LinearExpression":
         """The total weight; the weight of a node is a natural number."""
-        return Amount(((Measure("weight", self), 1),))
+        return LinearExpression(((Measure("weight", self), 1),))
 
 
 @dataclass(frozen=True)
@@ -120,34 +120,40 @@ Atom = Measure | str  # a string is the name of a natural-number parameter
 
 
 @dataclass(frozen=True)
-class Amount:
+class LinearExpression:
     """A linear combination of measures and parameters, plus a constant."""
 
     terms: tuple[tuple[Atom, int], ...] = ()
     constant: int = 0
 
-    def __add__(self, other: "Amount | int") -> "Amount":
-        addend = other if isinstance(other, Amount) else Amount((), other)
-        return Amount(self.terms + addend.terms, self.constant + addend.constant)
+    def __add__(self, other: "LinearExpression | int") -> "LinearExpression":
+        addend = other if isinstance(other, LinearExpression) else LinearExpression((), other)
+        return LinearExpression(self.terms + addend.terms, self.constant + addend.constant)
 
-    def __sub__(self, other: "Amount | int") -> "Amount":
+    def __sub__(self, other: "LinearExpression | int") -> "LinearExpression":
         return self + other * -1
 
-    def __mul__(self, coefficient: int) -> "Amount":
-        return Amount(
+    def __mul__(self, coefficient: int) -> "LinearExpression":
+        return LinearExpression(
             tuple((atom, c * coefficient) for atom, c in self.terms), self.constant * coefficient
         )
 
     __rmul__ = __mul__
 
-    def __gt__(self, other: "Amount | int") -> "Comparison":
-        return Comparison(self, ">", other if isinstance(other, Amount) else Amount((), other))
+    def __gt__(self, other: "LinearExpression | int") -> "Comparison":
+        return Comparison(
+            self, ">", other if isinstance(other, LinearExpression) else LinearExpression((), other)
+        )
 
-    def __ge__(self, other: "Amount | int") -> "Comparison":
-        return Comparison(self, "≥", other if isinstance(other, Amount) else Amount((), other))
+    def __ge__(self, other: "LinearExpression | int") -> "Comparison":
+        return Comparison(
+            self, "≥", other if isinstance(other, LinearExpression) else LinearExpression((), other)
+        )
 
-    def __le__(self, other: "Amount | int") -> "Comparison":
-        return Comparison(self, "≤", other if isinstance(other, Amount) else Amount((), other))
+    def __le__(self, other: "LinearExpression | int") -> "Comparison":
+        return Comparison(
+            self, "≤", other if isinstance(other, LinearExpression) else LinearExpression((), other)
+        )
 
     def value(self, of: Callable[[Atom], Any]) -> Any:
         """Evaluate the sum, given the value of each atom."""
@@ -168,27 +174,27 @@ class Amount:
 N: Final = AllNodes().size
 
 
-def number(name: str) -> Amount:
+def number(name: str) -> LinearExpression:
     """Return the natural-number parameter called ``name``."""
-    return Amount(((name, 1),))
+    return LinearExpression(((name, 1),))
 
 
 @dataclass(frozen=True)
 class Comparison:
-    """A linear inequality between two amounts."""
+    """An inequality between two linear expressions."""
 
-    left: Amount
+    left: LinearExpression
     sign: Literal[">", "≥", "≤"]
-    right: Amount
+    right: LinearExpression
 
     @property
-    def excess(self) -> Amount:
-        """The amount that must be at least 0 for the comparison to hold."""
+    def slack(self) -> LinearExpression:
+        """An expression that is non-negative if and only if the inequality holds."""
         if self.sign == "≤":
             return self.right - self.left
         return self.left - self.right - (1 if self.sign == ">" else 0)
 
-    def loosened(self) -> "Comparison":
+    def weakened(self) -> "Comparison":
         """Return the inequality weakened by one."""
         if self.sign == ">":
             return replace(self, sign="≥")
@@ -198,7 +204,8 @@ class Comparison:
         return f"{self.left} {self.sign} {self.right}"
 
 
-Hypothesis = tuple[Comparison, ...]  # a single condition, with one inequality per constrained set
+# One assumption, stated for each set that it applies to: for example, A and B are both majorities.
+Hypothesis = tuple[Comparison, ...]
 
 
 @dataclass(frozen=True)
@@ -240,10 +247,10 @@ class Statement:
         """Whether the statement is about weights."""
         return any(isinstance(each, Measure) and each.kind == "weight" for each in self.atoms)
 
-    def loosened(self, index: int) -> "Statement":
+    def weakened(self, index: int) -> "Statement":
         """Return the statement with the hypothesis at ``index`` weakened by one."""
         hypotheses = list(self.hypotheses)
-        hypotheses[index] = tuple(each.loosened() for each in hypotheses[index])
+        hypotheses[index] = tuple(each.weakened() for each in hypotheses[index])
         new, old = map(format_conjunction, (hypotheses[index], self.hypotheses[index]))
         name = f"{self.name}, with {new} instead of {old}"
         return replace(self, name=name, hypotheses=tuple(hypotheses))
@@ -275,7 +282,7 @@ class Instance:
 
     def satisfies(self, comparisons: tuple[Comparison, ...]) -> bool:
         """Whether all comparisons hold."""
-        return all(each.excess.value(self.measure) >= 0 for each in comparisons)
+        return all(each.slack.value(self.measure) >= 0 for each in comparisons)
 
     def refutes(self, statement: Statement) -> bool:
         """Whether this is a non-degenerate counterexample to ``statement``."""

@@ -71,7 +71,10 @@ class Regions:
         return total(kind[each] for each in self.within(atom))
 
     def domain_constraints(self) -> list[Any]:
-        """Return the constraints that no variable is negative, n ≥ 1, and empty regions weigh 0."""
+        """Return the domain constraints.
+
+        All variables are non-negative, there is at least one node, and empty regions have weight 0.
+        """
         numbers = [*self.sizes.values(), *self.weights.values(), *self.numbers.values()]
         weightless = [
             z3.Implies(self.sizes[each] == 0, weight == 0) for each, weight in self.weights.items()
@@ -90,7 +93,7 @@ class Regions:
 
     def holds(self, comparison: Comparison) -> Any:
         """Return a comparison as a formula."""
-        return comparison.excess.value(self.measure) >= 0
+        return comparison.slack.value(self.measure) >= 0
 
     def instance(self, model: Any) -> Instance:
         """Build finite sets of the sizes in ``model``, numbering nodes region by region."""
@@ -144,7 +147,9 @@ def prove(statement: Statement, *, cross_check: bool = False) -> Attempt:
     answer = satisfiability(formulas, regions.context)
     instance = smallest(regions) if answer is SatResult.SAT else None
     if instance and not instance.refutes(statement):
-        raise AssertionError(f"Z3 and finite sets disagree on {instance}: {statement}")
+        raise AssertionError(
+            f"evaluation does not confirm Z3's counterexample {instance}: {statement}"
+        )
     needs_cvc5 = cross_check and answer is SatResult.UNSAT
     cvc5_result = by_cvc5(smt_lib(formulas, regions.context)) if needs_cvc5 else None
     return Attempt(statement, OUTCOMES[answer], time.perf_counter() - start, instance, cvc5_result)

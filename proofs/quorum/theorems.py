@@ -10,9 +10,9 @@ from typing import Final
 
 from paxiom.proofs.quorum.counting import (
     AllNodes,
-    Amount,
     Comparison,
     Hypothesis,
+    LinearExpression,
     N,
     NamedSet,
     Nodes,
@@ -37,7 +37,7 @@ GRID = "Cheung, Ammar, Ahamad, The grid protocol, ICDE 1990"
 PARIS = "Pâris, Voting with witnesses, ICDCS 1986"
 
 
-def at_least(least: Amount, *sets: Nodes) -> Hypothesis:
+def at_least(least: LinearExpression, *sets: Nodes) -> Hypothesis:
     """Each of ``sets`` has at least ``least`` nodes."""
     return tuple(each.size >= least for each in sets)
 
@@ -57,7 +57,7 @@ def nonempty(*sets: Nodes) -> tuple[Comparison, ...]:
 
 
 ALL: Final = AllNodes()
-THREE: Final = Amount((), 3)
+THREE: Final = LinearExpression((), 3)
 POSITIVE_F: Final = (f >= 1,)  # excludes counterexamples in which no fault is allowed
 BOTH_NODE_KINDS: Final = nonempty(WITNESSES, ALL - WITNESSES)
 AT_MOST_F_FAULTY: Final = (F.size <= f,)

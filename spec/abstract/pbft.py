@@ -6,12 +6,13 @@ from the honest members of a quorum, and the Byzantine members are assumed to ha
 messages. Proposals of primaries are not recorded either: a primary may be Byzantine, so each honest
 node accepts any proposal that it could receive, and two nodes may receive different proposals.
 
-A prepare in a view requires a quorum that has left all lower views (the view-change messages in
-NEW-VIEW). These messages determine the value: it must have a prepared certificate at least as
-recent as every certificate that an honest member of the quorum reports. An honest node reports a
-slot as prepared in each view in which it has sent COMMIT; since the node has left those views, its
-report can no longer change. A Byzantine member may show any existing certificate, and each node may
-see a different quorum. With a single view, the spec reduces to PBFT's normal-case operation.
+To send PREPARE in a view, a node needs VIEW-CHANGE messages from a quorum, which NEW-VIEW carries.
+They show that the quorum has left all lower views. They also determine the value: it must have a
+prepared certificate at least as recent as every certificate that an honest member of the quorum
+reports. An honest node reports a slot as prepared in each lower view in which it has sent COMMIT;
+since the node has left those views, its report can no longer change. A Byzantine member may show
+any existing certificate, and each node may see a different quorum. With a single view, the spec
+reduces to PBFT's normal-case operation.
 
 Not modelled: signatures and digests (certificates cannot be forged), checkpoints and watermarks,
 clients and replies, null requests for gaps (any value may fill them), which node is primary,
@@ -62,8 +63,8 @@ class Pbft(Spec):
 
     # The indices of the guards that no proof of agreement needs. Most only restrict an action to
     # honest nodes, which is unnecessary because a faulty node that follows the protocol does no
-    # harm. A prepare sent in a view that the sender has left is harmless too: only nodes that have
-    # not left the view can commit because of it.
+    # harm. Sending PREPARE in a view that the sender has left is harmless too, because a node still
+    # sends COMMIT only in a view that it has not left.
     unneeded: ClassVar = {
         "change_view": (0,),
         "send_prepare": (0, 1),
@@ -81,7 +82,7 @@ class Pbft(Spec):
 
     @axiom(because="⌈(n+f+1)/2⌉ share an honest node")
     def quorums_share_an_honest_node(self, p: Quorum, q: Quorum) -> Formula:
-        """Two quorums of 2f+1 out of 3f+1 nodes share f+1 nodes, so at least one honest node."""
+        """Two quorums of 2f+1 out of 3f+1 nodes share at least f+1 nodes, so one is honest."""
         return exists(Node, lambda n: self.honest(n) & self.member(n, p) & self.member(n, q))
 
     def is_prepared(self, q: Quorum, w: View, s: Slot, v: Value) -> Formula:
@@ -166,7 +167,7 @@ class Pbft(Spec):
 
     @safety
     def agreement(self, n: Node, m: Node, u: View, w: View, s: Slot, v: Value, x: Value) -> Formula:
-        """Honest nodes decide the same value at a slot, in any views."""
+        """Honest nodes never decide different values for a slot, even in different views."""
         return implies(self.decision(n, u, s, v) & self.decision(m, w, s, x), v == x)
 
     @invariant
@@ -215,7 +216,7 @@ class Pbft(Spec):
         *("send_prepare", "send_prepare", "send_commit", "send_commit", "decide"),
     )
     def decides_in_two_views(self, u: View, w: View, s: Slot, v: Value) -> Formula:
-        """In an instance with at least two honest nodes per quorum, two views decide one value."""
+        """The same value is decided in two views, and each quorum has at least two honest nodes."""
         nontrivial_quorums = forall(
             Quorum,
             Node,

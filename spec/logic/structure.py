@@ -21,13 +21,13 @@ from paxiom.spec.logic.formulas import (
 )
 from paxiom.spec.logic.system import Action, System
 
-__all__ = ["Compiled", "FalseAxiomError", "GroundAction", "Row", "Rows", "Scope", "State"]
+__all__ = ["Compiled", "CompiledAction", "FalseAxiomError", "Row", "Rows", "Scope", "State"]
 
 State = tuple[Rows, ...]  # the tuples of each relation, in the order of the spec
 
 
 class FalseAxiomError(LogicError):
-    """A scope is not an instance of its spec: it violates an axiom."""
+    """A scope violates an axiom of its spec."""
 
     def __init__(self, scope: "Scope", axiom: str) -> None:
         super().__init__(f"{scope.system.name}: this scope violates the axiom '{axiom}'")
@@ -40,7 +40,7 @@ class Scope:
 
     ``rigid`` lists the tuples of each rigid relation except orders. ``functions`` maps each
     function's arguments to its results; a constant has the single key ``()``. ``names`` lists, for
-    each sort, the values in the model that its elements stand for. The constructor raises
+    each sort, the protocol-level values that its elements stand for. The constructor raises
     LogicError if a symbol is missing or unknown.
     """
 
@@ -77,9 +77,9 @@ class Scope:
         return tuple(frozenset(self.updated(u)(())) for u in self.system.initial.values())
 
     @cached_property
-    def actions(self) -> Mapping[str, "GroundAction"]:
+    def actions(self) -> Mapping[str, "CompiledAction"]:
         """The compiled actions."""
-        return {name: GroundAction(self, each) for name, each in self.system.actions.items()}
+        return {name: CompiledAction(self, each) for name, each in self.system.actions.items()}
 
     def successors(self, state: State) -> Iterator[tuple[str, Row, State]]:
         """Yield each step: the action, its parameters and the next state."""
@@ -104,7 +104,7 @@ class Scope:
         return Compiler(indices, self.sizes, self.rigid, self.functions)
 
 
-class GroundAction:
+class CompiledAction:
     """An action, compiled for a finite scope."""
 
     def __init__(self, scope: Scope, action: Action) -> None:

@@ -53,7 +53,7 @@ def _disagreement(history: ConsensusHistory) -> Explanation:
 
 @always(Subject.HISTORY, explain=_disagreement)
 def agreement(history: ConsensusHistory) -> bool:
-    """No two nodes decide different values."""
+    """No two decisions have different values."""
     return len({decision.value for decision in history.decisions}) <= 1
 
 

@@ -6,7 +6,8 @@
   via P-Compositionality", FORTE 2015. The keys are searched round-robin, with a budget that grows
   tenfold each round, so that a hard key does not hide a violation on an easy key.
 - Calls are linearized just in time, when one of them returns, and configurations are memoized:
-  Gavin Lowe, "Testing for Linearizability", Concurrency and Computation 29(4), 2017.
+  Gavin Lowe, "Testing for Linearizability", Concurrency and Computation: Practice and Experience
+  29(4), 2017.
 """
 
 from collections import defaultdict
@@ -52,7 +53,7 @@ class NonLinearizable:
 
 @dataclass(frozen=True, slots=True)
 class LinearizabilityResult:
-    """The result of a check: true if there is no ``violation`` and no ``undecided`` key."""
+    """The result of a check. It is truthy if there is no ``violation`` and no ``undecided`` key."""
 
     violation: NonLinearizable | None = None
     undecided: tuple[Hashable, ...] = ()
@@ -90,7 +91,7 @@ def check_linearizability(
 
 
 def overlap(calls: Iterable[Recorded]) -> bool:
-    """Whether two calls on one key are concurrent; otherwise only one order is possible."""
+    """Whether any two calls on the same key are concurrent. If not, only one order is possible."""
     last = defaultdict[Hashable, float](lambda: -inf)  # latest return, per key
     for call in sorted(calls, key=lambda call: call.called):
         if call.called < last[call.key]:
@@ -164,8 +165,8 @@ class _KeySearch:
         """Linearize pending calls in every order, up to the call that returns next.
 
         A read-only call is linearized as soon as its result matches, since delaying it cannot help.
-        Every (operation, result) pair is presumed read-only until it changes a state, which
-        restarts the search. Of two identical calls, the first to return is linearized first.
+        Every (operation, result) pair is presumed read-only. If it turns out to change a state, the
+        search restarts. Of two identical calls, the first to return is linearized first.
         """
         pending, indeterminate = self.returns[return_index]
         options: list[tuple[int, Hashable]] = []

@@ -92,7 +92,7 @@ def test_a_theorem_has_no_small_counterexample(name: str) -> None:
 @pytest.mark.parametrize(("name", "place"), LOOSER)
 def test_every_rule_is_tight(name: str, place: int) -> None:
     statement = THEOREMS[name]
-    attempt = prove(statement.loosened(place))
+    attempt = prove(statement.weakened(place))
 
     assert attempt.outcome is ProofOutcome.REFUTED
     assert attempt.counterexample is not None
@@ -103,7 +103,7 @@ def test_every_rule_is_tight(name: str, place: int) -> None:
 
 def test_weights_on_small_sets() -> None:
     """Each weight up to 3, and half of all weight is not enough from two nodes on."""
-    exact, half = THEOREMS[WEIGHTED], THEOREMS[WEIGHTED].loosened(0)
+    exact, half = THEOREMS[WEIGHTED], THEOREMS[WEIGHTED].weakened(0)
     fewest = []
     for n in (1, 2, 3):
         for weights in product(range(4), repeat=n):
@@ -154,6 +154,6 @@ def test_statements_are_readable() -> None:
     assert str(N - f - 1) == "n - f - 1"
     assert str((AllNodes() - (a & b)).size >= N - f) == "|all - (A ∩ B)| ≥ n - f"
     assert str(made) == "n=4, f=1, A={1,2}, B={3,4}"
-    assert str((2 * a.size > N).loosened()) == "2|A| ≥ n"
-    assert str((a.size >= 2 * f + 1).loosened()) == "|A| ≥ 2f"
-    assert str((a.size <= f).loosened()) == "|A| ≤ f + 1"
+    assert str((2 * a.size > N).weakened()) == "2|A| ≥ n"
+    assert str((a.size >= 2 * f + 1).weakened()) == "|A| ≥ 2f"
+    assert str((a.size <= f).weakened()) == "|A| ≤ f + 1"

@@ -20,7 +20,8 @@ def parse(address: str) -> tuple[str, int]:
         )
     host = match[1] or match[2]
     try:
-        # The resolver encodes the name too, and would raise an error that is not an OSError.
+        # Reject an invalid name now: getaddrinfo would raise UnicodeError, and its callers catch
+        # only OSError.
         host.encode("idna")
     except UnicodeError:
         raise RefusedError(f"{address!r} is not an address: its host name is invalid") from None

@@ -18,7 +18,7 @@ HEADER = struct.Struct("<II")
 MAX_HANDSHAKE_FRAME = 1 << 12  # maximum frame size in bytes, until the handshake completes
 USER_TIMEOUT = 5_000  # milliseconds without a TCP acknowledgement before a connection is closed
 MAX_UNSENT = 1 << 24  # bytes that may wait for a slow receiver
-LARGE_BUFFER = 1 << 16  # report buffers that grow beyond this many bytes
+LARGE_BUFFER = 1 << 16  # buffer size in bytes above which ``on_buffer_growth`` is called
 
 
 def ignore(*_: object) -> None:
@@ -26,12 +26,12 @@ def ignore(*_: object) -> None:
 
 
 class Connection(asyncio.Protocol):
-    """Passes each frame's payload to ``receive``, and the reason for disconnecting to ``closed``.
+    """Calls ``receive`` with each frame's payload, and ``closed`` with the reason when it closes.
 
     A frame of more than ``max_frame`` bytes closes the connection, as does an exception in
-    ``receive``. ``on_buffer_growth`` is called when the buffers are large, and ``on_flush`` after
-    frames were written. ``on_large_input`` is called before large input is parsed, and may pause
-    reading.
+    ``receive``. ``on_buffer_growth`` is called when the input buffer exceeds ``LARGE_BUFFER`` bytes
+    or the output is congested. ``on_flush`` is called after frames are written. ``on_large_input``
+    is called before more than ``MAX_HANDSHAKE_FRAME`` bytes are parsed, and may pause reading.
     """
 
     def __init__(self) -> None:
@@ -71,7 +71,7 @@ class Connection(asyncio.Protocol):
         self.closed(str(exc) if exc else self.reason)
 
     def pause_writing(self) -> None:
-        """Stop writing, and encoding, until the receiver catches up."""
+        """Stop encoding and writing frames until the receiver catches up."""
         self.is_congested = True
 
     def resume_writing(self) -> None:

@@ -24,8 +24,8 @@ decode_refusal = Codec(Refusal).decoder(Refusal)
 class Links:
     """The :class:`~paxiom.impl.runtime.ports.Network` of a node.
 
-    ``connect`` creates a link to a node. The link to a node in ``addresses`` is opened when the
-    first message is sent to that node.
+    Links are opened lazily: the first message to a node in ``addresses`` causes a call of
+    ``connect``, which creates the link.
     """
 
     def __init__(

@@ -4,7 +4,7 @@
 2. The spec is safe: by SMT solvers, for any number of nodes.
 3. The spec's quorum axioms hold: by cardinality theorems, for any number of nodes.
 4. The spec refines consensus or a replicated log: by SMT solvers, for any number of nodes. This
-   link is omitted if the spec has no refinement mapping to either.
+   link is included only for an unmodified built-in spec that has such a refinement mapping.
 5. The model's own properties hold: by a second search, within bounds.
 
 Each link states its claim and its assumptions. The chain holds if every link does.
@@ -84,7 +84,8 @@ def refinement_link(model: Model, result: Result) -> ChainLink:
     unreached = [each for each in system.relations if not result.examples.get(non_empty_name(each))]
     if result.verdict is SearchVerdict.UNREACHED and unreached:
         failure = (
-            f"These relations are empty in every state: {', '.join(unreached)}. Either the bounds "
+            "The check may be vacuous, because these relations are empty in every state: "
+            f"{', '.join(unreached)}. Either the bounds "
             f"are too small, or the monitor does not record them for {protocol} ({OUTPUT_HINT})."
         )
     return _refinement(protocol, system, link.scope, link.verdict, failure, link.search)

@@ -50,8 +50,8 @@ def prove_quorums(
 def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
     """Prove a theorem, and check that it is tight: weakening any hypothesis by 1 falsifies it."""
     proof = prove(statement, cross_check=cross_check)
-    looser = [_prove_weakened(statement, index) for index in range(len(statement.hypotheses))]
-    outcomes = {each.outcome for each in looser}
+    weaker = [_prove_weakened(statement, index) for index in range(len(statement.hypotheses))]
+    outcomes = {each.outcome for each in weaker}
     verdict = worst(
         {ProofVerdict(proof.outcome), CROSS_CHECK[proof.cross_check] or ProofVerdict.PROVED}
     )
@@ -69,16 +69,16 @@ def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
         cross_check=CROSS_CHECK[proof.cross_check],
         seconds=round(proof.seconds, 3),
         counterexample=str(proof.counterexample or ""),
-        looser=looser,
+        weaker=weaker,
     )
 
 
 def _prove_weakened(statement: Statement, index: int) -> WeakenedTheorem:
-    looser = statement.loosened(index)
-    proof = prove(looser)
+    weaker = statement.weakened(index)
+    proof = prove(weaker)
     return WeakenedTheorem(
         rule=format_conjunction(statement.hypotheses[index]),
-        loosened=format_conjunction(looser.hypotheses[index]),
+        loosened=format_conjunction(weaker.hypotheses[index]),
         outcome=ProofVerdict(proof.outcome),
         counterexample=str(proof.counterexample or ""),
     )

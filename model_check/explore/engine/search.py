@@ -10,9 +10,9 @@ A *shard* is a part of the state space, selected by a hash of the state. A *part
 of a distributed search, which owns a range of shards (:mod:`.communicator`).
 
 A state is a vector of *slots*, each of which holds the index of one component, such as a node, the
-history or the budgets. The *tables* cache the transitions of each component as *records*, and their
-effects on other slots (:mod:`.kernel.encoding`). A step that needs a missing table entry becomes a
-*deferred item*, and is retried in a later superstep.
+history or the fault budgets. The *tables* cache each component's transitions (*records*) and the
+effect of each transition on the other slots (:mod:`.kernel.encoding`). A step that needs a missing
+table entry becomes a *deferred item*, and is retried in a later superstep.
 
 The partial-order reduction merges invisible steps into *macro-steps* (:mod:`.kernel.macro_steps`).
 If one of its assumptions turns out to be false, the search *restarts* from the initial state.
@@ -46,7 +46,7 @@ from paxiom.model_check.model.model import Model, ModelError
 
 INITIAL_CAPACITY = 64  # successors that one shard can send to another in a superstep
 PARALLEL_THRESHOLD = 2_000  # states per superstep; for fewer, threads cost more than they save
-RESTART_THRESHOLD = 2_000  # minimum number of states to visit before a restart, to keep them rare
+RESTART_THRESHOLD = 2_000  # minimum states to visit before a restart, so that restarts are rare
 
 Item = TypeVar("Item")  # a shard, or its number
 
@@ -91,7 +91,7 @@ class Search:
     workers: int
     communicator: Communicator
     depth: int = -1  # of the level being expanded
-    length: int = 1  # current macro-step length; longer macro-steps start from earlier levels
+    length: int = 1  # length of the macro-steps being taken; see ``_select_length``
     transitions: int = 0
     restarts: int = 0
     violations: list[ViolationSite] = field(default_factory=list)  # of all partitions
@@ -123,8 +123,8 @@ class Search:
         capacity, width = self._capacity, self.store.width
         shards, slots = packed.SHARDS, self.store.slots
         stride = capacity * width + 8  # not a power of two, to avoid cache conflicts
-        # The capacity exceeds the quota only if one state has that many successors. Most of the
-        # space is then unused, so allocate it sparsely.
+        # The capacity exceeds SUPERSTEP_QUOTA only if one state has that many successors. Most of
+        # the space is then unused, so allocate it sparsely.
         oversized = capacity > kernel.SUPERSTEP_QUOTA
         empty: Callable[..., NDArray[Any]] = sparse if oversized else np.empty
         out = (sparse if oversized else zeros)(shards * shards * stride, np.uint64)
@@ -218,7 +218,7 @@ class Search:
         return True
 
     def _select_length(self, length: int) -> None:
-        """Select level ``depth + 1 - length``, whose macro-steps of that length reach depth + 1."""
+        """Select the level from which a macro-step of ``length`` steps reaches the next level."""
         self.length = length
         for shard in self.store.shards:
             level = shard.level(self.depth + 1 - length)
@@ -309,7 +309,7 @@ class Search:
         self.run(task, np.flatnonzero(sent).tolist(), int(sent.sum()))
 
     def _check_visible(self) -> None:
-        """Check the invariants in the new states whose observations may have changed."""
+        """Check the invariants in the new states in which a value they read may have changed."""
         self._check(
             (at, self._visible[at, :count]) for at, count in enumerate(self._visible_counts)
         )
@@ -393,7 +393,7 @@ class Search:
                 )
             has_work = bool(todo_length or stored.cursor < stored.stop)
             buffers_full |= has_work and not (deferred_length or taken_count or unbuilt_count)
-            if deferred_length:  # retry these first: most need no additional space
+            if deferred_length:  # retry deferred items first: most need no more buffer space
                 remaining = work.todo[:todo_length].copy()
                 work.todo[deferred_length : deferred_length + todo_length] = remaining
                 work.todo[:deferred_length] = work.deferred[:deferred_length]
@@ -461,7 +461,10 @@ class Search:
         return [ViolationSite(index, state, (slot, record)) for index in indices]
 
     def deadlocks(self) -> tuple[int, int | None]:
-        """Return the number of deadlocks and the shallowest one, after a full, unreduced search."""
+        """Return the number of deadlocks and the shallowest one.
+
+        This needs a complete, unreduced search. After any other search, return (0, None).
+        """
         if self.violations or self.stopped or self.tables.reduction.enabled:
             return 0, None
         tables, store = self.tables, self.store

@@ -14,9 +14,10 @@ class Searched(Struct, frozen=True):
 
     Attributes:
         options: The options of ``paxiom check`` that select the configuration.
-        states: Its number of distinct states; if only sampled, the most that one trial visited.
-        transitions: The number of steps taken by that trial.
-        properties: The names of its properties.
+        states: The number of distinct states. If the configuration was only sampled, this is the
+            largest number that any one trial visited.
+        transitions: The number of steps taken by the trial that visited those states.
+        properties: The names of the configuration's properties.
         reached: The names of the ``reachable`` properties that the trial satisfied.
         maximal: Whether no other configuration in its list has the same or higher bounds.
     """
@@ -35,10 +36,10 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
     Attributes:
         ranges: For each parameter or field that varied, its values.
         exhausted: The configurations in which every reachable state was checked.
-        sampled: Those with only random walks or an incomplete search.
+        sampled: The configurations explored only by random walks or by an incomplete search.
         not_reached: The number of configurations without a trial. Some of them may be invalid.
-        smallest_not_reached: A few of the smallest that no searched configuration includes.
-        violating: After a violation, its configuration after shrinking.
+        smallest_not_reached: A few of the smallest configurations that no searched one subsumes.
+        violating: The shrunk configuration in which a violation was found, if any.
         is_reproduced: Whether an exhaustive search of that configuration gave the counterexample,
             which is then a shortest one.
         command: The command that reproduces the violation, if the model was named on the command
@@ -57,7 +58,7 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, kw_only=True, repr=False)
 class SweepResult(Result):
-    """The result of a sweep. It is true if the verdict is PASSED; the verdict is never HOLDS.
+    """The result of a sweep. It is truthy if the verdict is PASSED; the verdict is never HOLDS.
 
     ``states`` and ``transitions`` are totals over the configurations. After a violation, the
     statistics are those of the violating configuration.

@@ -38,19 +38,22 @@ from paxiom.model_check.model.ranges import Point, Space
 
 DEFAULT_SECONDS = 60.0
 SERIAL_SECONDS = 1.0  # a sweep that ends within this time starts no processes
-WALK_SHARE = 0.35  # of the time
-SIMULATION_EVERY = 5  # one in this many trials with random walks is a uniform simulation
+WALK_SHARE = 0.35  # the fraction of the time that is spent on random walks
+SIMULATION_EVERY = 5  # every fifth random-walk trial is a uniform simulation
 MIN_SECONDS = 1.0  # the shortest time limit of a trial; limits grow with the time already spent
-SHRINK_SHARE = 0.25  # of the budget: the additional time for searches of smaller configurations
+SHRINK_SHARE = 0.25  # additional time for shrinking, as a fraction of the time budget
 
 
 @contextmanager
 def _immediate_interrupts() -> Iterator[None]:
-    """Keep searches from deferring Ctrl-C: one that finishes meanwhile would not report it."""
+    """Make Ctrl-C take effect immediately.
+
+    A search normally defers the interrupt, and loses it if the search finishes in the meantime.
+    """
     is_main = threading.current_thread() is threading.main_thread()
     with ExitStack() as stack:
         if is_main and signal.getsignal(signal.SIGINT) is signal.default_int_handler:
-            # A search replaces only the default handler itself, so install a wrapper of it.
+            # A search leaves any non-default handler in place, so wrap the default one.
             previous = signal.signal(signal.SIGINT, partial(signal.default_int_handler))
             stack.callback(signal.signal, signal.SIGINT, previous)
         yield
@@ -65,7 +68,8 @@ class Sweep:
         max_seconds: The time budget, excluding compilation and shrinking; by default 60 seconds.
         max_memory: A limit on the resident memory of all processes on a machine, in bytes.
         on_progress: Called with a progress report a few times per second.
-        repeat: Exhaust exactly these configurations. There is then no default time budget.
+        repeat: If given, search exactly these configurations exhaustively. The time budget is then
+            unlimited by default.
     """
 
     def __init__(
@@ -85,9 +89,9 @@ class Sweep:
         self.start, self.workers = time.monotonic(), 1
         self.stopped: str | None = None
         self.violating: tuple[Point, Violation] | None = None
-        self.last_search: Result | None = None  # of the violating configuration
+        self.last_search: Result | None = None  # the last search of the violating configuration
         self._limits: dict[Point, float] = {}  # the time limit of each configuration's last search
-        self._spent = Counter[bool]()  # milliseconds, by whether they were for random walks
+        self._spent = Counter[bool]()  # milliseconds spent on walks (True) and searches (False)
         self._seed = 0
 
     @property
@@ -100,12 +104,12 @@ class Sweep:
         with _immediate_interrupts():
             self.find(workers=workers, ray=ray)
             if self.violating:
-                with suppress(KeyboardInterrupt):  # report the violation as far as it is shrunk
+                with suppress(KeyboardInterrupt):  # report the partly shrunk violation
                     self._shrink()
         return self._result()
 
     def find(self, *, workers: int | None = None, ray: str | None = None) -> None:
-        """Run trials until one finds a violation, none is left, or the sweep must stop."""
+        """Run trials until one finds a violation, no trials are left, or the sweep must stop."""
         try:
             prepare(lambda: self.on_progress(SearchProgress("compiling")))
             self.start, count = time.monotonic(), worker_count(workers, self.max_memory)
@@ -142,7 +146,7 @@ class Sweep:
         return future
 
     def _outcome(self, trial: Trial) -> TrialOutcome:
-        """Run a trial in this process. An error in the model names the configuration."""
+        """Run a trial in this process. Add its configuration to any ModelError."""
         with self.space.naming_errors(trial.point):
             return self.runner.outcome(trial, self._report)
 
@@ -177,7 +181,7 @@ class Sweep:
                 yield trial
 
     def _search(self, point: Point, seconds: float, max_memory: int | None) -> Trial | None:
-        """Return an exhaustive trial, unless the configuration already had about as much time."""
+        """Return an exhaustive trial, or None if an earlier one had a similar time limit."""
         if seconds <= 1.5 * self._limits.get(point, 0):
             return None
         self._limits[point] = seconds
@@ -188,7 +192,7 @@ class Sweep:
         if self._seed % SIMULATION_EVERY == SIMULATION_EVERY - 1:
             method, seconds = Method.SIMULATION, 2.5 * seconds
         for point in self._valid(self.planner.walks(is_cached=method is Method.SIMULATION)):
-            if not self._model(point).rounds:  # which only the reference explorer supports
+            if not self._model(point).rounds:  # random walks do not support synchronous rounds
                 self._seed += 1
                 yield Trial(point, self._within_budget(seconds), max_memory, method, self._seed)
 
@@ -219,11 +223,11 @@ class Sweep:
         is_walk = trial.method is not Method.SEARCH
         if outcome.violated:
             violation = rerun(model, outcome.schedule, outcome.violated, exactly=True).violation
-            if violation is None:  # a lasso is more than a schedule, so repeat the search
+            if violation is None:  # a schedule alone cannot reproduce a lasso, so search again
                 unlimited = replace(trial, max_seconds=None, max_memory=self.max_memory)
                 result = self.runner.result(unlimited, self._report)
                 violation = result.violation
-            if violation is None:  # the repetition was stopped, but the sweep must not pass
+            if violation is None:  # the second search failed, but the sweep must not pass
                 self.stopped = result.stopped or "a counterexample could not be reproduced"
                 return
             self.violating, self.last_search = (trial.point, violation), None if is_walk else result
@@ -236,7 +240,7 @@ class Sweep:
             self.planner.searched(trial.point, outcome.seconds, is_exhausted=not result.stopped)
 
     def _shrink(self) -> None:
-        """Shrink the configuration, first by replay alone and then by search; then the trace."""
+        """Shrink the configuration, first by replay and then by search. Then shrink the trace."""
         assert self.violating is not None
         allowance = SHRINK_SHARE * min(self.budget, 10 * DEFAULT_SECONDS)
         self._report()
@@ -255,7 +259,7 @@ class Sweep:
             self.violating = point, shrink_violation(self._model(point), violation)
 
     def _step_down(self, is_violating: Callable[[Point], bool]) -> bool:
-        """Lower each axis as far as the violation remains; return whether any was lowered."""
+        """Lower each axis while preserving the violation; return whether any was lowered."""
         assert self.violating is not None
         before = self.violating[0]
         for position, axis in enumerate(self.space.axes):
@@ -267,7 +271,7 @@ class Sweep:
         return self.violating[0] != before
 
     def _replays(self, point: Point) -> bool:
-        """Move the violation to a configuration, if its trace can be replayed there."""
+        """Replay the trace in a configuration. If it still violates, keep that counterexample."""
         assert self.violating is not None
         known = self.violating[1]
         violation = rerun(self._model(point), steps_of(known.trace), known.name).violation
@@ -276,7 +280,7 @@ class Sweep:
         return violation is not None
 
     def _finds(self, point: Point, seconds: float) -> bool:
-        """Move the violation to a configuration, if an exhaustive search finds one there."""
+        """Search a configuration exhaustively. If there is a violation, keep its counterexample."""
         assert self.violating is not None
         with self.space.naming_errors(point):
             result = self.runner.result(Trial(point, seconds, self.max_memory), self._report)

@@ -12,21 +12,22 @@ from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.model.ranges import Point, Space
 from paxiom.spec.property import Kind, Property
 
-MAX_LISTED, MAX_VISITED = 5, 2000  # configurations: listed as not reached, and examined for that
+MAX_LISTED = 5  # maximum number of configurations to list as not reached
+MAX_VISITED = 2000  # maximum number of configurations to examine when enumerating them
 
 
 class Tally:
-    """The trials that found no violation."""
+    """The accumulated results of the trials that found no violation."""
 
     def __init__(self, space: Space) -> None:
         self.space = space
         self.first: Model | None = None
         self.exhausted: dict[Point, Result] = {}
-        self.sampled: dict[Point, Result] = {}  # for each, the trial that visited the most states
-        self.complete: set[Point] = set()  # no further trial can help: exhausted, or INCONCLUSIVE
+        self.sampled: dict[Point, Result] = {}  # the result with the most states, per configuration
+        self.complete: set[Point] = set()  # exhausted or INCONCLUSIVE, so no more trials are needed
         self.properties: dict[str, Property] = {}
-        self.reached: set[str] = set()  # `reachable` properties
-        self.names: dict[Point, list[str]] = {}  # of the properties of each configuration
+        self.reached: set[str] = set()  # the ``reachable`` properties that some trial satisfied
+        self.names: dict[Point, list[str]] = {}  # the property names of each configuration
 
     def record(self, point: Point, model: Model, result: Result) -> None:
         """Add the result of a trial."""
@@ -54,8 +55,9 @@ class Tally:
     def result(self, stopped: str | None, *, is_repeat: bool = False) -> SweepResult:
         """Return the result of a sweep without a violation; ``stopped`` is why it ended early.
 
-        A repetition need not satisfy every ``reachable`` property, since the recorded sweep may
-        have done so only by sampling. Its baseline records which ones it must satisfy.
+        A sweep that repeats a baseline need not satisfy every ``reachable`` property, since the
+        original sweep may have satisfied some only by sampling. The baseline records which ones are
+        required.
 
         Raises:
             UserError: No configuration is valid.
@@ -120,7 +122,7 @@ class Tally:
         raise UserError(f"no configuration in the ranges is valid; {example}")
 
     def _omissions(self, examples: Mapping[str, bool]) -> Iterator[str]:
-        """Yield the reasons that the trials are too few for PASSED."""
+        """Yield each gap in coverage that rules out the verdict PASSED."""
         if not any(each.transitions for each in self._results):
             yield "no trial took a step"
         for name, prop in self.properties.items():
@@ -132,7 +134,8 @@ class Tally:
     def _warnings(self) -> Iterator[str]:
         """Warn about values that are never valid, and about code that no search exercised."""
         space, tried = self.space, [*self.exhausted, *self.sampled]
-        # Fixing an option may well rule out values of another, and a constraint is meant to.
+        # Do not warn if an option is fixed or the axis has a constraint: either can legitimately
+        # rule out values.
         for position, axis in enumerate(() if space.has_fixed_options else space.axes):
             for index in set(range(len(axis.settings))) - {at[position] for at in tried}:
                 smallest = islice(self._by_size(), MAX_VISITED)

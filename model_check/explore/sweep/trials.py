@@ -30,7 +30,7 @@ from paxiom.model_check.model.ranges import Point, Space
 from paxiom.model_check.semantics.hidden_state import requiring_purity
 
 WALK_STEPS = 100
-IDLE_SECONDS = 5  # an idle worker exits, so that none survives a parent that was killed
+IDLE_SECONDS = 5  # a worker exits after this long idle, so it cannot outlive a killed parent
 WORKER_BYTES = 400_000_000  # the memory that a worker needs to be useful
 
 
@@ -38,13 +38,13 @@ class Method(Enum):
     """How a trial explores its configuration."""
 
     SEARCH = auto()  # exhaustive
-    SIMULATION = auto()  # uniform random walks: millions of steps, once the handlers are cached
-    SWARM = auto()  # weighted random walks: thousands of steps, which reach deeper
+    SIMULATION = auto()  # uniform random walks; fast once the handlers' results are cached
+    SWARM = auto()  # weighted random walks; far slower, but they reach deeper states
 
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """One method on one configuration; the limits are in seconds and bytes."""
+    """One exploration of a configuration by one method. ``max_memory`` is in bytes."""
 
     point: Point
     max_seconds: float | None
@@ -154,11 +154,11 @@ def local_workers(runner: Runner, count: int, max_memory: int | None) -> Iterato
     from loky import ProcessPoolExecutor  # noqa: PLC0415 - short sweeps do not need it
 
     content = pickled(runner)
-    resource_tracker.ensure_running()  # starting it later would unblock SIGINT
+    resource_tracker.ensure_running()  # starting the tracker later would unblock SIGINT
     pool = ProcessPoolExecutor(count, timeout=IDLE_SECONDS)
 
     def submit(trial: Trial) -> Future[TrialOutcome | None]:
-        with _deferring_sigint():  # submitting starts the processes
+        with _deferring_sigint():  # a submission may start worker processes
             future: Future[TrialOutcome | None] = pool.submit(run_pickled, content, trial)
         return future
 
@@ -193,7 +193,7 @@ def _spare_memory(max_memory: int | None) -> int:
 def _deferring_sigint() -> Iterator[None]:
     """Defer Ctrl-C until the block ends. Processes that the block starts never receive it.
 
-    They inherit the signal mask, so they are protected even while Python starts.
+    Those processes inherit the signal mask, so they are protected even during Python's startup.
     """
     deferred = SimpleNamespace(interrupted=False)
     with interruptible(deferred):
@@ -210,7 +210,10 @@ _unpickled = lru_cache(1)(pickle.loads)
 
 
 def run_pickled(runner: bytes, trial: Trial) -> TrialOutcome | None:
-    """Run a trial in a worker. If it raises, return None: the caller repeats it for the error."""
+    """Run a trial in a worker; return None if it raises an exception.
+
+    The caller then repeats the trial in its own process, to get the error with its traceback.
+    """
     try:
         with redirect_stdout(sys.stderr):
             outcome: TrialOutcome = _unpickled(runner).outcome(trial)

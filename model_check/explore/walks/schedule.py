@@ -3,13 +3,13 @@
 A run takes the steps that :mod:`~paxiom.model_check.semantics.global_state` enables, and chooses
 among them by weight. The weight of an event is the product of two factors:
 
-- One for its kind. Deliveries weigh the most, so that the protocol makes progress. Each run draws
-  the other factors anew, as in swarm testing (Groce et al., ISSTA 2012): one run has frequent
-  timeouts and no crash, and the next has the opposite.
+- A factor for the kind of event. Deliveries have a fixed, high factor, so that the protocol makes
+  progress. Each run draws the factors of the other kinds anew, as in swarm testing (Groce et al.,
+  ISSTA 2012): one run may have frequent timeouts and no crash, and the next the opposite.
 - A random priority, which the event keeps until it occurs, much as in PCT (Burckhardt et al.,
   ASPLOS 2010). Priorities span orders of magnitude, so a message can be overtaken by many others.
 
-A partition only lowers the weights of messages, so every run is a behaviour of the model.
+A network partition only lowers the weights of messages, so every run is a behaviour of the model.
 """
 
 import math
@@ -61,7 +61,7 @@ from paxiom.spec.property import Kind, Property
 
 
 class Move(StrEnum):
-    """A kind of move. Besides these, the label of each fault names the move that injects it."""
+    """A kind of scheduling choice. Injecting a fault is also a move, named by the fault's label."""
 
     DELIVER = "deliver"
     DUPLICATE = "duplicate"  # deliver a message again
@@ -90,12 +90,14 @@ WEIGHTS: dict[str, tuple[float, ...]] = {
     Move.PARTITION: (0, 0.03, 0.1),  # the probability before each step
 }
 FAULT_WEIGHTS = (0, 0, 0.01, 0.03, 0.1)  # the probability that the fault strikes in or after a step
-INTERRUPTING = 0.5  # the share of those faults that strike between the effects of the step
-SPREADS = (3, 6)  # the orders of magnitude that the priorities of a run span
-CUT = 0.003  # the factor on the weight of a message that crosses the partition
-REFUSED = 0.3  # the factor on the weight of a message each time that it cannot be delivered
+INTERRUPTING = 0.5  # the fraction of faults that strike between two effects of a step
+SPREADS = (3, 6)  # how many orders of magnitude a run's priorities span; each run picks one
+CUT = 0.003  # multiplies the weight of a message that crosses the partition
+REFUSED = 0.3  # multiplies the weight of a message each time its delivery fails
 BACKOFF = 0.8  # each timeout, request or fault multiplies the weight of later ones by this
-NEEDLESS = 1e-5  # the factor on the weight of a loss that is indistinguishable from a long delay
+NEEDLESS = (
+    1e-5  # multiplies the weight of a message loss that is indistinguishable from a long delay
+)
 MIN_WEIGHT = 1e-12
 
 
@@ -112,7 +114,7 @@ class Candidate:
 
 
 class Schedule:
-    """A random run of at most ``length`` steps, which the state of ``rng`` determines.
+    """A random run of at most ``length`` steps, determined by the state of ``rng``.
 
     The run ends early if it violates a property, or if no step would change the state.
     """
@@ -129,7 +131,7 @@ class Schedule:
         self.weights: dict[Hashable, float] = {}  # by kind of event
         self.spread = rng.choice(SPREADS)
         self.isolated: frozenset[NodeId] = frozenset()  # one side of the partition
-        self.checked: set[tuple[int, ...]] = set()  # the histories and observations so far
+        self.checked: set[tuple[int, ...]] = set()  # ids of the (history, observations) checked
         self.known: list[dict[Event, Candidate]] = [{} for _ in model.nodes]
         self._check(self._violated_invariants())
         count = min(model.faults.byzantine, len(model.nodes), length)
@@ -146,7 +148,7 @@ class Schedule:
     # --- choosing
 
     def _advance(self) -> bool:
-        """Take one step, if possible. Handlers are slow, so only the drawn events call them."""
+        """Take one step, if possible. Handlers are slow, so call them only for drawn events."""
         if self.rng.random() < self._weight(Move.PARTITION):
             self.isolated = frozenset(node for node in self.model.nodes if self.rng.getrandbits(1))
             self.moves[Move.PARTITION] += 1
@@ -232,9 +234,9 @@ class Schedule:
         network = self.model.network
         weight = self._weight(move, event.timer if isinstance(event, Fire) else None)
         if isinstance(event, Fail):
-            weight = 0  # a last resort, since _fault injects faults right after a step
+            weight = 0  # chosen only as a last resort: faults normally come from _fault
         elif isinstance(event, Fire | ClientRequest):
-            # More nodes, timers or commands should not leave less room for deliveries.
+            # Normalize, so that more nodes, timers or commands do not make deliveries rarer.
             events = local_events(self.model, self.state.locals[index])
             rivals = len(self.model.nodes) * sum(type(each) is type(event) for each in events)
             weight *= BACKOFF ** self.moves[move] / rivals
@@ -277,7 +279,7 @@ class Schedule:
         self._check(violated)
 
     # --- checking
-    # Observations and histories are interned by the model, so the results are cached by id().
+    # Observations and histories are interned by the model, so property results are cached by id().
 
     def _check(self, violated: list[Property]) -> None:
         if violated:

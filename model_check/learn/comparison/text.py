@@ -14,9 +14,9 @@ from paxiom.model_check.view.text.layout import HEAD, count, hang, table
 DECISION_LEGEND = (
     f"Measured with {SIZES[0]} to {SIZES[-1]} nodes. Message delays are counted until the node "
     "that received the request learns the decision; the client's request and the reply add two "
-    "more. Every message between nodes is counted. The cluster sizes are the smallest that decide "
-    "a value with 1, 2 or 3 nodes down from the start; a Byzantine protocol must also be designed "
-    "to tolerate that many faults. Safety is not checked here: use `paxiom check`."
+    "more. Every message between nodes is counted. The third column gives the minimum number of "
+    "nodes needed to decide when 1, 2 or 3 of them are initially dead; a Byzantine protocol must "
+    "also be designed to tolerate that many faults. Safety is not checked here: use `paxiom check`."
 )
 ELECTION_LEGEND = (
     "Counting starts when a node campaigns or detects the leader's failure, so timeouts are not "
@@ -25,7 +25,7 @@ ELECTION_LEGEND = (
 READ_LEGEND = (
     "Message delays are counted until the node that received the request can respond; a follower "
     "may also have to wait for a heartbeat to learn the commit index. The last column is the "
-    "number of nodes that write to disk. Leases assume bounded clock drift."
+    "number of nodes that write to disk. Leases assume bounded clock skew."
 )
 TOLERANCE_LEGEND = (
     "Each search checks that a decision is reachable from every visited state, with up to the "
@@ -45,7 +45,7 @@ QUORUM_LEGEND = (
 def protocols_lines(protocols: Sequence[ProtocolRecord], width: int) -> Iterator[Text]:
     """Yield the tables of measurements and of each protocol's terminology."""
     yield from table(
-        ("protocol", "faults", "nodes for 1, 2, 3", "delays", "messages"),
+        ("protocol", "faults", "nodes (f = 1, 2, 3)", "delays", "messages"),
         [
             (
                 each.name,
@@ -60,7 +60,7 @@ def protocols_lines(protocols: Sequence[ProtocolRecord], width: int) -> Iterator
     yield from hang("", DECISION_LEGEND, width)
     yield Text()
     yield from table(
-        ("election", "delays", "messages", "failover delays", "messages"),
+        ("protocol", "election delays", "messages", "failover delays", "messages"),
         [
             (each.name, *_cells(each.leader), *_cells(each.change))
             for each in protocols
@@ -81,7 +81,7 @@ def _cells(cost: MeasuredCost) -> tuple[str, str]:
 def reads_lines(reads: Sequence[ReadRecord], width: int) -> Iterator[Text]:
     """Yield the table of read costs."""
     yield from table(
-        ("a read in Raft", "delays", "messages", "disks"),
+        ("a read in Raft", "delays", "messages", "disk writes"),
         [(each.name, *_cells(each.read), each.disks) for each in reads],
     )
     yield Text()
@@ -110,8 +110,10 @@ def _outcome(search: ToleranceRecord) -> str:
     if search.steps is None:
         verdict = "safe in" if search.is_byzantine else "a decision is reachable from"
         return f"{verdict} each of {visited}"
-    verdict = "unsafe" if search.is_byzantine else "no deciding execution was found"
-    return f"{verdict} after {count(search.steps, 'step')}"
+    steps = count(search.steps, "step")
+    if search.is_byzantine:
+        return f"unsafe after {steps}"
+    return f"after {steps}, no decision is reachable within the bounds"
 
 
 def quorums_lines(

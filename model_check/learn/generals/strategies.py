@@ -1,9 +1,9 @@
 """Exhaustive search of the traitors' strategies in the Byzantine generals problem.
 
-With oral messages there are too many strategies to enumerate: 2^30 for two traitors among seven
-generals. But each lieutenant relays the order in an independent recursive instance of the oral
-messages algorithm (OM), so the possible outcomes of each instance are computed separately and then
-combined.
+With oral messages there are too many strategies to enumerate: at least 2^30 for two traitors among
+seven generals. But each lieutenant relays the order in an independent recursive instance of the
+oral messages algorithm (OM), so the possible outcomes of each instance are computed separately and
+then combined.
 """
 
 from collections.abc import Iterator
@@ -182,9 +182,9 @@ def _signed_outcomes(
     """Yield the outcome of the signed messages algorithm (SM) for every traitor strategy."""
     script: list[bool] = []
     while True:
-        forger = _Forger(generals, traitors, script)
-        obeyed = signed(rounds, generals, order, traitors, forger.forge)
-        yield tuple(obeyed.values()), tuple(forger.messages)
+        adversary = _Adversary(generals, traitors, script)
+        obeyed = signed(rounds, generals, order, traitors, adversary.send)
+        yield tuple(obeyed.values()), tuple(adversary.messages)
         while script and script[-1]:
             script.pop()
         if not script:
@@ -192,32 +192,32 @@ def _signed_outcomes(
         script[-1] = True
 
 
-class _Forger:
+class _Adversary:
     """Colluding traitors, who share their messages and keys and follow a script of choices."""
 
     def __init__(self, generals: Generals, traitors: Generals, script: list[bool]) -> None:
         self.traitors, self.script, self.position = traitors, script, 0
         self.messages: list[Relay] = []
-        self.letters: set[SignedOrder] = set()
+        self.signed_orders: set[SignedOrder] = set()
         if generals[0] in traitors:
-            self.letters = {(each, generals[:1]) for each in Order}
+            self.signed_orders = {(each, generals[:1]) for each in Order}
 
-    def forge(self, signatures: int, post: Deliveries, held: KnownOrders) -> Deliveries:
+    def send(self, signatures: int, deliveries: Deliveries, held: KnownOrders) -> Deliveries:
         """Return the signed orders that the traitors send in this round.
 
         Each carries ``signatures`` signatures, and goes to a lieutenant who does not yet hold that
         order. The script decides which of the possible messages are sent.
         """
-        self.letters.update(letter for to, letter in post if to in self.traitors)
-        self.letters |= {
+        self.signed_orders.update(each for to, each in deliveries if to in self.traitors)
+        self.signed_orders |= {
             (order, (*names, by))
-            for order, names in self.letters
+            for order, names in self.signed_orders
             for by in self.traitors
             if len(names) == signatures - 1 and by not in names
         }
         sendable = {
             order: names
-            for order, names in sorted(self.letters, key=str)
+            for order, names in sorted(self.signed_orders, key=str)
             if len(names) == signatures and names[-1] in self.traitors
         }
         candidates = [

@@ -25,7 +25,8 @@ def ben_or(
 ) -> Model:
     """Ben-Or's randomised binary consensus.
 
-    Checks agreement, validity and integrity for all inputs and all coin flips. Each node waits for
+    Checks agreement, validity and integrity for all inputs and all coin flips. This is the
+    crash-fault protocol. Termination with probability 1 is not checked. Each node waits for
     messages from a majority, itself included. Source: Ben-Or, Another Advantage of Free Choice,
     PODC 1983.
 

@@ -1,4 +1,7 @@
-"""Mutants of leader leases in Multi-Paxos. Most have no published report."""
+"""Mutants of leader leases in Multi-Paxos.
+
+Most are not known from real systems. Their ``source``, if any, is the paper that states the rule.
+"""
 
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import Accept, MultiPaxos, Server
@@ -79,7 +82,10 @@ class SkewExceedsMargin(LeasedMultiPaxos):
 
 @bugs.survivor("LSC1", found_at={"network": CAPACITY_TWO}, source=PML)
 class IgnoresOtherLeaders(LeasedMultiPaxos):
-    """An acceptor that granted a lease also rejects other leaders' proposals (Paxos Made Live)."""
+    """An acceptor that granted a lease also rejects other leaders' proposals (Paxos Made Live).
+
+    The original protocol ignores only their Prepare messages. This variant is safe too.
+    """
 
     def on_accept(self, server: Server, accept: Accept) -> Step[Server] | None:
         grant = leased(server).grant

@@ -91,13 +91,13 @@ def multi_paxos(
         requests: Maximum number of client requests per leader.
         window: Maximum number of undecided slots in which a leader proposes.
         learners: Number of nodes that receive all votes. With 0, the leader announces decisions.
-        acceptors: Only this many nodes count towards quorums (default: all).
+        acceptors: Number of acceptors, the nodes that count towards quorums (default: all).
         phase1: Size of a phase 1 quorum (default: a majority).
         phase2: Size of a phase 2 quorum (default: a majority).
         grid_rows: Arrange the acceptors in a grid with this many rows. Phase 1 quorums are rows,
             and phase 2 quorums are columns.
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind. Any value replaces the default crash.
+        faults: Maximum number of faults of each kind. If given, it replaces the default crash.
         liveness: Also check that, after GST, a leader's proposals are applied.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
             spec. The spec is proved safe for any number of nodes.

@@ -73,7 +73,8 @@ def paxos(
 
     Checks agreement, validity, integrity and irrevocability. With P proposers, the ballot of the
     i-th proposer in round r has the number (r - 1) * P + i. Each role (proposer, learner, acceptor)
-    is assigned to the lowest-numbered nodes. Source: Lamport, Paxos Made Simple.
+    is assigned to the lowest-numbered nodes. Sources: Lamport, Paxos Made Simple; Howard, Malkhi
+    and Spiegelman, Flexible Paxos, OPODIS 2016.
 
     Unless faults are specified, one node may crash and restart. With ``liveness`` or
     ``refinement``, the default is no faults.
@@ -82,18 +83,18 @@ def paxos(
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.
         nodes: Number of nodes.
         ballots: Maximum number of ballots.
-        proposers: Number of nodes that may propose (default: one per ballot).
+        proposers: Number of nodes that may propose (default: one per ballot, up to all nodes).
         value_count: Number of distinct values that clients propose.
         requests: Maximum number of client requests per proposer.
         learners: Number of nodes that receive all votes. With 0, each proposer learns the outcome
             of its own ballots.
-        acceptors: Only this many nodes count towards quorums (default: all).
+        acceptors: Number of acceptors, the nodes that count towards quorums (default: all).
         phase1: Size of a phase 1 quorum (default: a majority).
         phase2: Size of a phase 2 quorum (default: a majority).
         grid_rows: Arrange the acceptors in a grid with this many rows. Phase 1 quorums are rows,
             and phase 2 quorums are columns.
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind. Any value replaces the default crash.
+        faults: Maximum number of faults of each kind. If given, it replaces the default crash.
         liveness: Also check termination after GST.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
             spec. The spec is proved safe for any number of nodes.
@@ -154,10 +155,10 @@ def paxos(
         return model
     assert isinstance(model.protocol, Paxos)
 
-    # The spec needs more ballots than the bound allows. If a node fails during a step, the step is
-    # not pruned even if it exceeds the ballot bound, so each fault can raise the highest round by
-    # one. One extra fault is counted, because the engine checks a step that exceeds the fault
-    # budget before pruning it.
+    # The spec needs more ballots than the bound allows. The ballot bound is checked only on running
+    # nodes. A node that crashes during a step can therefore exceed it, so each fault can raise the
+    # highest round by one. One extra fault is counted, because the engine checks a step that
+    # exceeds the fault budget before pruning it.
     fault_count = sum(faults.limits.values())
     rounds = ballots + (len(ranked) * (fault_count + 1) if fault_count else 0)
     return refined(

@@ -1,8 +1,8 @@
 """The formats that a trace can be written in.
 
-``FORMATS`` is what the command line offers. ``choose`` finds a format by its name or by the suffix
-of the file to write, ``Format.write`` returns the content for standard output, and ``save`` writes
-a file::
+``FORMATS`` lists the formats that the command line offers. ``choose`` finds a format by its name or
+by the suffix of the file to write, ``Format.write`` returns the content for standard output, and
+``save`` writes a file::
 
     name = choose(requested, out, {name: each.suffix for name, each in FORMATS.items()})
     FORMATS[name].write(trace)  # bytes

@@ -116,7 +116,7 @@ def bug_search_lines(search: BugSearch, width: int, view: View = DEFAULT) -> lis
         return [Text(), *result_lines(search.record, width, view)]
     if search.difference:
         notice = Text.assemble(
-            ("NOT AS RECORDED", "bold red"), f"  {search.bug.number}: {search.difference}"
+            ("UNEXPECTED RESULT", "bold red"), f"  {search.bug.number}: {search.difference}"
         )
         return [Text(), *hang("", notice, width), *result_lines(search.record, width, view)]
     states = distinct_states(result.states, result.symmetry)
@@ -135,7 +135,10 @@ def counterexample_lines(
     width: int,
     view: View,
 ) -> Iterator[Text]:
-    """Show a trace, its first divergence on the unmutated protocol, and its point of no return."""
+    """Show a trace and its point of no return.
+
+    Also show the first step at which a replay of the trace on the original protocol diverges.
+    """
     yield from trace_lines(trace, width, replace(view, rule=False))
     yield Text()
     yield from divergence_lines("With the rule in place", trace, comparison, width)

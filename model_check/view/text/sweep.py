@@ -1,4 +1,4 @@
-"""The part of a sweep's result that lists its ranges and configurations."""
+"""Renders the ranges and configurations of a sweep's result as text."""
 
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -8,7 +8,7 @@ from paxiom.model_check.explore.sweep.result import Searched, SweepSummary
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import HEAD, Row, count, rows
 
-MAX_ROWS = 3  # of each kind of configuration
+MAX_ROWS = 3  # per section: exhausted, only sampled, and not reached
 DEFAULTS = "(the defaults)"
 
 
@@ -46,13 +46,16 @@ def _rows(searched: Sequence[Searched]) -> list[Row]:
 
 
 def totals(sweep: SweepSummary) -> str:
-    """Count the configurations that were searched."""
+    """Return a phrase with the numbers of exhausted and sampled configurations."""
     exhausted, sampled = len(sweep.exhausted), len(sweep.sampled)
     total = count(exhausted + sampled, "configuration")
     return f"{total} ({exhausted:,} exhausted, {sampled:,} sampled)"
 
 
 def reproduction_lines(sweep: SweepSummary) -> list[Text]:
-    """Render a violation's command or configuration. It is never wrapped, so it can be copied."""
+    """Render the command that reproduces a violation, or else the violating configuration.
+
+    The line is never wrapped, so that it can be copied.
+    """
     title = "To reproduce it" if sweep.command else "Configuration"
     return [Text(title, HEAD), Text(f"  {plain(sweep.command or sweep.violating or DEFAULTS)}")]

@@ -225,7 +225,7 @@ def test_a_model_without_options_only_loses_steps(paxiom: Run, run_of: Find) -> 
     [
         (["no_violation"], "no longer violates anything: there is nothing to shrink"),
         (["run"], "the trace names 'mine.py:model'"),
-        (["run", "mine.py", "--only=colour"], "there is no axis 'colour'; the model has nodes"),
+        (["run", "mine.py", "--only=colour"], "there is no bound 'colour'; the model has nodes"),
         (["run", "mine.py", "--terms=1"], "holds within the bounds of this model ("),
         (
             ["run", "mine.py", "--max-states=no"],

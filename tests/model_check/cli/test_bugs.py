@@ -98,7 +98,7 @@ def test_a_mutant_is_found_and_shown_step_by_step(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert ran.out.startswith("P13  paxos: Quorums of the two phases need not intersect.\n")
-    assert "violates agreement: No two nodes decide different values." in text
+    assert "violates agreement: No two decisions have different values." in text
     assert "found at --ballots 2 --phase1 1 --crashes 0 missed at --ballots 1 --phase1 1" in text
     assert "source Whittaker et al. 2021" in text
     assert "Every quorum of phase1 must intersect every quorum of phase2" in text
@@ -176,7 +176,7 @@ def test_a_mutant_that_is_not_as_recorded_exits_with_1(
     document = json.loads(paxiom("bugs", "P01", "--json").out)
 
     assert ran.code == 1
-    assert f"NOT AS RECORDED P01: {complaint}" in one_line(ran.out)
+    assert f"UNEXPECTED RESULT P01: {complaint}" in one_line(ran.out)
     assert document["as_recorded"] is False
     assert paxiom("why", "paxos.value_to_propose").code == 1
 

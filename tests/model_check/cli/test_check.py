@@ -46,7 +46,7 @@ def test_a_violation_exits_with_1_and_shows_its_trace(paxiom: Run) -> None:
 
     assert ran.code == 1
     assert ran.out.startswith("VIOLATED  paxos: agreement, after 18 steps\n")
-    assert ran.out.splitlines()[1].strip() == "No two nodes decide different values."
+    assert ran.out.splitlines()[1].strip() == "No two decisions have different values."
     assert "\n18. " in ran.out
     assert "\n19. " not in ran.out
 

@@ -94,7 +94,7 @@ def test_there_is_no_warning_if_everything_has_an_effect(explore: Explore) -> No
 def test_a_message_that_nobody_handles(explore: Explore, word: object, kind: str) -> None:
     (warning,) = told(explore, modelled(Greeter(word)))
 
-    assert f"sent, never handled: {kind};" in warning
+    assert f"{kind} is sent but never handled;" in warning
 
 
 class Polite(Greeter):
@@ -108,7 +108,7 @@ class Polite(Greeter):
 def test_a_message_that_changes_nothing_in_a_queue(explore: Explore) -> None:
     fifo = Network(delivery=Delivery.FIFO)
 
-    assert "never handled: hallo" in told(explore, modelled(Polite("hallo"), network=fifo))[0]
+    assert "hallo is sent but never" in told(explore, modelled(Polite("hallo"), network=fifo))[0]
 
 
 class Alone(Greeter):
@@ -232,7 +232,7 @@ def test_a_rule_whose_override_never_differs(explore: Explore) -> None:
     """It would with a third term, in which an entry of the second may be on all servers."""
     (warning,) = told(explore, raft(protocol=CommitOnAll, nodes=2, max_log=1))
 
-    assert warning.startswith("CommitOnAll.may_commit always returned the same as Raft's: raise")
+    assert warning.startswith("CommitOnAll.may_commit never differed from Raft.may_commit: raise")
     assert "terms <= 2" in warning
 
 

@@ -139,7 +139,7 @@ def test_the_command_explores_on_request(paxiom: Run) -> None:
 
     assert text.code == 0
     assert "a decision is reachable" in text.out
-    assert "no deciding execution was found after 2 steps" in text.out
+    assert "after 2 steps, no decision is reachable" in text.out
     assert "unsafe after 5 steps" in text.out
     assert list(found) == EXPLORED
     assert [(each["nodes"], each["faults"], each["verdict"]) for each in found["Raft"]] == [

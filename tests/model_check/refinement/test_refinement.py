@@ -185,5 +185,5 @@ def test_a_relation_that_never_holds_breaks_the_chain() -> None:
     link = refinement_link(model, explore(model))
 
     assert link.verdict == "FAILED"
-    assert link.failure.startswith("These relations are empty in every state: decision. ")
+    assert "these relations are empty in every state: decision. " in link.failure
     assert "output a decision with Decide" in link.failure

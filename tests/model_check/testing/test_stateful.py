@@ -105,7 +105,7 @@ def test_unbounded_runs_find_a_bug_that_the_bounds_hide() -> None:
     hidden = paxos(protocol=IgnoresReportedVotes, ballots=1, proposers=2)
 
     assert run(hidden, runs=30, seed=2, bounded=True).share("some decision") > 0.9
-    with pytest.raises(Violated, match="No two nodes decide different values"):
+    with pytest.raises(Violated, match="No two decisions have different values"):
         run(hidden, runs=30, seed=2)
 
 

@@ -159,8 +159,8 @@ def test_a_story_explains_which_quorums_decided_and_where_they_meet(p03: TraceDo
     assert p03.property is not None
     assert first == p03.property.explanation == "n1 decided b; n2 decided a."
     for step, description in zip(decided, rest, strict=False):
-        assert description.startswith(f"At step {step.number} {step.node} has Accepted(Vote(")
-        assert description.endswith(": a quorum (phase2).")
+        assert description.startswith(f"At step {step.number}, {step.node} reaches a quorum ")
+        assert " (phase2): it has Accepted(Vote(" in description
     meeting = rest[len(decided) :]
     assert [each.split(",")[0] for each in meeting] == [
         f"Both quorums contain {node}" for node in sorted(members[0] & members[1])
@@ -194,7 +194,7 @@ def test_a_voter_that_counts_itself_has_sent_nothing() -> None:
     why = analyse_trace(document_of(zoo.bug("R07").mutant_model())).why
 
     assert " both became leader in term 1." in why[0]
-    assert all(each.endswith(" and counts itself: a quorum.") for each in why[1:3])
+    assert all(each.endswith(" and counts itself.") for each in why[1:3])
     assert re.search(r" counted itself at step \d and sent n", why[3])
 
 

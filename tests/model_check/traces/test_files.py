@@ -47,7 +47,7 @@ def test_each_step_describes_who_did_what_and_what_changed(
     asked = re.fullmatch(r" 1\. (n[12]) receives client request ([ab])", lines[first])
 
     assert lines[0] == "Shortest counterexample to agreement: 18 steps of paxos"
-    assert lines[1].strip() == "No two nodes decide different values."
+    assert lines[1].strip() == "No two decisions have different values."
     assert asked
     node, value = asked.groups()
     assert [line.strip() for line in lines[first + 1 : first + 5]] == [

@@ -93,7 +93,7 @@ def test_the_counts_of_a_model_that_holds_are_a_notice(paxiom: Run, on_github: P
     )
     assert r"\| agreement" not in on_github.read_text()
     assert (
-        "| agreement | holds | No two nodes decide different values\\. |" in on_github.read_text()
+        "| agreement | holds | No two decisions have different values\\. |" in on_github.read_text()
     )
 
 

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from paxiom.spec.logic import rewriting
 from paxiom.spec.logic.formulas import Exists, ForAll, Formula, Sort, Update
 from paxiom.spec.logic.rewriting import rewritten
-from paxiom.spec.logic.structure import GroundAction
+from paxiom.spec.logic.structure import CompiledAction
 from paxiom.spec.logic.system import Action
 from paxiom.spec.logic.text import text
 from support.formula_parser import Parser
@@ -44,7 +44,7 @@ def test_the_text_of_a_formula_has_its_meaning(case: Case) -> None:
 def weakest_precondition_holds(case: Case, changed: dict[str, Update]) -> bool:
     """Whether ``Action.after`` computes the weakest precondition."""
     action = Action((), changed, "change", parameters=case.parameters)
-    after = GroundAction(case.scope, action).apply(case.state, case.values)
+    after = CompiledAction(case.scope, action).apply(case.state, case.values)
     before = replace(case, formula=action.after(case.formula))
     return before.expected() == replace(case, state=after).expected()
 
@@ -63,7 +63,7 @@ def test_an_action_changes_relations_as_its_updates_are_defined(data: st.DataObj
     case = data.draw(cases(depth=0))
     changed = data.draw(updates(case))
     action = Action((), changed, "change", parameters=case.parameters)
-    after = GroundAction(case.scope, action).apply(case.state, case.values)
+    after = CompiledAction(case.scope, action).apply(case.state, case.values)
     numbers = dict(zip(map(id, case.parameters), case.values, strict=True))
 
     for name, relation in case.scope.system.relations.items():

@@ -117,7 +117,8 @@ def _class_of(schema: Schema) -> type:
         cls = base(name, list(schema.names))
     else:
         cls = type(name, (Label,), {})
-    # Choose the module so that ``wire_name``, which prefixes users' classes, gives ``schema.kind``.
+    # ``wire_name`` adds a dot before the name of a class defined outside paxiom. Set ``__module__``
+    # so that ``wire_name`` returns ``schema.kind``.
     cls.__module__ = __name__ if schema.kind == name else ""
     return cls
 

@@ -18,7 +18,7 @@ from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import show_result
 from paxiom.model_check.view.text.layout import table
 
-HEADINGS = "node", "", "term", "applied", "behind", "waiting", "last sync", "elections won", "up"
+HEADINGS = "node", "", "term", "applied", "lag", "pending", "last sync", "elections won", "uptime"
 UNREACHABLE = "unreachable"
 REFRESH_SECONDS = 1.0
 
@@ -29,7 +29,7 @@ def status(*, as_json: AsJson = False, connection: Connection = Connection()) ->
     """Show the role, term and replication lag of each node of a running service.
 
     On a terminal, the table refreshes until Ctrl-C is pressed. With --json, the output has one
-    object for each group.
+    object for each consensus group.
 
     Exit codes: 0 all nodes respond, agree on the leader and have intact data; 1 one of these
     conditions fails; 2 no node is reachable.

@@ -11,7 +11,7 @@ from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 
-# The bugs in leadership transfer do not depend on time, so these bounds stop the clocks.
+# The bugs in leadership transfer do not depend on time, so these bounds disable the clocks.
 TRANSFER: dict[str, Any] = {"requests": 3, "skew": None}
 
 # With one term there is no second leader whose writes a read could miss.

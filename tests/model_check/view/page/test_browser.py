@@ -27,7 +27,7 @@ def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
     tab = reader.show(zoo_run("P03"))
 
     assert tab.title() == "Shortest counterexample to agreement: 18 steps of paxos"
-    assert "No two nodes decide different values." in tab.inner_text("#why")
+    assert "No two decisions have different values." in tab.inner_text("#why")
     assert "may_vote" in tab.inner_text("#why")
     assert now(tab) == "18"
     assert "violates agreement" in tab.inner_text("#panel")
