@@ -19,13 +19,15 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
+from held_out import HELD_OUT
+
 from paxiom import Model, ModelError, Violation, check, protocols
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.zoo import BUGS, bug
+from paxiom.model_check.protocols.zoo import BUGS
 from paxiom.model_check.targets.models import Target
 from paxiom.model_check.testing import stateful
 
@@ -35,7 +37,8 @@ CORE = [
     for each in BUGS
     if each.model in CORE_MODELS and not each.misconfiguration and not each.found_at.get("liveness")
 ]
-GROUPS = {"core": CORE, "rest": [each for each in BUGS if each not in CORE]}
+GROUPS = {"core": CORE, "rest": [each for each in BUGS if each not in CORE], "new": HELD_OUT}
+MUTANTS = {each.number: each for group in GROUPS.values() for each in group}
 
 Function = partial[Model]
 
@@ -105,15 +108,16 @@ def measure(task: tuple[str, str, float]) -> Measurement:
     prepare(features=(LARGE_GROUPS, TEMPORAL))
     start = time.process_time()
     try:
-        finding = METHODS[method](function_of(bug(number)), limit)
+        finding = METHODS[method](function_of(MUTANTS[number]), limit)
     except ModelError as error:  # for example, the mutation makes a handler depend on set order
         print(f"{method} rejected {number}: {str(error)[:200]}", file=sys.stderr)
         finding = None
     seconds = round(time.process_time() - start, 1)
     if finding is None or seconds > limit:
         return Measurement(number, method, limit, seconds, None, "")
-    if is_false_alarm(bug(number), *finding):
-        raise SystemError(f"{method} raised a false alarm on {number}: {finding[1]}")
+    if is_false_alarm(MUTANTS[number], *finding):
+        print(f"FALSE ALARM of {method} on {number}: {finding[1]}", file=sys.stderr)
+        return Measurement(number, method, limit, seconds, None, finding[1])
     return Measurement(number, method, limit, seconds, finding[0].name, finding[1])
 
 
@@ -175,12 +179,14 @@ def main() -> None:
     parser.add_argument("--results", type=Path, default=Path("blind.jsonl"))
     parser.add_argument("--plot", type=Path, help="write the plot to this file")
     args = parser.parse_args()
+    for name in set(args.mutants) - {*GROUPS, *MUTANTS}:
+        parser.error(f"there is no mutant or group {name!r}")
     measured = {(each.mutant, each.method) for each in read(args.results)}
     tasks = [
         (mutant.number, method, args.seconds)
         for method in args.method or METHODS
         for name in args.mutants
-        for mutant in GROUPS.get(name) or [bug(name)]
+        for mutant in GROUPS.get(name) or [MUTANTS[name]]
         if (mutant.number, method) not in measured
     ]
     with multiprocessing.Pool(args.jobs, maxtasksperchild=1) as pool:
