@@ -171,7 +171,7 @@ def main() -> None:
     """Take the measurements that are missing from the results file, and print the report."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument(
-        "mutants", nargs="*", help="core, rest, or mutant numbers; omit to print only the report"
+        "mutants", nargs="*", help="core, rest, new, or mutant numbers; omit for the report alone"
     )
     parser.add_argument("--method", action="append", choices=METHODS, help="default: all")
     parser.add_argument("--seconds", type=float, default=60, help="CPU time for each mutant")

@@ -67,6 +67,9 @@ class Option:
     record: Any = None
     is_default_computed: bool = False
 
+    def __hash__(self) -> int:
+        return hash((self.parameter, self.field))  # ``record`` need not be hashable
+
     def __str__(self) -> str:
         return f"--{self.name}"
 

@@ -156,9 +156,6 @@ class Space:
         self.function, self.fixed, self.options = function, fixed or {}, options_of(function)
         declared = _declared(function, self.options)
         given = function.keywords if isinstance(function, partial) else {}
-        self.has_fixed_options = bool(fixed) or any(
-            each.parameter in given for each in self.options
-        )
         self.axes = tuple(
             axis
             for parameter, vary in declared.items()
@@ -169,9 +166,16 @@ class Space:
             problem = "every parameter with a range is fixed" if declared else "it has no ranges"
             raise NothingToVaryError(f"the model has nothing to vary: {problem}. {HOW_TO_DECLARE}")
         for option in self.options:
+            twins = [each.parameter for each in self.options if each.name == option.name]
+            if len(twins) > 1 and option in self.setting(self.origin):
+                raise UserError(
+                    f"{option} could set any of the parameters {', '.join(twins)}, so no command "
+                    "could select a configuration: rename one, or replace it with plain parameters"
+                )
             if option.default is REQUIRED and option not in self.setting(self.origin):
                 raise UserError(f"{option.parameter} has no default and no range. {HOW_TO_DECLARE}")
         self.rejected: dict[Point, str] = {}  # why each invalid configuration was rejected
+        self.excluded: set[Point] = set()  # those among them that a constraint rejected
 
     @property
     def shape(self) -> tuple[int, ...]:
@@ -244,6 +248,7 @@ class Space:
         for axis in self.axes:
             if axis.where and not axis.where(model):
                 self.rejected[point] = f"the constraint on {axis.name} is false"
+                self.excluded.add(point)
                 return None
         return model
 

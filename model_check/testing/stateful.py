@@ -15,6 +15,7 @@ import unittest
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from hashlib import sha256
 from math import ceil, inf
 from pathlib import Path
 from random import Random
@@ -67,10 +68,13 @@ class Violated(AssertionError):  # noqa: N818 - named after the verdict
         if self.path:
             lines.append(f"Saved: paxiom trace show {shlex.quote(str(self.path))}")
         if self.path and self.flags is not None:
-            target = (document.origin and document.origin.target) or "FILE.py:NAME"
-            lines.append(
-                f"Replay: paxiom trace replay {shlex.join([str(self.path), target])} {self.flags}"
-            )
+            target = document.origin and document.origin.target
+            words = shlex.join([str(self.path), target or "FILE.py:NAME"])
+            lines.append(f"Replay: paxiom trace replay {words} {self.flags}")
+            if not target:
+                lines.append(
+                    "  (NAME is a variable in FILE.py that holds what machine() was given)"
+                )
         return "\n".join(lines).rstrip()
 
 
@@ -172,7 +176,7 @@ class Machine:
         except ExampleFailedError as failure:
             (error,) = failure.args
             if isinstance(error, Violated):
-                self._finish(error, shrink=Phase.shrink in phases)
+                self._finish(error, name, shrink=Phase.shrink in phases)
             raise error from None
 
     def _example(self, seed: bytes, point: Point) -> Violated | ModelError | None:
@@ -206,13 +210,14 @@ class Machine:
         options = option_values(self.models.setting(point))
         return replace(model, _origin={"target": _target(self.models.function), "options": options})
 
-    def _finish(self, failure: Violated, *, shrink: bool) -> None:
-        """Shrink the trace of the final failure, and save it."""
+    def _finish(self, failure: Violated, test: str, *, shrink: bool) -> None:
+        """Shrink the trace of the final failure, and save it under a name unique to ``test``."""
         if shrink:
             failure.violation = shrink_violation(failure.model, failure.violation)
         if self.directory:
             name = re.sub(r"[^\w.-]+", "-", failure.model.name).strip("-.") or "model"
-            failure.path = self.directory / f"{name}.json"
+            suffix = sha256(f"{test} {_name(self.models)}".encode()).hexdigest()[:8]
+            failure.path = self.directory / f"{name}-{suffix}.json"
             self.directory.mkdir(parents=True, exist_ok=True)
             trace_file.save(failure.document(), failure.path)
 

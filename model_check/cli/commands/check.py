@@ -12,6 +12,7 @@ from rich.text import Text
 
 from paxiom.model_check.analyses.point_of_no_return import find_point_of_no_return
 from paxiom.model_check.analyses.record import ResultRecord, record_of
+from paxiom.model_check.cli.app import app
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import (
     AsJson,
@@ -131,7 +132,9 @@ def _with_reproduction(
     if result.sweep.violating is None:
         return result.instance, result, output
     args = shlex.split(result.sweep.violating)
-    words = ["check", name, *args]
+    own = {flag for each in app["check"].assemble_argument_collection() for flag in each.names}
+    is_ambiguous = any(arg.partition("=")[0] in own for arg in args)  # as with a model's --workers
+    words = ["check", name, *["--"] * is_ambiguous, *args]
     if not result.sweep.is_reproduced:
         output = replace(output, trace=output.trace or SWEEP_TRACE)
         words = ["trace", "replay", str(output.trace), name]

@@ -224,13 +224,13 @@ class Interruptible(Protocol):
 
 
 @contextmanager
-def interruptible(target: Interruptible) -> Iterator[None]:
+def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[None]:
     """Make Ctrl-C stop the search after this superstep; a second Ctrl-C stops it at once.
 
-    If the caller has installed its own handler for Ctrl-C, that handler stays.
+    If the caller has installed its own handler for Ctrl-C, it stays unless ``force`` is true.
     """
     is_main = threading.current_thread() is threading.main_thread()
-    if not is_main or signal.getsignal(signal.SIGINT) is not signal.default_int_handler:
+    if not is_main or not (force or signal.getsignal(signal.SIGINT) is signal.default_int_handler):
         yield
         return
 

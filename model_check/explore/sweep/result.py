@@ -18,6 +18,7 @@ class Searched(Struct, frozen=True):
             largest number that any one trial visited.
         transitions: The number of steps taken by the trial that visited those states.
         properties: The names of the configuration's properties.
+        claim: A digest of those names, and of the network, faults, requests and bounds.
         reached: The names of the ``reachable`` properties that the trial satisfied.
         maximal: Whether no other configuration in its list has the same or higher bounds.
     """
@@ -26,6 +27,7 @@ class Searched(Struct, frozen=True):
     states: int
     transitions: int
     properties: list[str]
+    claim: str
     reached: list[str]
     maximal: bool
 
@@ -39,6 +41,8 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
         sampled: The configurations explored only by random walks or by an incomplete search.
         not_reached: The number of configurations without a trial. Some of them may be invalid.
         smallest_not_reached: A few of the smallest configurations that no searched one subsumes.
+        invalid: Each error with which the model function rejected a configuration, and the
+            smallest such configuration. Only those that the sweep considered are included.
         violating: The shrunk configuration in which a violation was found, if any.
         is_reproduced: Whether an exhaustive search of that configuration gave the counterexample,
             which is then a shortest one.
@@ -51,6 +55,7 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
     sampled: list[Searched]
     not_reached: int
     smallest_not_reached: list[str]
+    invalid: dict[str, str]
     violating: str | None = None
     is_reproduced: bool = False
     command: str | None = None

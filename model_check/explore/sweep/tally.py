@@ -1,13 +1,16 @@
 """Accumulates the outcomes of a sweep's trials, and derives its verdict."""
 
+import json
 from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import fields, replace
+from hashlib import sha256
 from itertools import islice
 
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
 from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary
+from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.model.ranges import Point, Space
 from paxiom.spec.property import Kind, Property
@@ -28,12 +31,14 @@ class Tally:
         self.properties: dict[str, Property] = {}
         self.reached: set[str] = set()  # the ``reachable`` properties that some trial satisfied
         self.names: dict[Point, list[str]] = {}  # the property names of each configuration
+        self.claims: dict[Point, str] = {}
 
     def record(self, point: Point, model: Model, result: Result) -> None:
         """Add the result of a trial."""
         self.first = self.first or model
         self.properties |= {each.name: each for each in model.all_properties}
         self.names[point] = [each.name for each in model.all_properties]
+        self.claims[point] = _claim(model)
         self.reached.update(name for name, is_reached in result.examples.items() if is_reached)
         if result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.INCONCLUSIVE):
             self.complete.add(point)
@@ -134,15 +139,14 @@ class Tally:
     def _warnings(self) -> Iterator[str]:
         """Warn about values that are never valid, and about code that no search exercised."""
         space, tried = self.space, [*self.exhausted, *self.sampled]
-        # Do not warn if an option is fixed or the axis has a constraint: either can legitimately
-        # rule out values.
-        for position, axis in enumerate(() if space.has_fixed_options else space.axes):
+        for position, axis in enumerate(space.axes):
             for index in set(range(len(axis.settings))) - {at[position] for at in tried}:
                 smallest = islice(self._by_size(), MAX_VISITED)
                 points = [(*at[:position], index, *at[position + 1 :]) for at in smallest]
-                if not axis.where and not any(map(space.model, points)):
-                    value = f"{axis.name} {axis.labels[index]}"
-                    yield f"no valid configuration has {value}: {space.rejected[points[0]]}"
+                if any(map(space.model, points)) or not space.excluded.isdisjoint(points):
+                    continue  # a constraint is meant to rule values out
+                value = f"{axis.name} {axis.labels[index]}"
+                yield f"no valid configuration has {value}: {space.rejected[points[0]]}"
         warnings = [each.warnings for each in self.exhausted.values()]
         if warnings and not self.sampled and len(tried) + len(space.rejected) == space.size:
             yield from (each for each in warnings[0] if all(each in others for others in warnings))
@@ -159,9 +163,17 @@ class Tally:
             sampled=self._searched(self.sampled),
             not_reached=space.size - len(tried | space.rejected.keys()),
             smallest_not_reached=[*map(space.flags, smallest)],
+            invalid=self._invalid(),
             violating=space.flags(violating) if violating else None,
             is_reproduced=is_reproduced,
         )
+
+    def _invalid(self) -> dict[str, str]:
+        """Map each error with which the model function rejected configurations to the smallest."""
+        space, errors = self.space, dict[str, str]()
+        for point in sorted(space.rejected.keys() - space.excluded, key=lambda at: (sum(at), at)):
+            errors.setdefault(space.rejected[point], space.flags(point))
+        return errors
 
     def _searched(self, results: Mapping[Point, Result]) -> list[Searched]:
         """List configurations, largest first."""
@@ -172,6 +184,7 @@ class Tally:
                 result.states,
                 result.transitions,
                 self.names[point],
+                self.claims[point],
                 [name for name, is_reached in result.examples.items() if is_reached],
                 maximal=not any(other != point and includes(other, point) for other in results),
             )
@@ -201,6 +214,14 @@ class Tally:
                 if successor[position] < size and successor not in seen:
                     seen.add(successor)
                     queue.append(successor)
+
+
+def _claim(model: Model) -> str:
+    """Return a digest of the environment, the bounds and the property names of a model."""
+    environment = model.nodes, model.network, model.faults, model.requests, model.skew
+    names = model.name, model.bound_names, tuple(each.name for each in model.all_properties)
+    text = json.dumps(to_json((environment, names, model.assumptions, model.symmetry)))
+    return sha256(text.encode()).hexdigest()[:8]
 
 
 def _states(result: Result) -> int:

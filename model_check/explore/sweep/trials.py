@@ -4,10 +4,11 @@ import os
 import pickle
 import signal
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
-from contextlib import contextmanager, redirect_stdout
+from contextlib import ExitStack, contextmanager, redirect_stdout, suppress
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from functools import lru_cache, partial
@@ -20,6 +21,7 @@ import psutil
 
 from paxiom.model_check.explore.distributed.loading import pickled, require_ray
 from paxiom.model_check.explore.engine.explorer import interruptible
+from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
 from paxiom.model_check.explore.rerun import ScheduledStep, steps_of
 from paxiom.model_check.explore.result import Result, Verdict
@@ -30,7 +32,6 @@ from paxiom.model_check.model.ranges import Point, Space
 from paxiom.model_check.semantics.hidden_state import requiring_purity
 
 WALK_STEPS = 100
-IDLE_SECONDS = 5  # a worker exits after this long idle, so it cannot outlive a killed parent
 WORKER_BYTES = 400_000_000  # the memory that a worker needs to be useful
 
 
@@ -154,8 +155,9 @@ def local_workers(runner: Runner, count: int, max_memory: int | None) -> Iterato
     from loky import ProcessPoolExecutor  # noqa: PLC0415 - short sweeps do not need it
 
     content = pickled(runner)
-    resource_tracker.ensure_running()  # starting the tracker later would unblock SIGINT
-    pool = ProcessPoolExecutor(count, timeout=IDLE_SECONDS)
+    if os.name == "posix":
+        resource_tracker.ensure_running()  # starting the tracker later would unblock SIGINT
+    pool = ProcessPoolExecutor(count, initializer=_exit_with, initargs=(os.getpid(),))
 
     def submit(trial: Trial) -> Future[TrialOutcome | None]:
         with _deferring_sigint():  # a submission may start worker processes
@@ -196,14 +198,26 @@ def _deferring_sigint() -> Iterator[None]:
     Those processes inherit the signal mask, so they are protected even during Python's startup.
     """
     deferred = SimpleNamespace(interrupted=False)
-    with interruptible(deferred):
-        mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
-        try:
-            yield
-        finally:
-            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    with interruptible(deferred, force=True), ExitStack() as stack:
+        if hasattr(signal, "pthread_sigmask"):  # not on Windows
+            mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+            stack.callback(signal.pthread_sigmask, signal.SIG_SETMASK, mask)
+        yield
     if deferred.interrupted:
         raise KeyboardInterrupt
+
+
+def _exit_with(parent: int) -> None:
+    """Make this worker exit if its parent is killed, even in the middle of a trial."""
+
+    def watch() -> None:
+        with suppress(psutil.Error):
+            process = psutil.Process(parent)
+            while process.is_running() and process.status() != psutil.STATUS_ZOMBIE:
+                time.sleep(POLL_SECONDS)
+        os._exit(1)
+
+    threading.Thread(target=watch, daemon=True).start()
 
 
 _unpickled = lru_cache(1)(pickle.loads)

@@ -88,7 +88,8 @@ def _entry(result: ResultRecord) -> Entry:
             each.options: f"{each.states} states, {each.transitions} transitions"
             for each in sweep.exhausted
         }
-        claim = {"ranges": sweep.ranges, "properties": checked}
+        digests = {each.options: each.claim for each in sweep.exhausted}
+        claim = {"ranges": sweep.ranges, "properties": checked, "digests": digests}
         reached = sorted({name for each in sweep.exhausted for name in each.reached})
         return Entry(result.paxiom, claim, {EXHAUSTED: exhausted, "reached": reached})
     names = [each.name for each in result.properties]

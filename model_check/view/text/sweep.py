@@ -8,7 +8,7 @@ from paxiom.model_check.explore.sweep.result import Searched, SweepSummary
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import HEAD, Row, count, rows
 
-MAX_ROWS = 3  # per section: exhausted, only sampled, and not reached
+MAX_ROWS = 3  # per section of configurations
 DEFAULTS = "(the defaults)"
 
 
@@ -39,6 +39,11 @@ def sections(sweep: SweepSummary, limit: int | None = None) -> Iterator[tuple[st
         f"{title} (some may be invalid; the smallest shown)" if smallest else title,
         [("", options or DEFAULTS) for options in smallest],
     )
+    if errors := [*sweep.invalid.items()]:
+        yield (
+            f"Invalid: the model function raised {count(len(errors), 'distinct error')}",
+            [("", f"{options or DEFAULTS}: {error}") for error, options in errors[:limit]],
+        )
 
 
 def _rows(searched: Sequence[Searched]) -> list[Row]:

@@ -153,7 +153,8 @@ def test_a_mutant_is_found_and_its_trace_shrunk(number: str, tmp_path: Path) -> 
         fewer = steps_of(trace)
         del fewer[place]
         assert rerun(found.model, fewer, "agreement").violation is None
-    assert found.path == tmp_path / "paxos.json"
+    assert found.path is not None
+    assert [found.path] == [*tmp_path.glob("paxos-*.json")]
     assert trace_file.load(found.path, BytesIO()) == found.document()
 
 
@@ -164,7 +165,7 @@ def test_a_test_case_fails_with_the_trace_and_saves_it(tmp_path: Path) -> None:
     outcome = made.TestCase().run()
     assert outcome is not None
     ((_, failure),) = outcome.failures
-    path = tmp_path / "new" / "paxos.json"
+    (path,) = (tmp_path / "new").glob("paxos-*.json")
     command = "from paxiom.model_check.cli.main import main; main()"
     shown = subprocess.run(  # noqa: S603 - our own interpreter
         [sys.executable, "-P", "-c", command, "trace", "show", str(path)],
@@ -353,12 +354,21 @@ def test_a_failure_names_the_smallest_configuration_and_replays(
 ) -> None:
     with pytest.raises(Violated) as caught:
         run(race, runs=400, seed=1, directory=tmp_path)
-    path = str(tmp_path / "race.json")
+    path = str(caught.value.path)
 
     assert "Configuration: --laps 20 --nodes 2\n" in str(caught.value)
     assert str(caught.value).endswith("test_stateful.py:race --laps 20 --nodes 2")
     assert len(caught.value.violation.trace) == 20
     assert paxiom("trace", "replay", path, f"{__file__}:race").code == 1
+
+
+@pytest.mark.thorough
+def test_two_tests_of_one_model_keep_their_own_traces(tmp_path: Path) -> None:
+    for laps in (20, 21):
+        with pytest.raises(Violated):
+            run(partial(race, laps=laps), runs=400, seed=1, directory=tmp_path)
+
+    assert len([*tmp_path.iterdir()]) == 2
 
 
 @pytest.mark.thorough

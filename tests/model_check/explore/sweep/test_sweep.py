@@ -90,6 +90,67 @@ def test_a_value_that_is_always_rejected_is_a_warning() -> None:
     assert [each for each in result.warnings if "top" in each and "invalid literal" in each]
 
 
+@pytest.mark.parametrize(
+    ("failure", "error"),
+    [
+        ("int('x')", "invalid literal"),
+        ("[a for a, in [(1, 2)]]", "too many values"),
+        ("counter(top, faults=Faults(crashes=1))", "does not define recover"),
+    ],
+)
+def test_a_rejected_value_fails_strict_even_if_another_option_is_fixed(
+    paxiom: Run, failure: str, error: str
+) -> None:
+    ranged(f"def model(top: Top = 1, spare=0): return counter(top) if top < 3 else {failure}")
+
+    ran = paxiom(*SWEEP, "--spare", "0", "--strict")
+
+    assert ran.code == 1
+    assert error in " ".join(ran.out.partition("Invalid: ")[2].split())
+
+
+def test_a_rejected_combination_is_listed_and_a_constraint_is_not() -> None:
+    result = sweep(
+        "Small = Annotated[int, Vary(1, 2, 3, where=lambda model: model.protocol.top < 3)]\n"
+        "def model(top: Small = 1, spare: Annotated[bool, Vary(False, True)] = False):\n"
+        "    if spare and top == 2: raise ValueError('no spare')\n"
+        "    return counter(top)"
+    )
+
+    assert result.sweep.invalid == {"no spare": "--top 2 --spare"}
+    assert result.warnings == ()
+
+
+@pytest.mark.parametrize("name", ["workers", "max_states", "trace"])
+def test_the_command_reproduces_a_parameter_named_like_an_option(paxiom: Run, name: str) -> None:
+    ranged(f"def model({name}: Top = 1): return counter({name}, below(3))")
+
+    assert paxiom(*printed_command(paxiom(*SWEEP).out)).code == 1
+
+
+@pytest.mark.parametrize(
+    "parameters",
+    [
+        "crashes: Top = 1, faults: Faults = Faults()",
+        "one: Annotated[Network, Vary(lossy=(False, True))] = Network(), two: Network = Network()",
+        "values: Top = 1, value_count: int = 1",
+    ],
+)
+def test_parameters_that_share_an_option_are_refused(paxiom: Run, parameters: str) -> None:
+    ranged(f"def model({parameters}): return counter(1)")
+
+    assert "rename one" in refused(paxiom(*SWEEP))
+
+
+def test_a_dataclass_that_is_not_frozen_can_vary() -> None:
+    result = sweep(
+        "@dataclass\nclass Sizes:\n    top: int = 1\n"
+        "def model(sizes: Annotated[Sizes, Vary(top=(1, 2))] = Sizes()): return counter(sizes.top)"
+    )
+
+    assert [each.options for each in result.sweep.exhausted] == ["--top 2", ""]
+
+
 def test_ranges_without_a_valid_configuration_are_refused(paxiom: Run) -> None:
     ranged("def model(top: Top = 1): raise ValueError('too few nodes')")
 
@@ -364,6 +425,31 @@ def test_a_baseline_fails_on_a_change(paxiom: Run, change: str, code: int, messa
 
     assert ran.code == code
     assert message in " ".join(ran.err.split())
+
+
+@pytest.mark.parametrize(
+    "changed",
+    [
+        "three",
+        "below(99), three, network=Network(capacity=2)",
+        "below(99), three, assumptions=('x',)",
+    ],
+    ids=["property", "network", "assumption"],
+)
+def test_a_baseline_fails_if_the_claim_of_one_configuration_changes(
+    paxiom: Run, changed: str
+) -> None:
+    ranged(REACHING)
+    paxiom(*BASELINE, "--update-baseline")
+    ranged(
+        "def model(top: Top = 1):\n"
+        f"    return counter(top, {changed}) if top == 2 else counter(top, below(99), three)"
+    )
+
+    ran = paxiom(*BASELINE)
+
+    assert ran.code == 1
+    assert "The claim has changed" in ran.err
 
 
 def test_a_repetition_that_stops_at_a_limit_is_incomplete(paxiom: Run) -> None:

@@ -178,3 +178,28 @@ def test_ctrl_c_ends_every_worker_quietly(moment: str) -> None:
     assert [line for line in err.splitlines() if "configurations: " not in line] == []
     assert workers
     assert not any(each.is_running() for each in workers)
+
+
+@pytest.mark.thorough
+def test_workers_exit_in_mid_search_if_the_parent_is_killed() -> None:
+    ranged(
+        "from pathlib import Path\n"
+        "import time\n"
+        "PARENT = os.getpid()\n"
+        "def model(top: Top = 1):\n"
+        "    if os.getpid() != PARENT: Path('searching').touch(); time.sleep(3600)\n"
+        "    return counter(top)"
+    )
+    with subprocess.Popen(  # noqa: S603 - our own command
+        [sys.executable, "-P", "-c", COMMAND, *SWEEP],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        start_new_session=True,
+    ) as command:
+        try:
+            wait_until(Path("searching").exists, command)
+            command.kill()
+            command.communicate(timeout=120)  # returns once every process has closed the pipes
+        finally:
+            with suppress(ProcessLookupError):
+                os.killpg(command.pid, signal.SIGKILL)
