@@ -69,7 +69,7 @@ def prove_one(statement: Statement, *, cross_check: bool) -> Theorem:
         cross_check=CROSS_CHECK[proof.cross_check],
         seconds=round(proof.seconds, 3),
         counterexample=str(proof.counterexample or ""),
-        weaker=weaker,
+        looser=weaker,
     )
 
 
