@@ -194,6 +194,7 @@ def test_workers_exit_in_mid_search_if_the_parent_is_killed() -> None:
         [sys.executable, "-P", "-c", COMMAND, *SWEEP],
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
+        text=True,
         start_new_session=True,
     ) as command:
         try:
