@@ -22,6 +22,7 @@ SMALL = ("--nodes", "2", "--ballots", "1", "--crashes", "0", "--no-cross-check")
 
 # A user's models: mutants of Paxos, and a refinement of a spec that lacks a guard.
 OWN = '''
+from paxiom import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.refinement.refinement import Refinement, refined
 from paxiom.model_check.protocols.paxos.refinement import PaxosMapping, refinement as read
@@ -43,7 +44,7 @@ class EagerPaxos(FlexiblePaxos):
         return when(r != self.none, self.proposal(r, v)).then(self.vote.add(n, r, v))
 
 def of(spec):
-    model = paxos(nodes=2, ballots=1)
+    model = paxos(nodes=2, ballots=1, faults=Faults())
     plain = read(model.protocol, ("a", "b"), 1)
     scope = plain.scope
     mine = Refinement(

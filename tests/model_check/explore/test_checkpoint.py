@@ -33,6 +33,7 @@ import os, signal, sys
 from pathlib import Path
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine import limits
+from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 
 limits.POLL_SECONDS = 0  # save after every superstep
@@ -45,7 +46,8 @@ def kill(event, arguments):
             os.kill(os.getpid(), signal.SIGKILL)
 
 sys.addaudithook(kill)
-explore(paxos(ballots=2, value_count=1), checkpoint=Path(sys.argv[1]), checkpoint_seconds=0)
+model = paxos(ballots=2, value_count=1, faults=Faults())
+explore(model, checkpoint=Path(sys.argv[1]), checkpoint_seconds=0)
 """
 
 KILLABLE = "paxos --ballots 3 --values 1 --crashes 0 --no-reduction --no-symmetry --json"
