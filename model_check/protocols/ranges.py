@@ -28,6 +28,14 @@ def quorums_intersect(model: Model) -> bool:
     )
 
 
+def supports_restarts(model: Model) -> bool:
+    """Whether the model has no restarts, or does not rename rounds after GST.
+
+    A node that restarts after GST may be arbitrarily far behind, which renaming cannot express.
+    """
+    return not (model.faults.allow_recovery and model.after_gst and model.after_gst.rounds)
+
+
 def byzantine_within_tolerance(model: Model) -> bool:
     """Whether the bound on Byzantine nodes is less than a third of all nodes."""
     return model.faults.byzantine <= max_byzantine(len(model.nodes))
@@ -40,7 +48,7 @@ OneOrTwo = Annotated[int, Vary(1, 2)]
 OneToThree = Annotated[int, Vary(1, 2, 3)]
 OnOrOff = Annotated[bool, Vary(True, False)]
 OffOrOn = Annotated[bool, Vary(False, True)]
-FEW_CRASHES = Vary(crashes=range(4), disk_losses=range(3))
+FEW_CRASHES = Vary(crashes=range(4), disk_losses=range(3), where=supports_restarts)
 CrashFaults = Annotated[Faults, FEW_CRASHES]
 OptionalCrashFaults = Annotated[Faults | None, FEW_CRASHES]
 AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY)]

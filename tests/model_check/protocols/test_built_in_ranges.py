@@ -1,5 +1,6 @@
 """The ranges of the built-in models. These tests build models, but search none."""
 
+from functools import partial
 from itertools import product
 
 import pytest
@@ -40,3 +41,14 @@ def test_fewer_than_a_third_of_the_nodes_are_byzantine(name: str) -> None:
     sizes = {(len(each.nodes), each.faults.byzantine) for each in models}
     assert (4, 1) in sizes
     assert all(nodes > 3 * byzantine for nodes, byzantine in sizes)
+
+
+@pytest.mark.parametrize("name", ["paxos", "raft", "raft-reads", "vr"])
+def test_a_sweep_with_liveness_leaves_out_restarts(name: str) -> None:
+    """The checker would reject the model, because a restarted node's round is too low."""
+    space = Space(partial(built_in()[name], liveness=True))
+
+    assert space.model(space.origin)
+    for position, axis in enumerate(space.axes):
+        if axis.name in {"crashes", "disk-losses"}:
+            assert space.model(changed(space.origin, position, 1)) is None
