@@ -4,9 +4,10 @@ The protocols with crash recovery also tolerate disk loss: a node that restarts 
 longer participates.
 """
 
+from functools import partial
 from typing import Annotated, Any
 
-from paxiom.impl.quorum import QuorumPair, Threshold, max_byzantine
+from paxiom.impl.quorum import QuorumPair, Threshold, majority, max_byzantine
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
 from paxiom.model_check.model.ranges import Vary
 
@@ -20,12 +21,15 @@ def default_faults(*, liveness: bool, refinement: bool) -> Faults:
     return Faults() if liveness or refinement else Faults(crashes=1)
 
 
-def quorums_intersect(model: Model) -> bool:
-    """Whether every phase 1 quorum of a Paxos variant intersects every phase 2 quorum."""
+def is_safe_phase(phase: str, model: Model) -> bool:
+    """Whether the quorums of a Paxos phase are majorities, or intersect those of the other phase.
+
+    Majorities are always accepted, so that a sweep still checks an unsafe size that the user has
+    fixed for the other phase.
+    """
     protocol: Any = model.protocol
-    return (
-        QuorumPair(protocol.phase1, protocol.phase2, Threshold(model.nodes, 1)).mismatch() is None
-    )
+    pair = QuorumPair(protocol.phase1, protocol.phase2, Threshold(model.nodes, 1))
+    return getattr(protocol, phase) == majority(model.nodes) or pair.mismatch() is None
 
 
 def supports_restarts(model: Model) -> bool:
@@ -52,7 +56,8 @@ FEW_CRASHES = Vary(crashes=range(4), disk_losses=range(3), where=supports_restar
 CrashFaults = Annotated[Faults, FEW_CRASHES]
 OptionalCrashFaults = Annotated[Faults | None, FEW_CRASHES]
 AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY)]
-QuorumSize = Annotated[int | None, Vary(None, 1, where=quorums_intersect)]
+Phase1Size = Annotated[int | None, Vary(None, 1, where=partial(is_safe_phase, "phase1"))]
+Phase2Size = Annotated[int | None, Vary(None, 1, where=partial(is_safe_phase, "phase2"))]
 # Tries the low-capacity network first. Use it for models that can be exhausted on the other
 # networks only at the lowest bounds.
 LowCapacityFirst = Annotated[Network, Vary(Network(lossy=True, capacity=1), DUPLICATING, Network())]

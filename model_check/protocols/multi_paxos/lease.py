@@ -25,7 +25,8 @@ from paxiom.model_check.protocols.ranges import (
     NodeCount,
     OneOrTwo,
     OneToThree,
-    QuorumSize,
+    Phase1Size,
+    Phase2Size,
 )
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties import multi_paxos as spec
@@ -44,8 +45,8 @@ def multi_paxos_lease(
     slots: OneToThree = 1,
     value_count: OneOrTwo = 1,
     requests: OneOrTwo = 1,
-    phase1: QuorumSize = None,
-    phase2: QuorumSize = None,
+    phase1: Phase1Size = None,
+    phase2: Phase2Size = None,
     network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
     faults: CrashFaults = Faults(),
     refinement: bool = False,

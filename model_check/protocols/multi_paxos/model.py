@@ -25,9 +25,9 @@ from paxiom.model_check.protocols.ranges import (
     NodeCount,
     OneOrTwo,
     OptionalCrashFaults,
-    QuorumSize,
+    Phase1Size,
+    Phase2Size,
     default_faults,
-    quorums_intersect,
 )
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import multi_paxos as spec
@@ -65,9 +65,9 @@ def multi_paxos(
     window: Annotated[int, Vary(2, 1)] = 1,
     learners: Annotated[int, Vary(0, 2, 1)] = 0,
     acceptors: Annotated[int | None, Vary(None, 1)] = None,
-    phase1: QuorumSize = None,
-    phase2: QuorumSize = None,
-    grid_rows: Annotated[int | None, Vary(None, 2, where=quorums_intersect)] = None,
+    phase1: Phase1Size = None,
+    phase2: Phase2Size = None,
+    grid_rows: Annotated[int | None, Vary(None, 2)] = None,
     network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
     faults: OptionalCrashFaults = None,
     liveness: bool = False,

@@ -19,7 +19,8 @@ from paxiom.model_check.protocols.ranges import (
     CrashFaults,
     OneOrTwo,
     OneToThree,
-    QuorumSize,
+    Phase1Size,
+    Phase2Size,
 )
 
 
@@ -33,8 +34,8 @@ def multi_paxos_witness(
     slots: OneToThree = 1,
     value_count: OneOrTwo = 1,
     requests: OneOrTwo = 1,
-    phase1: QuorumSize = None,
-    phase2: QuorumSize = None,
+    phase1: Phase1Size = None,
+    phase2: Phase2Size = None,
     network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
     faults: CrashFaults = Faults(),
 ) -> Model:

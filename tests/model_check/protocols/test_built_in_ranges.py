@@ -2,9 +2,11 @@
 
 from functools import partial
 from itertools import product
+from typing import Any
 
 import pytest
 
+from paxiom.impl.quorum import minimal_quorums
 from paxiom.model_check.model.ranges import Point, Space
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.targets.models import built_in
@@ -52,3 +54,25 @@ def test_a_sweep_with_liveness_leaves_out_restarts(name: str) -> None:
     for position, axis in enumerate(space.axes):
         if axis.name in {"crashes", "disk-losses"}:
             assert space.model(changed(space.origin, position, 1)) is None
+
+
+@pytest.mark.parametrize("name", ["paxos", "multi-paxos", "multi-paxos-lease"])
+@pytest.mark.parametrize("fixed", [{"phase1": 1}, {"phase2": 1}, {"phase1": 1, "phase2": 1}])
+def test_an_unsafe_quorum_size_that_is_fixed_is_swept(name: str, fixed: dict[str, int]) -> None:
+    space = Space(partial(built_in()[name], nodes=3, **fixed))
+
+    assert space.model(space.origin)
+
+
+@pytest.mark.parametrize("name", ["paxos", "multi-paxos-lease", "multi-paxos-witness"])
+def test_quorums_that_vary_always_intersect(name: str) -> None:
+    space = Space(built_in()[name])
+    relevant = {"nodes", "acceptors", "witnesses", "phase1", "phase2", "grid-rows"}
+    indexes = [range(len(axis.settings)) if axis.name in relevant else [0] for axis in space.axes]
+
+    protocols: list[Any] = [each.protocol for each in map(space.model, product(*indexes)) if each]
+
+    assert any(each.phase1 != each.phase2 for each in protocols)
+    for each in protocols:
+        pairs = product(minimal_quorums(each.phase1), minimal_quorums(each.phase2))
+        assert all(first & second for first, second in pairs)
