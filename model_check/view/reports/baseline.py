@@ -22,7 +22,7 @@ from paxiom.model_check.view.reports.suites import Case, CaseOutcome, ReportErro
 
 VERSION = 2
 COUNT_FIELDS = ("states", "transitions", "depth", "local_states", "actions", "pruned")
-EXHAUSTED = "exhausted"
+EXHAUSTED, DIGESTS = "exhausted", "digests"
 UPDATE = "--update-baseline (with pytest: --paxiom-update-baseline)"
 SAME_CLAIM = "The claim is the same, so the protocol or its model has changed."
 OTHER_CLAIM = "The claim has changed, so these are the counts of a different search."
@@ -89,7 +89,7 @@ def _entry(result: ResultRecord) -> Entry:
             for each in sweep.exhausted
         }
         digests = {each.options: each.claim for each in sweep.exhausted}
-        claim = {"ranges": sweep.ranges, "properties": checked, "digests": digests}
+        claim = {"ranges": sweep.ranges, "properties": checked, DIGESTS: digests}
         reached = sorted({name for each in sweep.exhausted for name in each.reached})
         return Entry(result.paxiom, claim, {EXHAUSTED: exhausted, "reached": reached})
     names = [each.name for each in result.properties]
@@ -149,6 +149,10 @@ def _read(path: Path) -> dict[str, Entry]:
             f"{path} has baseline format version {baseline.version}, not {VERSION}, and was left "
             f"unchanged. Delete it and record the counts again with {UPDATE}"
         )
+    for entry in baseline.models.values():  # a user may delete a slow configuration from a sweep
+        digests, exhausted = entry.claim.get(DIGESTS), entry.found.get(EXHAUSTED)
+        if isinstance(digests, dict) and isinstance(exhausted, dict):
+            entry.claim[DIGESTS] = {key: digests[key] for key in digests if key in exhausted}
     return baseline.models
 
 
