@@ -65,7 +65,8 @@ class Sweep:
     Args:
         space: The configurations.
         search: ``paxiom.check`` with the options of each exhaustive search.
-        max_seconds: The time budget, excluding compilation and shrinking; by default 60 seconds.
+        max_seconds: The time budget; by default 60 seconds. It excludes shrinking, and compilation
+            other than by a worker process.
         max_memory: A limit on the resident memory of all processes on a machine, in bytes.
         on_progress: Called with a progress report a few times per second.
         repeat: If given, search exactly these configurations exhaustively. The time budget is then
@@ -148,7 +149,9 @@ class Sweep:
     def _outcome(self, trial: Trial) -> TrialOutcome:
         """Run a trial in this process. Add its configuration to any ModelError."""
         with self.space.naming_errors(trial.point):
-            return self.runner.outcome(trial, self._report)
+            outcome = self.runner.outcome(trial, self._report)
+        self.start += outcome.result.compile_seconds  # some kernels are compiled on first use
+        return outcome
 
     def _report(self, trial: SearchProgress | None = None) -> None:
         if trial and trial.phase == "compiling":

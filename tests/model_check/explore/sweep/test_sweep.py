@@ -3,6 +3,7 @@
 import json
 import shlex
 import signal
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
@@ -372,6 +373,25 @@ def test_ctrl_c_reports_what_was_searched(paxiom: Run) -> None:
     assert ran.code == 130
     assert ran.out.startswith("INCOMPLETE  count: interrupted")
     assert "Exhausted: 2 configurations" in ran.out
+
+
+def test_compilation_during_a_trial_is_not_charged_to_the_budget(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    clock = SimpleNamespace(now=0.0)
+    clock.monotonic = lambda: clock.now
+    monkeypatch.setattr("paxiom.model_check.explore.sweep.sweep.time", clock)
+    monkeypatch.setattr("paxiom.model_check.explore.sweep.trials.time", clock)
+
+    def search(model: Model, **options: Any) -> Result:
+        clock.now += 101
+        return replace(check(model, **options), compile_seconds=100)
+
+    result = Sweep(
+        Space(functions()["model"]), search, repeat=[(0, 0), (1, 0)], max_seconds=60
+    ).run(workers=1)
+
+    assert len(result.sweep.exhausted) == 2
 
 
 def test_ctrl_c_at_the_end_of_a_search_still_stops_the_sweep() -> None:
