@@ -256,10 +256,10 @@ def option_args(options: Mapping[str, object]) -> list[str]:
     ]
 
 
-def flags(values: Mapping[Option, object]) -> str:
-    """Return options as a user would type them in a shell."""
+def flags(options: Mapping[str, object]) -> str:
+    """Return the result of :func:`option_values` as a user would type it in a shell."""
     words = []
-    for name, value in option_values(values).items():
+    for name, value in options.items():
         if isinstance(value, bool):
             words.append(f"--{name}" if value else f"--no-{name}")
         else:

@@ -115,10 +115,8 @@ class Axis:
         if len(self.settings[0]) == 1:
             return [str(*option_values(setting).values()) for setting in self.settings]
         varying = [key for key in self.settings[0] if len({at[key] for at in self.settings}) > 1]
-        return [
-            f"({flags({key: at[key] for key in varying if _is_set(at[key])})})"
-            for at in self.settings
-        ]
+        shown = ({key: at[key] for key in varying if _is_set(at[key])} for at in self.settings)
+        return [f"({flags(option_values(each))})" for each in shown]
 
     def smaller(self, index: int) -> list[int]:
         """Return the indexes of the values to try when shrinking, smallest first.
@@ -199,7 +197,7 @@ class Space:
 
     def flags(self, point: Point) -> str:
         """Return the command-line options that select a configuration, omitting defaults."""
-        return flags(without_defaults(self.setting(point)))
+        return flags(option_values(without_defaults(self.setting(point))))
 
     def describe(self, point: Point) -> str:
         """Return a phrase that identifies a configuration in an error message."""
@@ -252,12 +250,23 @@ class Space:
                 return None
         return model
 
+    def valid_model(self, point: Point) -> Model:
+        """Build the model of a configuration that is known to be valid."""
+        model = self.model(point)
+        assert model is not None
+        return model
+
     def includes(self, larger: Point, smaller: Point) -> bool:
         """Whether ``larger`` equals ``smaller``, except for higher values on ordered axes."""
         return all(
             high == low or (high > low and axis.is_ordered)
             for axis, high, low in zip(self.axes, larger, smaller, strict=True)
         )
+
+
+def with_index(point: Point, position: int, index: int) -> Point:
+    """Return ``point`` with the value number ``index`` on the axis at ``position``."""
+    return (*point[:position], index, *point[position + 1 :])
 
 
 def _is_set(value: object) -> bool:

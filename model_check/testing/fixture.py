@@ -1,11 +1,9 @@
 """The implementation of the ``model_check`` fixture."""
 
 import os
-import re
 import warnings
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
-from hashlib import sha256
 from inspect import isfunction
 from pathlib import Path
 from typing import Any, cast
@@ -30,7 +28,6 @@ from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.view.text.result import verdict_lines
 from paxiom.model_check.view.text.trace import trace_lines
 
-NAME_MAX = 100
 QUANTITY_OPTIONS = ("max_states", "max_memory")  # numbers that may have units: "10M"
 
 
@@ -153,8 +150,7 @@ class ModelCheck:
         self, record: ResultRecord, *, allow_incomplete: bool, strict: bool
     ) -> str:
         """Return the failure message, if any. Save a counterexample, or delete a stale one."""
-        slug = re.sub(r"[^\w.-]+", "-", self.name).strip("-.")[:NAME_MAX]
-        file = f"{slug}-{sha256(self.name.encode()).hexdigest()[:8]}"
+        file = trace_file.file_stem(self.name, self.name)
         trace, page = (self.artifacts / f"{file}{suffix}" for suffix in (".json", ".html"))
         if record.trace:
             text = as_text(trace_lines(record.trace, WIDTH_PIPED))

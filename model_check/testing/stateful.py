@@ -15,7 +15,6 @@ import unittest
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from hashlib import sha256
 from math import ceil, inf
 from pathlib import Path
 from random import Random
@@ -215,9 +214,8 @@ class Machine:
         if shrink:
             failure.violation = shrink_violation(failure.model, failure.violation)
         if self.directory:
-            name = re.sub(r"[^\w.-]+", "-", failure.model.name).strip("-.") or "model"
-            suffix = sha256(f"{test} {_name(self.models)}".encode()).hexdigest()[:8]
-            failure.path = self.directory / f"{name}-{suffix}.json"
+            stem = trace_file.file_stem(failure.model.name, f"{test} {_name(self.models)}")
+            failure.path = self.directory / f"{stem}.json"
             self.directory.mkdir(parents=True, exist_ok=True)
             trace_file.save(failure.document(), failure.path)
 

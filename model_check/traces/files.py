@@ -4,6 +4,8 @@ Files are untrusted input. A file with another version, a missing field or a wro
 """
 
 import json
+import re
+from hashlib import sha256
 from pathlib import Path
 from typing import BinaryIO
 
@@ -16,11 +18,18 @@ from paxiom.model_check.traces.format import VERSION, TraceDocument
 FORMAT = "paxiom trace"
 RESULT_FORMAT = "paxiom result"
 BUG_FORMAT = "paxiom bugs"
+NAME_MAX = 100  # characters of a name that a file name keeps
 MAX_BYTES = 32_000_000  # far larger than any trace that a person would read
 
 
 class TraceFileError(UserError):
     """A file is not a trace that this version can read; the message explains why."""
+
+
+def file_stem(name: str, key: str) -> str:
+    """Return a portable file name stem that shows ``name`` and is unique to ``key``."""
+    slug = re.sub(r"[^\w.-]+", "-", name).strip("-.")[:NAME_MAX] or "model"
+    return f"{slug}-{sha256(key.encode()).hexdigest()[:8]}"
 
 
 def dumps(document: object) -> str:

@@ -33,8 +33,7 @@ from paxiom.model_check.explore.sweep.trials import (
     ray_workers,
     worker_count,
 )
-from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.ranges import Point, Space
+from paxiom.model_check.model.ranges import Point, Space, with_index
 
 DEFAULT_SECONDS = 60.0
 SERIAL_SECONDS = 1.0  # a sweep that ends within this time starts no processes
@@ -195,7 +194,7 @@ class Sweep:
         if self._seed % SIMULATION_EVERY == SIMULATION_EVERY - 1:
             method, seconds = Method.SIMULATION, 2.5 * seconds
         for point in self._valid(self.planner.walks(is_cached=method is Method.SIMULATION)):
-            if not self._model(point).rounds:  # random walks do not support synchronous rounds
+            if not self.space.valid_model(point).rounds:  # walks do not support UnboundedRounds
                 self._seed += 1
                 yield Trial(point, self._within_budget(seconds), max_memory, method, self._seed)
 
@@ -212,17 +211,12 @@ class Sweep:
             if not is_known and self.space.model(point):
                 yield point
 
-    def _model(self, point: Point) -> Model:
-        model = self.space.model(point)
-        assert model is not None
-        return model
-
     # --- outcomes ---------------------------------------------------------------------------------
 
     def _record(self, trial: Trial, outcome: TrialOutcome) -> None:
         if self.violating:
             return
-        result, model = outcome.result, self._model(trial.point)
+        result, model = outcome.result, self.space.valid_model(trial.point)
         is_walk = trial.method is not Method.SEARCH
         if outcome.violated:
             violation = rerun(model, outcome.schedule, outcome.violated, exactly=True).violation
@@ -259,7 +253,7 @@ class Sweep:
             pass
         point, violation = self.violating
         if self.last_search is None and not self._finds(point, allowance / 2):
-            self.violating = point, shrink_violation(self._model(point), violation)
+            self.violating = point, shrink_violation(self.space.valid_model(point), violation)
 
     def _step_down(self, is_violating: Callable[[Point], bool]) -> bool:
         """Lower each axis while preserving the violation; return whether any was lowered."""
@@ -268,7 +262,7 @@ class Sweep:
         for position, axis in enumerate(self.space.axes):
             point = self.violating[0]
             for index in axis.smaller(point[position]):
-                smaller = (*point[:position], index, *point[position + 1 :])
+                smaller = with_index(point, position, index)
                 if self.space.model(smaller) and is_violating(smaller):
                     break
         return self.violating[0] != before
@@ -277,7 +271,9 @@ class Sweep:
         """Replay the trace in a configuration. If it still violates, keep that counterexample."""
         assert self.violating is not None
         known = self.violating[1]
-        violation = rerun(self._model(point), steps_of(known.trace), known.name).violation
+        violation = rerun(
+            self.space.valid_model(point), steps_of(known.trace), known.name
+        ).violation
         if violation:
             self.violating, self.last_search = (point, violation), None
         return violation is not None
@@ -290,7 +286,7 @@ class Sweep:
         if result.violation:
             self.violating = point, result.violation
         else:
-            self.tally.record(point, self._model(point), result)
+            self.tally.record(point, self.space.valid_model(point), result)
         if point == self.violating[0]:
             self.last_search = result
         if result.stopped == INTERRUPTED:

@@ -12,7 +12,7 @@ from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Viol
 from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Model, UserError
-from paxiom.model_check.model.ranges import Point, Space
+from paxiom.model_check.model.ranges import Point, Space, with_index
 from paxiom.spec.property import Kind, Property
 
 MAX_LISTED = 5  # maximum number of configurations to list as not reached
@@ -24,21 +24,15 @@ class Tally:
 
     def __init__(self, space: Space) -> None:
         self.space = space
-        self.first: Model | None = None
+        self.models: dict[Point, Model] = {}  # in the order of their first trials
         self.exhausted: dict[Point, Result] = {}
         self.sampled: dict[Point, Result] = {}  # the result with the most states, per configuration
         self.complete: set[Point] = set()  # exhausted or INCONCLUSIVE, so no more trials are needed
-        self.properties: dict[str, Property] = {}
         self.reached: set[str] = set()  # the ``reachable`` properties that some trial satisfied
-        self.names: dict[Point, list[str]] = {}  # the property names of each configuration
-        self.claims: dict[Point, str] = {}
 
     def record(self, point: Point, model: Model, result: Result) -> None:
         """Add the result of a trial."""
-        self.first = self.first or model
-        self.properties |= {each.name: each for each in model.all_properties}
-        self.names[point] = [each.name for each in model.all_properties]
-        self.claims[point] = _claim(model)
+        self.models[point] = model
         self.reached.update(name for name, is_reached in result.examples.items() if is_reached)
         if result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.INCONCLUSIVE):
             self.complete.add(point)
@@ -67,7 +61,10 @@ class Tally:
         Raises:
             UserError: No configuration is valid.
         """
-        model, summary = self.first or self._any_model(), self._summary()
+        model, summary = (
+            next(iter(self.models.values()), None) or self._any_model(),
+            self._summary(),
+        )
         examples = {
             name: name in self.reached
             for name, each in self.properties.items()
@@ -98,8 +95,7 @@ class Tally:
         self, point: Point, violation: Violation, last_search: Result | None
     ) -> SweepResult:
         """Return the result for a violation; ``last_search`` is a search of its configuration."""
-        model = self.space.model(point)
-        assert model is not None
+        model = self.space.valid_model(point)
         search = last_search
         if search is None:  # shrinking was interrupted
             search = replace(self.result(INTERRUPTED), states=0, transitions=0)
@@ -113,6 +109,11 @@ class Tally:
             instance=model,
             checked=model.all_properties,
         )
+
+    @property
+    def properties(self) -> dict[str, Property]:
+        """The properties of all configurations that had a trial, by name."""
+        return {each.name: each for model in self.models.values() for each in model.all_properties}
 
     @property
     def _results(self) -> list[Result]:
@@ -130,19 +131,20 @@ class Tally:
         """Yield each gap in coverage that rules out the verdict PASSED."""
         if not any(each.transitions for each in self._results):
             yield "no trial took a step"
+        decided = {name for at in self.exhausted for name in _property_names(self.models[at])}
         for name, prop in self.properties.items():
             if prop.kind is Kind.REACHABLE and not examples[name]:
                 yield f"no trial reached {name!r}"
-            if prop.kind.is_temporal and all(name not in self.names[at] for at in self.exhausted):
+            if prop.kind.is_temporal and name not in decided:
                 yield f"no trial decided the temporal property {name!r}"
 
     def _warnings(self) -> Iterator[str]:
         """Warn about values that are never valid, and about code that no search exercised."""
         space, tried = self.space, [*self.exhausted, *self.sampled]
+        smallest = [*islice(self._by_size(), MAX_VISITED)]
         for position, axis in enumerate(space.axes):
             for index in set(range(len(axis.settings))) - {at[position] for at in tried}:
-                smallest = islice(self._by_size(), MAX_VISITED)
-                points = [(*at[:position], index, *at[position + 1 :]) for at in smallest]
+                points = [with_index(at, position, index) for at in smallest]
                 if any(map(space.model, points)) or not space.excluded.isdisjoint(points):
                     continue  # a constraint is meant to rule values out
                 value = f"{axis.name} {axis.labels[index]}"
@@ -183,8 +185,8 @@ class Tally:
                 self.space.flags(point),
                 result.states,
                 result.transitions,
-                self.names[point],
-                self.claims[point],
+                [*_property_names(self.models[point])],
+                _claim(self.models[point]),
                 [name for name, is_reached in result.examples.items() if is_reached],
                 maximal=not any(other != point and includes(other, point) for other in results),
             )
@@ -210,16 +212,20 @@ class Tally:
         while queue:
             yield (point := queue.popleft())
             for position, size in enumerate(self.space.shape):
-                successor = (*point[:position], point[position] + 1, *point[position + 1 :])
+                successor = with_index(point, position, point[position] + 1)
                 if successor[position] < size and successor not in seen:
                     seen.add(successor)
                     queue.append(successor)
 
 
+def _property_names(model: Model) -> tuple[str, ...]:
+    return tuple(each.name for each in model.all_properties)
+
+
 def _claim(model: Model) -> str:
     """Return a digest of the environment, the bounds and the property names of a model."""
     environment = model.nodes, model.network, model.faults, model.requests, model.skew
-    names = model.name, model.bound_names, tuple(each.name for each in model.all_properties)
+    names = model.name, model.bound_names, _property_names(model)
     text = json.dumps(to_json((environment, names, model.assumptions, model.symmetry)))
     return sha256(text.encode()).hexdigest()[:8]
 

@@ -20,7 +20,7 @@ from types import SimpleNamespace
 import psutil
 
 from paxiom.model_check.explore.distributed.loading import pickled, require_ray
-from paxiom.model_check.explore.engine.explorer import interruptible
+from paxiom.model_check.explore.engine.explorer import MAX_MEMORY_FRACTION, interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
 from paxiom.model_check.explore.rerun import ScheduledStep, steps_of
@@ -80,8 +80,7 @@ class Runner:
 
     def result(self, trial: Trial, on_progress: ProgressCallback | None = None) -> Result:
         """Run a trial on one thread. Random walks check only the safety properties."""
-        model = self.space.model(trial.point)
-        assert model is not None
+        model = self.space.valid_model(trial.point)
         limits = {"max_seconds": trial.max_seconds, "max_memory": trial.max_memory}
         if trial.method is Method.SEARCH:
             return self.search(model, workers=1, on_progress=on_progress, **limits)
@@ -187,7 +186,7 @@ def worker_count(wanted: int | None, max_memory: int | None) -> int:
 
 
 def _spare_memory(max_memory: int | None) -> int:
-    limit = max_memory or psutil.virtual_memory().total * 0.9
+    limit = max_memory or psutil.virtual_memory().total * MAX_MEMORY_FRACTION
     return int(limit - psutil.Process().memory_info().rss)
 
 

@@ -4,7 +4,7 @@ A run takes the steps that :mod:`~paxiom.model_check.semantics.global_state` ena
 among them by weight. The weight of an event is the product of two factors:
 
 - A factor for the kind of event. Deliveries have a fixed, high factor, so that the protocol makes
-  progress. Each run draws the factors of the other kinds anew, as in swarm testing (Groce et al.,
+  progress. Each run resamples the factors of the other kinds, as in swarm testing (Groce et al.,
   ISSTA 2012): one run may have frequent timeouts and no crash, and the next the opposite.
 - A random priority, which the event keeps until it occurs, much as in PCT (Burckhardt et al.,
   ASPLOS 2010). Priorities span orders of magnitude, so a message can be overtaken by many others.

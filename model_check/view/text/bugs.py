@@ -18,7 +18,8 @@ from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import ReplayComparison
 from paxiom.model_check.analyses.rules import Rule, rule_of, rules
 from paxiom.model_check.explore.result import RAISED, Verdict
-from paxiom.model_check.model.json_values import Json, plain
+from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.model.options import flags
 from paxiom.model_check.model.source import overridden
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument
@@ -58,7 +59,7 @@ def zoo_lines(zoo: ZooRecord, width: int) -> Iterator[Text]:
 
 def _summary(bug: BugRecord) -> str:
     change = (
-        f"with {_flags(bug.misconfiguration)}" if bug.misconfiguration else f"without {bug.rule}"
+        f"with {flags(bug.misconfiguration)}" if bug.misconfiguration else f"without {bug.rule}"
     )
     slow = ", slow to find" if bug.slow else ""
     return f"{change}: violates {bug.violates} in {count(bug.length, 'step')}{slow}"
@@ -82,7 +83,7 @@ def bug_lines(bug: Bug, width: int) -> Iterator[Text]:
     yield from row("rule", f"{bug.rule}, {rule_of(bug).location}", width, LABEL)
     yield from rule_text(rule_of(bug).text, " " * (LABEL + 2), width)
     target = bug.model.__name__.replace("_", "-")
-    check = f"paxiom check {target} {_flags(record.found_at)}".rstrip()
+    check = f"paxiom check {target} {flags(record.found_at)}".rstrip()
     yield from row("with the rule", check, width, LABEL)
 
 
@@ -179,15 +180,4 @@ def _property(bug: Bug) -> str:
 
 def _bounds(bug: Bug, bounds: Mapping[str, Any]) -> str:
     """Format a mutant's bounds as flags, including any deliberately wrong option."""
-    return _flags(options(bug, {**bug.misconfiguration, **bounds})) or "the model's defaults"
-
-
-def _flags(values: Mapping[str, Json]) -> str:
-    """Format options as command-line flags."""
-    flags = []
-    for name, value in values.items():
-        if isinstance(value, bool):
-            flags.append(f"--{name}" if value else f"--no-{name}")
-        else:
-            flags.append(f"--{name} {'none' if value is None else value}")
-    return " ".join(flags)
+    return flags(options(bug, {**bug.misconfiguration, **bounds})) or "the model's defaults"

@@ -6,8 +6,8 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Annotated, Any
@@ -133,6 +133,24 @@ def is_importing(worker: psutil.Process) -> bool:
     return bool(worker.memory_info().rss > 20_000_000)
 
 
+@contextmanager
+def running_sweep() -> Iterator[subprocess.Popen[str]]:
+    """Start the command in a process group of its own, which is killed if the test fails."""
+    with subprocess.Popen(  # noqa: S603 - our own command
+        [sys.executable, "-P", "-c", COMMAND, *SWEEP],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    ) as command:
+        try:
+            yield command
+        except BaseException:
+            with suppress(ProcessLookupError):
+                os.killpg(command.pid, signal.SIGKILL)
+            raise
+
+
 def wait_until(condition: Callable[[], bool], command: subprocess.Popen[str]) -> None:
     while not condition():
         assert command.poll() is None
@@ -150,27 +168,16 @@ def test_ctrl_c_ends_every_worker_quietly(moment: str) -> None:
         "    if os.getpid() != PARENT: Path('searching').touch()\n"
         "    return counter(top * 10**9, below(10**10))"
     )
-    with subprocess.Popen(  # noqa: S603 - our own command
-        [sys.executable, "-P", "-c", COMMAND, *SWEEP],
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-        start_new_session=True,
-    ) as command:
-        try:
-            process = psutil.Process(command.pid)
-            wait_until(lambda: any(map(is_importing, started_workers(process))), command)
-            workers = started_workers(process)
-            if moment == "searching":
-                for worker in workers:  # they must survive it even if the parent is slow to react
-                    worker.send_signal(signal.SIGINT)
-                wait_until(Path("searching").exists, command)
-            os.killpg(command.pid, signal.SIGINT)
-            out, err = command.communicate()  # returns once every process has closed the pipes
-        except BaseException:
-            with suppress(ProcessLookupError):
-                os.killpg(command.pid, signal.SIGKILL)
-            raise
+    with running_sweep() as command:
+        process = psutil.Process(command.pid)
+        wait_until(lambda: any(map(is_importing, started_workers(process))), command)
+        workers = started_workers(process)
+        if moment == "searching":
+            for worker in workers:  # they must survive it even if the parent is slow to react
+                worker.send_signal(signal.SIGINT)
+            wait_until(Path("searching").exists, command)
+        os.killpg(command.pid, signal.SIGINT)
+        out, err = command.communicate()  # returns once every process has closed the pipes
 
     assert command.returncode == 130
     assert out.startswith("INCOMPLETE  count: interrupted")
@@ -190,17 +197,7 @@ def test_workers_exit_in_mid_search_if_the_parent_is_killed() -> None:
         "    if os.getpid() != PARENT: Path('searching').touch(); time.sleep(3600)\n"
         "    return counter(top)"
     )
-    with subprocess.Popen(  # noqa: S603 - our own command
-        [sys.executable, "-P", "-c", COMMAND, *SWEEP],
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-        start_new_session=True,
-    ) as command:
-        try:
-            wait_until(Path("searching").exists, command)
-            command.kill()
-            command.communicate(timeout=120)  # returns once every process has closed the pipes
-        finally:
-            with suppress(ProcessLookupError):
-                os.killpg(command.pid, signal.SIGKILL)
+    with running_sweep() as command:
+        wait_until(Path("searching").exists, command)
+        command.kill()
+        command.communicate(timeout=120)  # returns once every process has closed the pipes
