@@ -5,7 +5,7 @@ longer participates.
 """
 
 from functools import partial
-from typing import Annotated, Any
+from typing import Annotated
 
 from paxiom.impl.quorum import QuorumPair, Threshold, majority, max_byzantine
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
@@ -21,15 +21,15 @@ def default_faults(*, liveness: bool, refinement: bool) -> Faults:
     return Faults() if liveness or refinement else Faults(crashes=1)
 
 
-def is_safe_phase(phase: str, model: Model) -> bool:
-    """Whether the quorums of a Paxos phase are majorities, or intersect those of the other phase.
+def is_safe_quorum(field: str, other_field: str, model: Model) -> bool:
+    """Whether the protocol's quorums in ``field`` are majorities, or intersect its other quorums.
 
     Majorities are always accepted, so that a sweep still checks an unsafe size that the user has
-    fixed for the other phase.
+    fixed for the other quorums.
     """
-    protocol: Any = model.protocol
-    pair = QuorumPair(protocol.phase1, protocol.phase2, Threshold(model.nodes, 1))
-    return getattr(protocol, phase) == majority(model.nodes) or pair.mismatch() is None
+    quorums, others = (getattr(model.protocol, each) for each in (field, other_field))
+    pair = QuorumPair(quorums, others, Threshold(model.nodes, 1))
+    return quorums == majority(model.nodes) or pair.mismatch() is None
 
 
 def supports_restarts(model: Model) -> bool:
@@ -56,8 +56,8 @@ FEW_CRASHES = Vary(crashes=range(4), disk_losses=range(3), where=supports_restar
 CrashFaults = Annotated[Faults, FEW_CRASHES]
 OptionalCrashFaults = Annotated[Faults | None, FEW_CRASHES]
 AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY)]
-Phase1Size = Annotated[int | None, Vary(None, 1, where=partial(is_safe_phase, "phase1"))]
-Phase2Size = Annotated[int | None, Vary(None, 1, where=partial(is_safe_phase, "phase2"))]
+Phase1Size = Annotated[int | None, Vary(None, 1, where=partial(is_safe_quorum, "phase1", "phase2"))]
+Phase2Size = Annotated[int | None, Vary(None, 1, where=partial(is_safe_quorum, "phase2", "phase1"))]
 # Tries the low-capacity network first. Use it for models that can be exhausted on the other
 # networks only at the lowest bounds.
 LowCapacityFirst = Annotated[Network, Vary(Network(lossy=True, capacity=1), DUPLICATING, Network())]

@@ -1,9 +1,9 @@
 """A quorum register in a bounded environment."""
 
+from functools import partial
 from typing import Annotated
 
 from paxiom.impl.names import MAX_LABELS, node_ids, values
-from paxiom.impl.quorum import QuorumPair, Threshold
 from paxiom.impl.register import QuorumRegister
 from paxiom.impl.requests import Read, Write
 from paxiom.model_check.model.model import Faults, Model, Network, Requests, require_counts
@@ -15,16 +15,12 @@ from paxiom.model_check.protocols.ranges import (
     NodeCount,
     OneOrTwo,
     ZeroOrOne,
+    is_safe_quorum,
 )
 from paxiom.spec.properties import linearizability as spec
 
-
-def reads_intersect_writes(model: Model) -> bool:
-    """Whether every read quorum intersects every write quorum."""
-    protocol = model.protocol
-    assert isinstance(protocol, QuorumRegister)
-    pair = QuorumPair(protocol.queried, protocol.stored, Threshold(model.nodes, 1))
-    return pair.mismatch() is None
+READ_SIZES = Vary(None, 1, 3, where=partial(is_safe_quorum, "queried", "stored"))
+WRITE_SIZES = Vary(None, 1, 3, where=partial(is_safe_quorum, "stored", "queried"))
 
 
 def register(
@@ -35,9 +31,9 @@ def register(
     writers: Annotated[int | None, Vary(None, 1)] = None,
     value_count: OneOrTwo = 1,
     requests: OneOrTwo = 1,
-    read_quorum: Annotated[int | None, Vary(None, 1, 3, where=reads_intersect_writes)] = None,
-    write_quorum: Annotated[int | None, Vary(None, 1, 3, where=reads_intersect_writes)] = None,
-    grid_rows: Annotated[int | None, Vary(None, 2, where=reads_intersect_writes)] = None,
+    read_quorum: Annotated[int | None, READ_SIZES] = None,
+    write_quorum: Annotated[int | None, WRITE_SIZES] = None,
+    grid_rows: Annotated[int | None, Vary(None, 2)] = None,
     network: AnyNetwork = Network(),
     crash_stops: ZeroOrOne = 0,
 ) -> Model:

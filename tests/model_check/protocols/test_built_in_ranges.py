@@ -7,15 +7,11 @@ from typing import Any
 import pytest
 
 from paxiom.impl.quorum import minimal_quorums
-from paxiom.model_check.model.ranges import Point, Space
+from paxiom.model_check.model.ranges import Space, with_index
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.targets.models import built_in
 
 LIVELOCKS = {"paxos-dueling", "raft-elections"}  # they exist to show a violation
-
-
-def changed(point: Point, position: int, index: int) -> Point:
-    return (*point[:position], index, *point[position + 1 :])
 
 
 @pytest.mark.parametrize("name", sorted(MODELS.keys() - LIVELOCKS))
@@ -25,7 +21,7 @@ def test_every_value_of_a_range_occurs_in_a_valid_configuration(name: str) -> No
 
     for position, index in values:
         # A value may need another one: a grid of two rows needs an even number of nodes.
-        points = (changed(changed(space.origin, *other), position, index) for other in values)
+        points = (with_index(with_index(space.origin, *other), position, index) for other in values)
         axis = space.axes[position]
         assert any(map(space.model, points)), f"--{axis.name} {axis.labels[index]}"
 
@@ -53,7 +49,7 @@ def test_a_sweep_with_liveness_leaves_out_restarts(name: str) -> None:
     assert space.model(space.origin)
     for position, axis in enumerate(space.axes):
         if axis.name in {"crashes", "disk-losses"}:
-            assert space.model(changed(space.origin, position, 1)) is None
+            assert space.model(with_index(space.origin, position, 1)) is None
 
 
 @pytest.mark.parametrize("name", ["paxos", "multi-paxos", "multi-paxos-lease"])
@@ -76,3 +72,25 @@ def test_quorums_that_vary_always_intersect(name: str) -> None:
     for each in protocols:
         pairs = product(minimal_quorums(each.phase1), minimal_quorums(each.phase2))
         assert all(first & second for first, second in pairs)
+
+
+@pytest.mark.parametrize(
+    "fixed", [("read_quorum",), ("write_quorum",), ("read_quorum", "write_quorum")]
+)
+def test_an_unsafe_quorum_size_of_the_register_that_is_fixed_is_swept(fixed: tuple[str]) -> None:
+    space = Space(partial(built_in()["register"], nodes=3, **dict.fromkeys(fixed, 1)))
+
+    assert space.model(space.origin)
+
+
+def test_quorums_of_the_register_that_vary_always_intersect() -> None:
+    space = Space(built_in()["register"])
+    relevant = {"nodes", "read-quorum", "write-quorum", "grid-rows"}
+    indexes = [range(len(axis.settings)) if axis.name in relevant else [0] for axis in space.axes]
+
+    protocols: list[Any] = [each.protocol for each in map(space.model, product(*indexes)) if each]
+
+    assert any(each.queried != each.stored for each in protocols)
+    for each in protocols:
+        pairs = product(minimal_quorums(each.queried), minimal_quorums(each.stored))
+        assert all(read & write for read, write in pairs)
