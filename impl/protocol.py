@@ -11,6 +11,7 @@ dataclasses, enums, tuples, frozensets, frozendicts. No field may hold a list, a
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass
+from enum import Enum
 from typing import Final, Generic, TypeVar
 
 from paxiom.impl.names import NodeId, Round
@@ -179,6 +180,28 @@ class Step(Generic[State]):
     effects: tuple[Effect, ...] = ()
 
 
+class Fairness(Enum):
+    """The condition under which a step must eventually be taken. See :meth:`Protocol.fairness`.
+
+    As in TLA+, a step counts as enabled, or as taken, only if it changes the state.
+
+    Attributes:
+        WEAK: The step is taken if it is continuously enabled from some point on (``WF``).
+        STRONG: The step is taken if it is enabled infinitely often (``SF``).
+        NONE: The step may be taken, but never has to be.
+
+    Example:
+        >>> from paxiom import Fairness
+        >>> Fairness.WEAK.value
+        'weak'
+
+    """
+
+    WEAK = "weak"
+    STRONG = "strong"
+    NONE = "none"
+
+
 class Protocol(ABC, Generic[State, Message]):
     """The base class of protocols. Subclass it as a frozen dataclass with a field ``nodes``.
 
@@ -228,6 +251,13 @@ class Protocol(ABC, Generic[State, Message]):
     def fire(self, state: State, timer: Hashable) -> Step[State]:
         """Handle the expiry of ``timer``, one of ``timers(state)``."""
         raise NotImplementedError
+
+    def fairness(self, timer: Hashable) -> Fairness:
+        """Return the fairness that liveness properties may assume for ``timer``: weak by default.
+
+        Each timer of each node has its own constraint. Only the checker calls this method.
+        """
+        return Fairness.WEAK
 
     def request(self, state: State, command: Hashable) -> Step[State] | None:
         """Handle a client's ``command``, or return None to ignore it."""

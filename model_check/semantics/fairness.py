@@ -11,8 +11,7 @@ strongly fair: a message that is resent forever would then eventually arrive bef
 would hide livelocks such as dueling proposers.
 """
 
-from enum import Enum
-
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.model import Model, Status
 from paxiom.model_check.semantics.budgets import SenderGuard
 from paxiom.model_check.semantics.environment import (
@@ -25,13 +24,6 @@ from paxiom.model_check.semantics.environment import (
     Outcome,
     Recover,
 )
-
-
-class Fairness(Enum):
-    """The condition under which an enabled step must eventually be taken."""
-
-    WEAK = "weak"  # if it is continuously enabled
-    STRONG = "strong"  # if it is enabled infinitely often
 
 
 def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:

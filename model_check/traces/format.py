@@ -10,9 +10,9 @@ from typing import Annotated, Final, Literal
 
 from msgspec import UNSET, Meta, Struct
 
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.json_values import Change, Json
 from paxiom.model_check.model.model import Delivery, Status
-from paxiom.model_check.semantics.fairness import Fairness
 from paxiom.spec.property import Kind, Subject
 
 VERSION: Final = 3

@@ -11,6 +11,7 @@ from .impl.names import (
 from .impl.protocol import (
     Protocol as Protocol,
     Step as Step,
+    Fairness as Fairness,
     Effect as Effect,
     Send as Send,
     Persist as Persist,

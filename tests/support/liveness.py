@@ -12,10 +12,11 @@ from collections.abc import Set as AbstractSet
 from itertools import combinations
 from pathlib import Path
 
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.liveness.graph import Action, Graph
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.fairness import Fairness, fairness
+from paxiom.model_check.semantics.fairness import fairness
 from paxiom.model_check.semantics.global_state import satisfied, successors
 from paxiom.spec.property import Kind
 

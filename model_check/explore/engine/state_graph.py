@@ -10,6 +10,7 @@ from typing import Any, NamedTuple, overload
 import numpy as np
 from numpy.typing import NDArray
 
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.engine.kernel import maps, scc
 from paxiom.model_check.explore.engine.kernel.encoding import action_of, record_size
 from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS
@@ -23,7 +24,6 @@ from paxiom.model_check.explore.liveness.graph import (
     shortest,
 )
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.semantics.fairness import Fairness
 
 MAX_STATES = 1 << 29  # SCC numbers have 28 bits, and a numbered SCC has at least two states
 POLL_STATES = 1 << 17  # states visited between checks for interruption

@@ -6,6 +6,7 @@ from functools import cache, partial
 from itertools import permutations
 from typing import NamedTuple
 
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import (
     Action,
@@ -18,7 +19,7 @@ from paxiom.model_check.explore.result import LivenessResult, TemporalResult, Ve
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import BYZANTINE, Model
 from paxiom.model_check.semantics.environment import Deliver, Fire
-from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progress
+from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,

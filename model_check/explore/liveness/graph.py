@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import islice
 
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.semantics.fairness import Fairness
 
 Action = Hashable  # identifies an event at a node
 MAX_STARTS = 100  # how many states to try as the start of the cycle when choosing a short lasso

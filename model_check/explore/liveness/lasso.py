@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.liveness.check import (
     LAPS,
     Group,
@@ -16,7 +17,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import BYZANTINE, Model
 from paxiom.model_check.semantics.environment import ClientRequest, Fire, Recover
-from paxiom.model_check.semantics.fairness import Fairness, fairness
+from paxiom.model_check.semantics.fairness import fairness
 from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property

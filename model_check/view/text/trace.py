@@ -8,9 +8,9 @@ from itertools import groupby
 from msgspec import UNSET
 from rich.text import Text
 
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.json_values import Change, Json, changes, plain, short
 from paxiom.model_check.model.model import Status
-from paxiom.model_check.semantics.fairness import Fairness
 from paxiom.model_check.traces.causal_analysis import CausalAnalysis, CausalStep, analyse_trace
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import (

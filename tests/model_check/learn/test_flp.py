@@ -7,7 +7,7 @@ import pytest
 
 from paxiom.impl.ben_or import VALUES, BenOr, Coin, Node, Proposal, Report, WithoutCoin
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.protocol import Send, Step
+from paxiom.impl.protocol import Fairness, Send, Step
 from paxiom.model_check.explore.liveness.graph import Action, Graph
 from paxiom.model_check.learn.flp.valency import (
     INPUTS,
@@ -19,7 +19,6 @@ from paxiom.model_check.learn.flp.valency import (
 )
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import Envelope, Fire
-from paxiom.model_check.semantics.fairness import Fairness
 from paxiom.model_check.semantics.global_state import initial_state, round_free_key, successors
 
 ZERO, ONE = VALUES

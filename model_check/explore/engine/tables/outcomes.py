@@ -10,6 +10,7 @@ from itertools import chain
 import numpy as np
 from numpy.typing import NDArray
 
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.engine.kernel import encoding, maps
 from paxiom.model_check.explore.engine.kernel.encoding import (
     action_of,
@@ -37,7 +38,7 @@ from paxiom.model_check.semantics.environment import (
     Outcome,
     remaining_duplicate,
 )
-from paxiom.model_check.semantics.fairness import Fairness, fairness, is_progress
+from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import Transition, observation
 from paxiom.spec.property import Subject
 

@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, GraphResult
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.semantics.fairness import Fairness
 from support.liveness import CASES, edges, graph_of, is_fair, is_violated, random_graph
 
 
