@@ -9,7 +9,7 @@ dataclasses, enums, tuples, frozensets, frozendicts. No field may hold a list, a
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from typing import Final, Generic, TypeVar
@@ -161,23 +161,28 @@ class Reply(Effect):
     value: Hashable
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, init=False)
 class Step(Generic[State]):
     """The result of a handler.
 
     Attributes:
         state: The node's next state.
-        effects: The effects to execute, in order.
+        effects: The effects to execute, in order. A list is converted to a tuple.
 
     Example:
         >>> from paxiom import Decide, Step
-        >>> Step("done", (Decide("commit"),))
+        >>> Step("done", [Decide("commit")])
         Step(state='done', effects=(Decide(value='commit'),))
 
     """
 
     state: State
     effects: tuple[Effect, ...] = ()
+
+    def __init__(self, state: State, effects: Sequence[Effect] = ()) -> None:
+        """Store the state and the effects."""
+        object.__setattr__(self, "state", state)
+        object.__setattr__(self, "effects", tuple(effects) if type(effects) is list else effects)
 
 
 class Fairness(Enum):
@@ -205,16 +210,17 @@ class Fairness(Enum):
 class Protocol(ABC, Generic[State, Message]):
     """The base class of protocols. Subclass it as a frozen dataclass with a field ``nodes``.
 
-    Only :meth:`start` and :meth:`receive` are required. Handlers must be pure, and states and
-    messages immutable. See :class:`~paxiom.LogProtocol` for replicated logs, and
-    :class:`~paxiom.ByzantineProtocol` for Byzantine faults.
+    Only :meth:`start` is required. Handlers must be pure, and states and messages immutable. See
+    :class:`~paxiom.LogProtocol` for replicated logs, and :class:`~paxiom.ByzantineProtocol` for
+    Byzantine faults.
 
     ``receive`` and ``request`` may return None to ignore a message or command. A real network loses
     an ignored message. The checker leaves it in flight on an unordered network and discards it on a
     FIFO network; no node can observe the difference.
 
     Attributes:
-        nodes: The names of all nodes.
+        nodes: The names of all nodes. Plain strings suffice, unless symmetry reduction is to
+            permute them: that requires :class:`~paxiom.NodeId`.
 
     Example:
         >>> from dataclasses import dataclass
@@ -237,19 +243,20 @@ class Protocol(ABC, Generic[State, Message]):
     def start(self, node: NodeId) -> Step[State]:
         """Return the initial state of ``node``, and the effects of its first boot."""
 
-    @abstractmethod
     def receive(self, state: State, source: NodeId, message: Message) -> Step[State] | None:
         """Handle ``message`` from ``source``, or return None to ignore it.
 
-        ``source`` is None if the model's network does not record senders.
+        ``source`` is None if the model's network does not record senders. By default, every
+        message is ignored.
         """
+        return None
 
-    def timers(self, state: State) -> Iterable[Hashable]:
-        """Return the timers set in ``state``. The checker may fire any of them at any time."""
+    def timers(self, state: State) -> Iterable[Hashable] | None:
+        """Return the timers set in ``state``, if any. The checker may fire each at any time."""
         return ()
 
-    def fire(self, state: State, timer: Hashable) -> Step[State]:
-        """Handle the expiry of ``timer``, one of ``timers(state)``."""
+    def fire(self, state: State, timer: Hashable) -> Step[State] | None:
+        """Handle the expiry of one of ``timers(state)``, or return None if it is not enabled."""
         raise NotImplementedError
 
     def fairness(self, timer: Hashable) -> Fairness:

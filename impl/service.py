@@ -183,13 +183,14 @@ class Replicated(LogProtocol[Replica, Any]):
 
     def timers(self, state: Replica) -> Iterable[Hashable]:
         """Return the timers of the log."""
-        return self.log.timers(state.server)
+        return self.log.timers(state.server) or ()
 
-    def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
+    def fire(self, state: Replica, timer: Hashable) -> Step[Replica] | None:
         """Handle a timer of the log protocol, or compact its log."""
         if timer == SNAPSHOT:
             return self.follow(state, self.log.compact(state.server, self.snapshot(state)))
-        return self.follow(state, self.log.fire(state.server, timer))
+        step = self.log.fire(state.server, timer)
+        return step and self.follow(state, step)
 
     def snapshot(self, replica: Replica) -> Any:
         """A snapshot contains the entire state, including the sessions."""

@@ -159,7 +159,7 @@ class Property:
 
     Attributes:
         name: The name under which the property appears in results.
-        description: The property in one sentence.
+        description: The property in one sentence; empty if the predicate has no docstring.
         kind: The temporal operator.
         subject: What the predicate receives.
         predicate: A pure function that returns a bool.
@@ -228,8 +228,6 @@ def _decorator(
 
     def decorate(predicate: Callable[..., bool]) -> Property:
         description = (predicate.__doc__ or "").strip().split("\n\n")[0]
-        if not description:
-            raise ValueError(f"property {predicate.__name__} needs a docstring that states it")
         name = predicate.__name__.replace("_", " ")
         return Property(
             name, " ".join(description.split()), kind, subject, predicate, explain, after
@@ -253,7 +251,6 @@ def always(
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
-        ValueError: If the predicate has no docstring.
 
     Example:
         >>> from paxiom import Subject, always
@@ -284,7 +281,6 @@ def step(subject: Subject, *, explain: Explain = None) -> Callable[[Callable[...
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
-        ValueError: If the predicate has no docstring.
 
     Example:
         >>> from paxiom import Subject, step
@@ -313,7 +309,6 @@ def reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
-        ValueError: If the predicate has no docstring.
 
     Example:
         >>> from paxiom import Subject, reachable
@@ -343,7 +338,6 @@ def eventually(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
-        ValueError: If the predicate has no docstring.
 
     Example:
         >>> from paxiom import Subject, eventually
@@ -370,7 +364,6 @@ def always_eventually(subject: Subject) -> Callable[[Callable[..., bool]], Prope
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
-        ValueError: If the predicate has no docstring.
 
     Example:
         >>> from paxiom import Subject, always_eventually
@@ -397,7 +390,6 @@ def eventually_always(subject: Subject) -> Callable[[Callable[..., bool]], Prope
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
-        ValueError: If the predicate has no docstring.
 
     Example:
         >>> from paxiom import Subject, eventually_always
@@ -427,7 +419,6 @@ def leads_to(
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
-        ValueError: If the predicate has no docstring.
 
     Example:
         >>> from paxiom import Subject, leads_to
@@ -457,7 +448,6 @@ def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Propert
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
-        ValueError: If the predicate has no docstring.
 
     Example:
         >>> from paxiom import Subject, stays_reachable
@@ -488,7 +478,6 @@ def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Prop
 
     Raises:
         TypeError: If ``subject`` is not a :class:`Subject`.
-        ValueError: If the predicate has no docstring.
 
     Example:
         >>> from paxiom import Subject, at_terminal_states

@@ -11,7 +11,7 @@ effects, and the model checker already explores arbitrary delays.
 
 import math
 from collections import deque
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass
 from errno import ENOSPC
 from functools import partial
@@ -244,7 +244,7 @@ class Driver(Generic[State]):
     def write(self) -> None:
         """Write the next record, unless another write is in progress."""
         if self.records and self.started_writes == self.synced_writes:
-            if self.journal.is_full and SNAPSHOT in self.protocol.timers(self.state):
+            if self.journal.is_full and SNAPSHOT in self.timers():
                 self.process(TimerFired(SNAPSHOT))
             self.started_writes += 1
             self.journal.write(self.records.pop(0), self.on_written)
@@ -340,6 +340,10 @@ class Driver(Generic[State]):
 
     # Timers.
 
+    def timers(self) -> Iterable[Hashable]:
+        """Return the timers that are set in the current state."""
+        return self.protocol.timers(self.state) or ()
+
     def reset_election_timeout(self) -> None:
         """Reset the election timeout after a message from the leader."""
         regular = self.timing.regular
@@ -350,7 +354,7 @@ class Driver(Generic[State]):
         now = self.clock.now()
         self.deadlines = {
             timer: self.deadlines.get(timer) or now + self.timing.duration(timer, self.random)
-            for timer in self.protocol.timers(self.state)
+            for timer in self.timers()
             if self.has_space and timer != SNAPSHOT  # write() fires the snapshot timer
         }
         earliest = min(self.deadlines.values(), default=math.inf)
@@ -371,5 +375,5 @@ class Driver(Generic[State]):
 
     def is_due(self, timer: Hashable) -> bool:
         """Return whether ``timer`` is still enabled and has expired."""
-        is_enabled = timer in self.protocol.timers(self.state)
+        is_enabled = timer in self.timers()
         return is_enabled and self.deadlines.get(timer, math.inf) <= self.clock.now()

@@ -35,7 +35,7 @@ from paxiom.spec.property import Kind
 Limits = ParamSpec("Limits")
 NO_EFFECT = {
     "receive": "{} is sent but never handled; does receive() recognize it?",
-    "fire": "timer {} never changes anything: fire() returns the same state and no effects",
+    "fire": "timer {} never changes anything: does fire() return a new state or an effect?",
     "request": "request {} never changes anything; does request() return a Step?",
 }
 HANDLERS = (
@@ -180,7 +180,8 @@ class _Coverage:
         called = {handler for handler, _ in self.events}
         if "fire" not in called and self.kind.fire is not Protocol.fire:
             yield "fire() is never called: timers() returns no timer in any state"
-        if "receive" not in called and len(self.model.nodes) > 1:
+        can_receive = self.kind.receive is not Protocol.receive and len(self.model.nodes) > 1
+        if "receive" not in called and can_receive:
             yield "receive() is never called: no node sends anything"
         unused_handlers = _unused_handlers(self.model)
         sent = {kind for handler, kind in self.events if handler == "receive"}

@@ -217,14 +217,14 @@ class Probes:
         return with_rounds(value, image)
 
     def _timers(self, state: Hashable) -> Hashable:
-        return frozenset(self.model.protocol.timers(state))
+        return frozenset(self.model.protocol.timers(state) or ())
 
     def _bounds(self, state: Hashable) -> Hashable:
         return tuple(bound.within(state) for bound in self.model.bounds)
 
     def _observe(self, state: Hashable) -> None:
         """Call ``observe`` but drop the result, which may hold rounds not annotated as Round."""
-        self.model.observe(state)
+        self.model.observer(state)
 
     def _values(self, prop: Property, history: Hashable, *nodes: LocalState) -> Hashable:
         """Evaluate a property and its premise.
@@ -236,7 +236,7 @@ class Probes:
             return None
         count = len(self.model.nodes)
         observations = [
-            self.model.observe(n.state) if n.status is Status.UP else DOWN for n in nodes
+            self.model.observer(n.state) if n.status is Status.UP else DOWN for n in nodes
         ]
         if prop.kind is Kind.STEP:
             before, after = (

@@ -238,6 +238,11 @@ def _problems(model: Model) -> Iterable[str]:
     nodes = {key(node) for node in model.nodes}
     declared: Any = model.symmetry
     for labels in declared:
+        if isinstance(labels, tuple) and any(type(each) is str for each in labels):
+            yield (
+                f"symmetry= cannot permute the plain strings {labels!r}: make each a NodeId or a "
+                "Value wherever it occurs, or remove symmetry="
+            )
         if not isinstance(labels, tuple) or not all(isinstance(each, Label) for each in labels):
             yield f"symmetry= must be a tuple of tuples of labels, such as (nodes,); not {labels!r}"
         if len({type(label) for label in labels}) > 1:

@@ -468,7 +468,12 @@ class PartialSynchrony:
 
 
 def observe_nothing(state: Any) -> None:
-    """Return None: the default observation, for models whose properties read only the history."""
+    """Return None: the observation in models whose properties read only the history."""
+
+
+def observe_state(state: Hashable) -> Hashable:
+    """Return the whole state: the default observation."""
+    return state
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -478,14 +483,15 @@ class Model:
     A model is immutable: derive variants with :func:`dataclasses.replace`.
 
     Attributes:
-        name: The name that results print.
+        name: The name that results print; by default, that of the protocol's class.
         protocol: The protocol instance.
         properties: The properties to check. An exception in a handler is always a violation too.
         network: The network; by default unordered, without loss or duplication.
         faults: The fault budget; by default no faults.
         requests: The client workload, if any.
         monitor: Maintains the history that properties read.
-        observe: Maps a node's state to the observation that properties read.
+        observe: Maps a node's state to the observation that properties read; by default, the
+            whole state. A narrower observation makes the search faster.
         bounds: State constraints that make the state space finite.
         symmetry: Sets of interchangeable labels, such as ``(nodes, values)``. The checker rejects a
             protocol whose behaviour changes when a set is permuted.
@@ -499,8 +505,8 @@ class Model:
         synchrony: The timing assumptions that apply from GST on. Set by :func:`after_gst`.
 
     Raises:
-        ModelError: If an argument has the wrong type, or needs a handler, monitor or observation
-            that is missing.
+        ModelError: If an argument has the wrong type, or needs a handler or monitor that is
+            missing.
 
     Example:
         >>> from dataclasses import dataclass
@@ -517,25 +523,20 @@ class Model:
         ... def at_most_one(heard):
         ...     "No node is greeted twice."
         ...     return heard <= 1
-        >>> model = Model(
-        ...     name="hello",
-        ...     protocol=Hello(node_ids(3)),
-        ...     properties=(at_most_one,),
-        ...     observe=lambda heard: heard,
-        ... )
+        >>> model = Model(protocol=Hello(node_ids(3)), properties=(at_most_one,))
         >>> check(model).violation.name
         'at most one'
 
     """
 
-    name: str
+    name: str = ""
     protocol: Protocol[Any, Any]
     properties: tuple[Property, ...]
     network: Network = Network()
     faults: Faults = Faults()
     requests: Requests | None = None
     monitor: Monitor = field(default_factory=NoMonitor)
-    observe: Callable[[Any], Hashable] = observe_nothing
+    observe: Callable[[Any], Hashable] = observe_state
     bounds: tuple[Bound, ...] = ()
     symmetry: tuple[tuple[Label, ...], ...] = ()
     rounds: UnboundedRounds | None = None
@@ -556,6 +557,9 @@ class Model:
 
     def __post_init__(self) -> None:
         """Validate the model."""
+        if not self.name:
+            kind = self.protocol if isinstance(self.protocol, type) else type(self.protocol)
+            object.__setattr__(self, "name", kind.__name__)
         for error in _type_errors(self) or _errors(self):
             raise ModelError(f"model {self.name!r}: {error}")
 
@@ -563,6 +567,18 @@ class Model:
     def nodes(self) -> tuple[NodeId, ...]:
         """The protocol's nodes."""
         return self.protocol.nodes
+
+    @property
+    def observer(self) -> Callable[[Any], Hashable]:
+        """The function that searches observe nodes with.
+
+        If no property reads the nodes, the default ``observe`` would only prevent reduction.
+        """
+        if self.observe is observe_state and all(
+            prop.subject is Subject.HISTORY for prop in self.all_properties
+        ):
+            return observe_nothing
+        return self.observe
 
     @property
     def log_protocol(self) -> LogProtocol[Any, Any]:
@@ -807,8 +823,8 @@ def _errors(model: Model) -> list[str]:
     kind = type(protocol).__name__
     if not protocol.nodes or len(set(protocol.nodes)) < len(protocol.nodes):
         errors.append(f"{kind}.nodes must name at least one node, each once: {protocol.nodes}")
-    if not all(isinstance(node, NodeId) for node in protocol.nodes):
-        errors.append(f"{kind}.nodes must be NodeId values, such as NodeId('n1'): {protocol.nodes}")
+    if not all(isinstance(node, str) for node in protocol.nodes):
+        errors.append(f"{kind}.nodes must be strings, such as 'n1': {protocol.nodes}")
     names = [prop.name for prop in model.all_properties]
     if len(set(names)) < len(names):
         errors.append(f"two properties have the same name: {names}")
@@ -865,12 +881,6 @@ def _property_errors(model: Model) -> list[str]:
                 "the history continues at GST, so the monitor cannot change: record everything "
                 "in the model's monitor, and remove monitor= in after_gst()"
             )
-    if model.observe is observe_nothing:
-        errors += [
-            f"property {prop.name!r} reads observations, but observe= is not given"
-            for prop in model.properties
-            if prop.subject is not Subject.HISTORY
-        ]
     return errors
 
 

@@ -266,7 +266,11 @@ def in_order(model: Model, values: Iterable[Value]) -> list[Value]:
     return sorted(values, key=key)
 
 
-def _checked_timers(timers: Iterable[Hashable]) -> tuple[Hashable, ...] | frozenset[Hashable]:
+def _checked_timers(
+    timers: Iterable[Hashable] | None,
+) -> tuple[Hashable, ...] | frozenset[Hashable]:
+    if timers is None:
+        return ()
     if isinstance(timers, str) or hasattr(timers, "_fields"):
         kind = "a string" if isinstance(timers, str) else "a named tuple"
         raise TypeError(f"{kind} is not a tuple of timers: write ({timers!r},), with a comma")
@@ -375,7 +379,8 @@ def handler_call_for(
                 f"fire {kind_name(timer)}", protocol.tick, (state,), budget_ops=(ClockTick(node),)
             )
         case Fire(timer):
-            return HandlerCall(f"fire {kind_name(timer)}", protocol.fire, (state, timer))
+            action = f"fire {kind_name(timer)}"
+            return HandlerCall(action, protocol.fire, (state, timer), may_ignore=True)
         case ClientRequest(command) if requests and node in requests.nodes:
             cause: MonitorEvent = Requested(node, command)
             handler = protocol.request

@@ -450,7 +450,7 @@ def observation(model: Model, local: LocalState) -> Hashable:
         def where() -> str:
             return f"observe({local.state!r})"
 
-        observed = call_user_code(where, call_pure, where, model.observe, local.state)
+        observed = call_user_code(where, call_pure, where, model.observer, local.state)
         observed = intern(model._cache["observation"], lambda: "the result of observe=", observed)
         cache[id(local.state)] = local.state, observed
     return cache[id(local.state)][1]

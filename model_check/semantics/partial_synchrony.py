@@ -38,7 +38,7 @@ def idle_events(model: Model, nodes: Nodes, node: NodeId, budgets: Budgets) -> I
     timeouts = [event for event in events if is_election_timeout(model, event)]
     yield from (event for event in events if event not in timeouts)
     if timeouts and not _receives_heartbeats(model, nodes, node):
-        nodes_with_timers = [each for each in nodes if _has_election_timer(model, nodes[each])]
+        nodes_with_timers = [each for each in nodes if _can_time_out(model, each, nodes[each])]
         if not any(_is_due_before(model, nodes, each, node, budgets) for each in nodes_with_timers):
             yield from timeouts
 
@@ -73,8 +73,9 @@ def is_election_timeout(model: Model, event: Event) -> bool:
     return isinstance(event, Fire) and event.timer in model.election_timers
 
 
-def _has_election_timer(model: Model, local: LocalState) -> bool:
-    return any(is_election_timeout(model, event) for event in local_events(model, local))
+def _can_time_out(model: Model, node: NodeId, local: LocalState) -> bool:
+    timeouts = (event for event in local_events(model, local) if is_election_timeout(model, event))
+    return any(cached_outcomes(model, node, local, event) for event in timeouts)
 
 
 def _receives_heartbeats(model: Model, nodes: Nodes, node: NodeId) -> bool:

@@ -216,7 +216,8 @@ def checked_step(model: Model, describe_call: Callable[[], str], step: object) -
         raise ModelError(f"{describe_call()}: must return a Step, not {step!r}{hint}")
     if not isinstance(step.effects, tuple):
         raise ModelError(
-            f"{describe_call()}: the effects of a step must be a tuple, not {step.effects!r}"
+            f"{describe_call()}: the effects of a step must be a list or a tuple, "
+            f"not {step.effects!r}"
         )
     for effect in step.effects:
         if not isinstance(effect, Effect):

@@ -96,7 +96,7 @@ def replay_node(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[fl
             case ("tick",):
                 event, step = driver.Tick(), protocol.tick(state)
             case _:  # a timer
-                timers = protocol.timers(state)
+                timers = protocol.timers(state) or ()
                 event = driver.TimerFired(
                     next(timer for timer in timers if repr(timer) == record[1])
                 )

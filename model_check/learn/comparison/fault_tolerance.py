@@ -10,12 +10,13 @@ Zab, they must be lost instead. Zab's model allows any message to be lost, since
 be closed and reopened.
 """
 
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
 from msgspec import Struct
 
+from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect
 from paxiom.model_check.explore.progress import ProgressCallback
 from paxiom.model_check.explore.reference import explore
@@ -208,17 +209,18 @@ def _decides(compared: ComparedProtocol, execution: Lockstep) -> bool:
             for node in up
         )
 
+    def timers_at(node: NodeId) -> Iterable[Hashable]:
+        return execution.protocol.timers(execution.states[node]) or ()
+
     def fire(timers: Timers) -> bool:
-        running = {
-            n: t for n, t in timers.items() if t in execution.protocol.timers(execution.states[n])
-        }
+        running = {node: timer for node, timer in timers.items() if timer in timers_at(node)}
         return (
             execution.fire(running, None, compared.decision_effect).delays is not None or request()
         )
 
     return request() or any(
         (compared.election_timers is not None and fire(compared.election_timers(node, up)))
-        or any(fire({node: timer}) for timer in execution.protocol.timers(execution.states[node]))
+        or any(fire({node: timer}) for timer in timers_at(node))
         for _ in range(TURNS)
         for node in up
     )

@@ -61,9 +61,9 @@ class Lockstep:
         If ``at`` is None, the awaited effect may happen at any node.
         """
         steps = [
-            (node, self.protocol.fire(self.states[node], timer))
+            (node, step)
             for node, timer in timers.items()
-            if node in self.states
+            if node in self.states and (step := self.protocol.fire(self.states[node], timer))
         ]
         return self._run(steps, at, awaited)
 

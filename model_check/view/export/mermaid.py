@@ -52,7 +52,8 @@ def _lines(document: TraceDocument, analysis: CausalAnalysis, *, all_steps: bool
         if all_steps and not message.ends:
             yield _arrow(message, "in flight", names, f"still in flight: {short(message.body)}")
     if prop := document.property:
-        yield _note(names.values(), f"{prop.name} is violated: {prop.description}")
+        description = prop.description and f": {prop.description}"
+        yield _note(names.values(), f"{prop.name} is violated{description}")
 
 
 def _participants(analysis: CausalAnalysis) -> tuple[str, ...]:

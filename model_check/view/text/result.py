@@ -113,7 +113,7 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
             reason = _claim(result)
     head = Text.assemble((result.verdict.value, STYLES[result.verdict]), "  ")
     yield from hang(head, plain(f"{result.model.name}: {reason}"), width)
-    for description in descriptions:
+    for description in filter(None, descriptions):
         yield from hang("  ", Text(plain(description), "italic"), width)
     for warning in result.warnings:
         yield from hang(Text("warning: ", "yellow"), plain(warning), width)

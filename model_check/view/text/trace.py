@@ -102,7 +102,8 @@ def _title(document: TraceDocument, width: int) -> Iterator[Text]:
         f": {steps} of {name}",
     )
     yield from hang("", title, width)
-    yield from hang("  ", Text(plain(prop.description), "italic"), width)
+    if prop.description:
+        yield from hang("  ", Text(plain(prop.description), "italic"), width)
 
 
 def _initial_state(document: TraceDocument, width: int) -> Iterator[Text]:

@@ -34,7 +34,7 @@ class Dish(Value):
     ("sets", "error"),
     [
         (values(2), r"tuple of tuples of labels, such as \(nodes,\); not a$"),
-        ((("a", "b"),), r"tuple of tuples of labels.* not \('a', 'b'\)"),
+        ((("a", "b"),), r"plain strings \('a', 'b'\): make each a NodeId or a Value"),
         (((A, Dish("k")),), r"must be of one class: \(a, k\)"),
         (((A, N1),), r"must be of one class: \(a, n1\)"),
         (((A, A),), r"in only one symmetry set, and only once: \(a, a\)"),

@@ -416,7 +416,6 @@ class Forgetful(Choosing):
 @pytest.mark.parametrize(
     ("handler", "parts"),
     [
-        ("fire step 0", {"protocol": Forgetful((lambda: None,))}),
         ("fire tick", {"protocol": Forgetful(), "skew": 1}),
         ("recover", {"protocol": Forgetful(), "faults": Faults(crashes=1)}),
     ],
@@ -430,7 +429,7 @@ def test_a_handler_without_a_return_is_rejected(
 
 
 @both_explorers
-def test_only_requests_and_messages_can_be_ignored(explore: Explore) -> None:
+def test_requests_and_messages_can_be_ignored(explore: Explore) -> None:
     steps, requests = (Step(1, (Send(ONE, "x"),)),), Requests(nodes=(ONE,), commands=("go",))
     result: Result = explore(choosing(protocol=Forgetful(steps), requests=requests))
 

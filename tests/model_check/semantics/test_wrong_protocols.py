@@ -127,10 +127,10 @@ REMEDY = (
             id="an effect that is none",
         ),
         pytest.param(
-            lambda _: Step(1, [Send(TWO, "hello")]),  # type: ignore[arg-type]
-            "the effects of a step must be a tuple",
-            "not [Send",
-            id="effects in a list",
+            lambda _: Step(1, {Send(TWO, "hello")}),  # type: ignore[arg-type]
+            "the effects of a step must be a list or a tuple",
+            "not {Send",
+            id="effects in a set",
         ),
         pytest.param(lambda _: 1, "must return a Step", "not 1", id="a state instead of a step"),
     ],
@@ -309,16 +309,6 @@ class Homeless(Protocol[Any, Any]):
             id="no monitor for everything",
         ),
         pytest.param(
-            {"properties": (shows_something,)},
-            "property 'shows something' reads observations, but observe= is not given",
-            id="no observe",
-        ),
-        pytest.param(
-            {"properties": (stays,)},
-            "property 'stays' reads observations, but observe= is not given",
-            id="no observe for a step",
-        ),
-        pytest.param(
             {"properties": (stays, stays), "observe": lambda state: state},
             "two properties have the same name",
             id="a property twice",
@@ -368,9 +358,9 @@ class Homeless(Protocol[Any, Any]):
             id="a node twice",
         ),
         pytest.param(
-            {"protocol": Ticking(Step, nodes=("n1",))},  # type: ignore[arg-type]
-            r"must be NodeId values, such as NodeId\('n1'\)",
-            id="a node that is only text",
+            {"protocol": Ticking(Step, nodes=(1,))},  # type: ignore[arg-type]
+            "nodes must be strings, such as 'n1'",
+            id="a number for a node",
         ),
     ],
 )

@@ -136,12 +136,13 @@ def test_a_property_takes_name_and_description_from_its_function() -> None:
     assert not nobody_is_down((1, None))
 
 
-def test_a_property_without_a_description_is_rejected() -> None:
+def test_a_property_needs_no_docstring() -> None:
     def mute(history: object) -> bool:
         return bool(history)
 
-    with pytest.raises(ValueError, match="property mute needs a docstring"):
-        always(Subject.HISTORY)(mute)
+    declared = always(Subject.HISTORY)(mute)
+
+    assert (declared.name, declared.description) == ("mute", "")
 
 
 @pytest.mark.parametrize(
