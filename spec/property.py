@@ -58,6 +58,9 @@ class Subject(Enum):
     The predicate counts as false while a node is down, but a node that stays down forever is exempt
     from the property.
 
+    ``MESSAGE`` and ``NETWORK`` read the messages in flight, and are subjects of :func:`always` and
+    :func:`reachable` only.
+
     Attributes:
         HISTORY: ``predicate(history)``.
         NODE: ``predicate(observation)``, for each node.
@@ -65,6 +68,10 @@ class Subject(Enum):
         NODE_AND_HISTORY: ``predicate(observation, history)``, for each node.
         NODES: ``predicate(observations)``, a tuple in the order of the protocol's nodes.
         ALL: ``predicate(observations, history)``.
+        MESSAGE: ``predicate(sender, receiver, message)``, for each message in flight between nodes
+            that are up. ``sender`` and ``receiver`` are their current observations.
+        NETWORK: ``predicate(observations, messages)``, where ``messages`` is a tuple with an
+            :class:`~paxiom.Envelope` for each message in flight.
 
     Example:
         >>> from paxiom import Subject, always
@@ -83,6 +90,13 @@ class Subject(Enum):
     NODE_AND_HISTORY = "node and history"
     NODES = "nodes"
     ALL = "all"
+    MESSAGE = "message"
+    NETWORK = "network"
+
+    @property
+    def reads_messages(self) -> bool:
+        """Whether predicates receive messages in flight."""
+        return self in (Subject.MESSAGE, Subject.NETWORK)
 
     @property
     def reads_history(self) -> bool:
@@ -102,22 +116,25 @@ class Subject(Enum):
                 return [tuple(range(count))]
 
     def arguments(
-        self, observations: tuple[Hashable, ...], history: Hashable
+        self, observations: tuple[Hashable, ...], context: Hashable
     ) -> Iterator[tuple[Hashable, ...]]:
-        """Yield the arguments of a predicate for the observations of one group of nodes."""
+        """Yield the arguments of a predicate for the observations of one group of nodes.
+
+        ``context`` is what else the subject reads: the history, one message or all messages.
+        """
         match self:
             case Subject.HISTORY:
-                yield (history,)
+                yield (context,)
             case Subject.NODES:
                 yield (tuple(map(visible, observations)),)
-            case Subject.ALL:
-                yield (tuple(map(visible, observations)), history)
+            case Subject.ALL | Subject.NETWORK:
+                yield (tuple(map(visible, observations)), context)
             case _ if DOWN in observations:
                 return
             case Subject.NODE:
                 yield observations
-            case Subject.NODE_AND_HISTORY:
-                yield (*observations, history)
+            case Subject.NODE_AND_HISTORY | Subject.MESSAGE:
+                yield (*observations, context)
             case Subject.PAIR:
                 yield observations
                 yield observations[::-1]
@@ -168,7 +185,7 @@ class Property:
 
     Raises:
         TypeError: If ``kind`` or ``subject`` has the wrong type.
-        ValueError: If an action property has a subject that :func:`step` does not support.
+        ValueError: If the temporal operator does not support the subject.
 
     Example:
         >>> from paxiom.spec.properties.consensus import agreement
@@ -197,6 +214,11 @@ class Property:
             raise ValueError(
                 "the subject of an action property must be Subject.NODE (the node that took the "
                 "step), Subject.NODES or Subject.HISTORY"
+            )
+        if self.kind.is_temporal and self.subject.reads_messages:
+            raise ValueError(
+                f"property {self.name!r}: temporal properties cannot read messages in flight. Use "
+                "@always or @reachable, or state what the receiver observes once it has the message"
             )
 
     def __call__(self, *observed: Any) -> bool:

@@ -30,7 +30,7 @@ from paxiom.model_check.semantics.hidden_state import (
 )
 from paxiom.model_check.semantics.purity import Invocation, differ
 from paxiom.model_check.semantics.user_code import is_user_defined
-from paxiom.spec.property import Kind
+from paxiom.spec.property import Kind, Subject
 
 Limits = ParamSpec("Limits")
 NO_EFFECT = {
@@ -170,7 +170,9 @@ class _Coverage:
         """Yield a warning for each property that was never evaluated."""
         for prop in self.model.properties if result.transitions else ():
             if prop.kind is not Kind.REACHABLE and identity(prop.predicate) not in self.called:
-                yield f"{prop.name!r} was never evaluated: no state has enough nodes that are up"
+                is_per_message = prop.subject is Subject.MESSAGE
+                needed = "a message in flight between" if is_per_message else "enough"
+                yield f"{prop.name!r} was never evaluated: no state has {needed} nodes that are up"
 
     def unused(self, result: Result) -> Iterator[str]:
         """Yield a warning, with a remedy, for each part of the protocol that had no effect."""

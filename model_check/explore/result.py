@@ -140,7 +140,7 @@ class Result:
         warnings: Coverage warnings, and signs of an infinite state space.
         states_after_gst: The number of states visited by the search after GST.
         reduced: Whether state-space reduction was used; see docs/explanation/reduction.md.
-        unreduced_reason: Why the engine could not use the requested reduction.
+        unreduced_reason: Why the engine could not use the requested reduction, or a part of it.
         symmetry: The order of the symmetry group.
         machines: The number of machines used.
         workers: The number of workers on all machines.

@@ -675,6 +675,11 @@ class Model:
         return tuple(prop for prop in self.properties if prop.kind.is_temporal)
 
     @property
+    def message_properties(self) -> tuple[Property, ...]:
+        """The properties that read messages in flight."""
+        return tuple(prop for prop in self.properties if prop.subject.reads_messages)
+
+    @property
     def bound_names(self) -> tuple[str, ...]:
         """The names of all bounds, including those on round gaps and on network capacity."""
         names = [bound.name for bound in self.bounds]
@@ -860,6 +865,17 @@ def _property_errors(model: Model) -> list[str]:
             for prop in model.properties
             if prop.kind is Kind.STEP and prop.subject is Subject.NODES
         ]
+    for prop in model.message_properties:
+        if model.synchrony is not None:
+            errors.append(
+                f"property {prop.name!r} reads messages in flight, but the search after GST drops "
+                "and merges messages: move it from after_gst() to the model's own properties"
+            )
+        if model.rounds:
+            errors.append(
+                f"property {prop.name!r} reads messages in flight, but UnboundedRounds drops and "
+                "merges messages: remove rounds=, and limit the rounds with a Bound"
+            )
     if not model.has_monitor:
         errors += [
             f"property {prop.name!r} reads the history, but there is no monitor"

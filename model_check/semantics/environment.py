@@ -76,11 +76,23 @@ class LocalState(HashedOnce):
 
 @dataclass(frozen=True, slots=True)
 class Envelope(HashedOnce):
-    """A message in flight."""
+    """A message in flight.
+
+    Attributes:
+        source: The sender, or None on a network without senders.
+        to: The receiver.
+        message: The message.
+
+    Example:
+        >>> from paxiom import Envelope, NodeId
+        >>> Envelope(NodeId("n1"), NodeId("n2"), "ping").to
+        n2
+
+    """
 
     __hash__ = HashedOnce.__hash__
 
-    source: Any  # a NodeId, or None if messages do not carry their sender
+    source: Any
     to: NodeId
     message: Hashable
 

@@ -41,6 +41,11 @@ from paxiom.model_check.semantics.environment import (
     remaining_duplicate,
     violated_bound,
 )
+from paxiom.model_check.semantics.in_flight import (
+    envelopes_of,
+    message_arguments,
+    observed_messages,
+)
 from paxiom.model_check.semantics.partial_synchrony import (
     idle_events,
     is_election_timeout,
@@ -462,16 +467,21 @@ def evaluate_property(prop: Property, *observed: Any) -> bool:
 
 
 def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
-    """Whether ``prop`` holds in ``state`` for each node, or group of nodes, that it observes.
+    """Whether ``prop`` holds in ``state`` for each node, group of nodes or message that it reads.
 
-    A ``@reachable`` property needs to hold for only one node or group.
+    A ``@reachable`` property needs to hold for only one of them.
     """
     nodes = tuple(observation(model, local) for local in state.locals)
-    results = (
-        evaluate_property(prop, *arguments)
-        for group in prop.subject.groups(len(nodes))
-        for arguments in prop.subject.arguments(tuple(nodes[at] for at in group), state.history)
-    )
+    if prop.subject.reads_messages:
+        messages = observed_messages(model, envelopes_of(model, state.flight))
+        cases = (arguments for _, arguments in message_arguments(model, prop, nodes, messages))
+    else:
+        cases = (
+            arguments
+            for group in prop.subject.groups(len(nodes))
+            for arguments in prop.subject.arguments(tuple(nodes[at] for at in group), state.history)
+        )
+    results = (evaluate_property(prop, *arguments) for arguments in cases)
     return any(results) if prop.kind is Kind.REACHABLE else all(results)
 
 

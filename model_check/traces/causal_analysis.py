@@ -6,7 +6,7 @@ sent, whether it arrived, and which steps caused which.
 The relevant steps are the last step, the steps that produced the values read by the violated
 property, and the causal past of all these steps. The relevant steps alone still violate the
 property. For a temporal property, every step is relevant, because omitting one could make the
-behaviour unfair.
+behaviour unfair. So is every step for a property of the whole network, which any step may change.
 """
 
 from collections.abc import Iterator
@@ -15,8 +15,9 @@ from dataclasses import dataclass
 from paxiom.model_check.traces.causes import causal_past, causes_of
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.messages import Message, messages_of
+from paxiom.model_check.traces.messages import Message, messages_of, offending_sends
 from paxiom.model_check.traces.why import why
+from paxiom.spec.property import Subject
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,9 +57,11 @@ def _analyse(document: TraceDocument) -> CausalAnalysis:
     messages, step_messages = messages_of(document)
     causes = causes_of(document, messages)
     prop = document.property
-    relevant = causal_past(
-        _directly_relevant_steps(document) if prop and not prop.kind.is_temporal else causes, causes
-    )
+    if prop and not prop.kind.is_temporal and prop.subject is not Subject.NETWORK:
+        sends = filter(None, offending_sends(document, messages))
+        relevant = causal_past([*_directly_relevant_steps(document), *sends], causes)
+    else:
+        relevant = set(causes)
     return CausalAnalysis(
         nodes=tuple(each.node for each in document.initial.nodes),
         messages=messages,

@@ -99,14 +99,25 @@ class PropertySummary(Struct, frozen=True, kw_only=True):
     subject: Subject
 
 
+class InFlightRecord(Struct, frozen=True, kw_only=True):
+    """A message in flight, with its multiplicity."""
+
+    source: str
+    to: str
+    message: Json
+    copies: Annotated[int, Meta(ge=1, le=9_999)]
+
+
 class ViolatedProperty(PropertySummary, frozen=True, kw_only=True):
     """The property that is violated or, in an inconclusive trace, still pending.
 
-    ``parts`` are the entries of the history variable that contradict each other.
+    ``parts`` are the entries of the history variable that contradict each other. ``message`` is the
+    message in flight for which a ``Subject.MESSAGE`` property is false.
     """
 
     explanation: str | None
     parts: list[Json]
+    message: InFlightRecord | None = None
 
 
 # --- states and steps --------------------------------------------------------------------------
@@ -125,15 +136,6 @@ class NodeRecord(LocalRecord, frozen=True, kw_only=True):
 
     node: str
     shows: Json
-
-
-class InFlightRecord(Struct, frozen=True, kw_only=True):
-    """A message in flight, with its multiplicity."""
-
-    source: str
-    to: str
-    message: Json
-    copies: Annotated[int, Meta(ge=1, le=9_999)]
 
 
 class FoundQuorumRecord(Struct, frozen=True, kw_only=True):

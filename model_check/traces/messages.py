@@ -61,6 +61,16 @@ def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Step
     return tuple(each.message() for each in network.messages), by_step
 
 
+def offending_sends(document: TraceDocument, messages: tuple[Message, ...]) -> list[int]:
+    """Return the steps that sent a copy of the message that violates the property, if any."""
+    record = document.property.message if document.property else None
+    route = _route(record.source, record.to, record.message) if record else None
+    copies = (
+        each for each in messages if route and _route(each.source, each.to, each.body) == route
+    )
+    return sorted({step for each in copies for step in each.sent})
+
+
 def discards(step: EventRecord) -> bool:
     """Whether a node discards the message at the head of a FIFO channel."""
     return step.event.get("$") == "Deliver" and step.action.startswith("discard ")

@@ -8,7 +8,7 @@ import copy
 from collections.abc import Hashable, Iterable, Iterator
 from collections.abc import Set as AbstractSet
 from dataclasses import asdict, dataclass, field, replace
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 import msgspec
 from msgspec import UNSET
@@ -43,6 +43,11 @@ from paxiom.model_check.semantics.global_state import (
     satisfied,
     violated_by_state,
     violated_by_step,
+)
+from paxiom.model_check.semantics.in_flight import (
+    envelopes_of,
+    message_arguments,
+    observed_messages,
 )
 from paxiom.model_check.semantics.purity import call_user_code
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
@@ -128,6 +133,7 @@ def _property(
         subject=prop.subject if prop else Subject.NODE,
         explanation=explanation,
         parts=parts,
+        message=_offending_message(model, trace, prop),
     )
 
 
@@ -168,7 +174,7 @@ def summary_of(model: Model) -> ModelSummary:
 def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]:
     """Return the initial state and the steps of a trace as records."""
     unreached = [prop for prop in model.properties if prop.kind is Kind.REACHABLE]
-    trace = _without_undelivered(trace)
+    trace = trace if model.message_properties else _without_undelivered(trace)
     routes = _routes(model, trace)
     _, flight = next(routes)
     initial = InitialRecord(
@@ -195,7 +201,10 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
             unreached += [
                 prop for prop in model.after_gst.properties if prop.kind is Kind.REACHABLE
             ]
-            phases.append(model.after_gst)
+            # After GST the network drops messages, so the properties that read them do not apply.
+            unreached = [prop for prop in unreached if not prop.subject.reads_messages]
+            kept = tuple(prop for prop in model.properties if not prop.subject.reads_messages)
+            phases = [replace(model, properties=kept), model.after_gst]
         outcome, after = step.outcome, step.target
         local = state.locals[model.nodes.index(step.node)]
         both_up = local.state is not None and outcome.local.state is not None
@@ -426,17 +435,18 @@ def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[Evidenc
         is_step = prop.kind is Kind.STEP
         return EvidenceRecord(of=of, value=to_json(new), before=to_json(old) if is_step else UNSET)
 
+    indexes: Iterable[int | None]
     if prop.kind.is_liveness:
         indexes = failing_group(model, trace, prop)
     else:
-        indexes, _ = _falsifying_arguments(model, trace, prop)
+        indexes = _falsification(model, trace, prop).nodes
     evidence = [
         read(
             str(model.nodes[index]),
             visible(observation(model, before.locals[index])),
             visible(observation(model, after.locals[index])),
         )
-        for index in sorted(indexes)
+        for index in sorted({each for each in indexes if each is not None})
     ]
     return evidence + (
         [read("history", before.history, after.history)] if prop.subject.reads_history else []
@@ -449,36 +459,63 @@ def _explanation(
     """Return why ``prop`` is false at the end of ``trace``, and the conflicting history entries."""
     if prop is None or prop.explain is None:
         return None, []
-    indexes, arguments = _falsifying_arguments(model, trace, prop)
-    names = (
-        () if prop.subject is Subject.HISTORY else (tuple(model.nodes[index] for index in indexes),)
-    )
+    indexes, arguments, _ = _falsification(model, trace, prop)
+    nodes = tuple(None if index is None else model.nodes[index] for index in indexes)
+    names = () if prop.subject is Subject.HISTORY else (nodes,)
     explanation = call_user_code(
         lambda: f"explain of {prop.name!r}", prop.explain, *names, *arguments
     )
     return explanation.description, to_json(explanation.parts)
 
 
-def _falsifying_arguments(
-    model: Model, trace: Trace, prop: Property
-) -> tuple[tuple[int, ...], tuple[Hashable, ...]]:
+def _offending_message(model: Model, trace: Trace, prop: Property | None) -> InFlightRecord | None:
+    """Return the message that violates a ``Subject.MESSAGE`` property, as the trace shows it."""
+    if prop is None or prop.subject is not Subject.MESSAGE:
+        return None
+    (envelope,) = _falsification(model, trace, prop).messages
+    *_, (_, flight) = _routes(model, trace)
+    return next(
+        each
+        for each in _flight(model, flight)
+        if (each.to, each.message) == (str(envelope.to), to_json(envelope.message))
+        and (envelope.source is None or each.source == str(envelope.source))
+    )
+
+
+class _Falsification(NamedTuple):
+    """The arguments for which a property is false, and the nodes and messages that they cover."""
+
+    nodes: tuple[int | None, ...]  # None stands for the unknown sender of a message
+    arguments: tuple[Hashable, ...]
+    messages: tuple[Envelope, ...] = ()
+
+
+def _falsification(model: Model, trace: Trace, prop: Property) -> _Falsification:
     """Return the nodes and the arguments for which ``prop`` is false."""
     before, after = _last_two_states(trace)
     if prop.kind is Kind.STEP and prop.subject is Subject.HISTORY:
-        return (), (before.history, after.history)
+        return _Falsification((), (before.history, after.history))
     nodes = [observation(model, local) for local in after.locals]
     if prop.kind is Kind.STEP:
         earlier = [observation(model, local) for local in before.locals]
         if prop.subject is Subject.NODES:
-            pair = earlier, nodes
-            return tuple(range(len(nodes))), tuple(tuple(map(visible, each)) for each in pair)
+            pair = tuple(tuple(map(visible, each)) for each in (earlier, nodes))
+            return _Falsification(tuple(range(len(nodes))), pair)
         index = model.nodes.index(trace.steps[-1].node)
-        return (index,), (visible(earlier[index]), visible(nodes[index]))
-    for group in prop.subject.groups(len(nodes)):
+        return _Falsification((index,), (visible(earlier[index]), visible(nodes[index])))
+    if prop.subject.reads_messages:
+        messages = observed_messages(model, envelopes_of(model, after.flight))
+        for read, arguments in message_arguments(model, prop, nodes, messages):
+            if not evaluate_property(prop, *arguments):
+                is_one = prop.subject is Subject.MESSAGE
+                ends = (read[0].source, read[0].to) if is_one else model.nodes
+                positions = tuple(None if end is None else model.nodes.index(end) for end in ends)
+                return _Falsification(positions, arguments, read)
+    for group in () if prop.subject.reads_messages else prop.subject.groups(len(nodes)):
         candidates = prop.subject.arguments(tuple(nodes[at] for at in group), after.history)
         for indexes, arguments in zip((group, group[::-1]), candidates, strict=False):
             if not evaluate_property(prop, *arguments):
-                return indexes, arguments
+                return _Falsification(indexes, arguments)
     raise ModelError(
         f"{model.name}: {prop.name!r} was violated, but holds when it is evaluated again; "
         "a property must be a pure function of its arguments"

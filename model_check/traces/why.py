@@ -12,8 +12,14 @@ from itertools import pairwise
 from paxiom.model_check.model.json_values import Json, message_class, short
 from paxiom.model_check.model.model import Status
 from paxiom.model_check.traces.causes import causal_past
-from paxiom.model_check.traces.format import FoundQuorumRecord, StepRecord, TraceDocument
-from paxiom.model_check.traces.messages import Message
+from paxiom.model_check.traces.format import (
+    FoundQuorumRecord,
+    InFlightRecord,
+    StepRecord,
+    TraceDocument,
+)
+from paxiom.model_check.traces.messages import Message, offending_sends
+from paxiom.spec.property import Subject
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,12 +67,21 @@ def why(
     messages: tuple[Message, ...],
     causes: Mapping[int, set[int]],
 ) -> Iterator[str]:
-    """Yield the property's own explanation of the violation, then describe the quorums involved."""
+    """Yield the property's own explanation, then describe the messages and quorums involved."""
     prop = document.property
     if prop is None:
         return
     if prop.explanation:
         yield prop.explanation
+    if prop.message:
+        sends = [
+            f"at step {at}" if at else "at the start" for at in offending_sends(document, messages)
+        ]
+        when = f", sent {_join_with_and(sends)}" if sends else ""
+        yield f"The offending message is {_in_flight(prop.message)}{when}."
+    elif prop.subject is Subject.NETWORK and not prop.explanation:
+        flight = (document.steps or [document.initial])[-1].flight
+        yield f"In flight: {'; '.join(map(_in_flight, flight)) or 'no message'}."
     steps = [_step_of(document, part) for part in prop.parts]
     by_number = {step.number: step for step in steps if step and step.quorums}
     quorums = [_found_quorum(document, messages, step) for _, step in sorted(by_number.items())]
@@ -77,6 +92,11 @@ def why(
             yield from _disjoint_quorums(
                 document, quorum, causal_past([other.step], causes) - {other.step}
             )
+
+
+def _in_flight(record: InFlightRecord) -> str:
+    copies = f" ({record.copies} copies)" if record.copies > 1 else ""
+    return f"{short(record.message)} from {record.source} to {record.to}{copies}"
 
 
 def _intersection(first: _FoundQuorum, second: _FoundQuorum) -> Iterator[str]:

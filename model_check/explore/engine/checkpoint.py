@@ -51,6 +51,7 @@ def fingerprint(model: Model, *, symmetric: bool) -> str:
         to_json((model.network, model.faults, model.requests, model.skew)),
         [bound.name for bound in model.bounds],
         to_json(model.symmetry if symmetric else ()),
+        sorted({prop.subject.value for prop in model.message_properties}),  # they limit reduction
     )
     return hashlib.sha256(json.dumps(parts).encode()).hexdigest()
 

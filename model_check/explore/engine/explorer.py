@@ -32,6 +32,7 @@ from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Subject
 
 # The default limit, as a fraction of physical memory, stops a search before the OOM killer does.
 MAX_MEMORY_FRACTION = 0.9
@@ -212,8 +213,18 @@ def _unreduced_reason(model: Model, *, deadlock: bool) -> str:
         return "deadlock detection needs every state"
     if model.after_gst:
         return "GST may occur in any state"
+    for prop in model.properties:
+        if prop.subject is Subject.NETWORK:
+            return f"{prop.name!r} reads the whole network, so every step is visible"
     if not model.network.can_defer_delivery:
         return f"the bound {model.network.bound!r} counts messages whose delivery would be deferred"
+    return ""
+
+
+def _kept_reason(model: Model) -> str:
+    """Return why a reduced search does not eliminate dead messages, if a property is the cause."""
+    for prop in model.message_properties:
+        return f"dead messages are kept, because {prop.name!r} reads messages in flight"
     return ""
 
 
@@ -267,7 +278,9 @@ def _result(
     examples = {
         name: any(each.examples[name] for each in partitions) for name in partitions[0].examples
     }
+    unreduced_reason = tables.reduction.unreduced_reason
     if tables.reduction.enabled:
+        unreduced_reason = unreduced_reason or _kept_reason(model)
         skipped = tables.outcomes.coverage(tables.objects, tables.reduction)
         for counts, extra in zip((actions, pruned), skipped, strict=True):
             counts[: len(extra)] += extra
@@ -289,7 +302,7 @@ def _result(
             if pruned[number]
         },
         reduced=tables.reduction.enabled,
-        unreduced_reason=tables.reduction.unreduced_reason,
+        unreduced_reason=unreduced_reason,
         symmetry=tables.symmetry.order if tables.symmetry else 1,
         machines=search.communicator.count,
         workers=sum(each.workers for each in partitions),

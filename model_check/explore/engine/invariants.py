@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 from paxiom.model_check.explore.engine.compiling import direct
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel import states as packed
+from paxiom.model_check.explore.engine.message_invariants import MessageChecker
 from paxiom.model_check.explore.engine.store import Store
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.spec.property import DOWN, Down, Kind, Subject
@@ -71,7 +72,7 @@ class InvariantChecker:
         }
         ranks = defaultdict[Subject, list[int]](list)
         for rank, prop in enumerate(self.model.properties):
-            if prop.kind in (Kind.ALWAYS, Kind.REACHABLE):
+            if prop.kind in (Kind.ALWAYS, Kind.REACHABLE) and not prop.subject.reads_messages:
                 ranks[prop.subject].append(rank)
         self._trie, self._property_groups = Trie(), list[PropertyGroup]()
         for subject, subject_ranks in ranks.items():
@@ -82,6 +83,9 @@ class InvariantChecker:
             )
         self._groups = self._native_groups(tables.slots)
         self._look_up = direct(packed.check_invariants)
+        self.messages = (
+            MessageChecker(tables, self.examples) if self.model.message_properties else None
+        )
 
     def check(
         self, store: Store, states: Iterable[tuple[int, NDArray[np.int64]]]
@@ -90,6 +94,24 @@ class InvariantChecker:
 
         Each item of ``states`` is a shard's number and the indices of some states in that shard.
         """
+        states = [(shard, indices) for shard, indices in states if len(indices)]
+        violations = self.check_observations(store, states)
+        if self.messages and states:
+            nodes = list(range(self.tables.history_slot))
+            numbers = np.concatenate([indices * packed.SHARDS + at for at, indices in states])
+            words = [
+                store.shards[at].words[indices[:, None] * store.width + np.arange(store.width)]
+                for at, indices in states
+            ]
+            components = store.components(np.concatenate(words), nodes) * store.slots + nodes
+            for rank, row in self.messages.check_components(components):
+                violations.append((rank, int(numbers[row])))
+        return violations
+
+    def check_observations(
+        self, store: Store, states: Iterable[tuple[int, NDArray[np.int64]]]
+    ) -> list[tuple[int, int]]:
+        """Like :meth:`check`, but skip the properties that read messages."""
         pending = [
             (shard, indices) for shard, indices in states if len(indices) and self._property_groups
         ]

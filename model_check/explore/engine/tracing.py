@@ -14,7 +14,7 @@ from paxiom.model_check.explore.engine.search import Search, ViolationSite
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.model.model import Delivery, Model
 from paxiom.model_check.semantics.budgets import Budgets
-from paxiom.model_check.semantics.environment import Envelope, LocalState, OptionalEnvelope
+from paxiom.model_check.semantics.environment import LocalState, OptionalEnvelope
 from paxiom.model_check.semantics.global_state import (
     Flight,
     GlobalState,
@@ -23,6 +23,7 @@ from paxiom.model_check.semantics.global_state import (
     state_at_gst,
     violated_by_step,
 )
+from paxiom.model_check.semantics.in_flight import envelopes_of
 from paxiom.model_check.semantics.trace import Trace, replay
 
 
@@ -51,16 +52,7 @@ def _reaches(search: Search, state: int) -> Callable[[GlobalState, Transition], 
 
 def _representative(tables: Tables, state: GlobalState) -> NDArray[np.uint32]:
     """Return the component indices of the representative of a global state."""
-    if tables.model.network.delivery is Delivery.FIFO:
-        in_flight = [
-            Envelope(source, to, message)
-            for (source, to), queue in state.flight
-            for message in queue
-        ]
-    else:
-        in_flight = [
-            envelope for envelope, multiplicity in state.flight for _ in range(multiplicity)
-        ]
+    in_flight = envelopes_of(tables.model, state.flight)
     ids = tables.ids_of((*state.locals, state.history, state.budgets), in_flight)
     return tables.canonicalizer.representative(ids)
 

@@ -53,6 +53,7 @@ from paxiom.model_check.semantics.global_state import (
     events_at,
     initial_state,
     observation,
+    satisfied,
     transition,
     violated_by_step,
 )
@@ -290,7 +291,7 @@ class Schedule:
         """Return the invariants that the state violates, and update ``reached``."""
         observed = [observation(self.model, local) for local in self.state.locals]
         key = id(self.state.history), *map(id, observed)
-        if key in self.checked:
+        if key in self.checked and not self.model.message_properties:
             return []
         self.checked.add(key)
         violated = []
@@ -303,6 +304,9 @@ class Schedule:
         return violated
 
     def _results(self, prop: Property, observed: list[Hashable]) -> Iterator[bool]:
+        if prop.subject.reads_messages:
+            yield satisfied(self.model, self.state, prop)
+            return
         cache = self.model._cache["property results"]
         history = self.state.history if prop.subject.reads_history else None
         for group in prop.subject.groups(len(observed)):

@@ -161,18 +161,16 @@ class WalkTables:
 
     def violated_at_start(self) -> list[int]:
         """Return the indices of the properties that the initial state violates."""
-        _, words = self.store.pack(self.start)
-        return [
-            property_index
-            for property_index, _ in self.check_invariants(words, np.zeros(1, np.int64))
-        ]
+        _, self.store.shards[0].words = self.store.pack(self.start)
+        violations = self.checker.check(self.store, [(0, np.zeros(1, np.int64))])
+        return [property_index for property_index, _ in violations]
 
     def check_invariants(
         self, words: NDArray[np.uint64], positions: NDArray[np.int64]
     ) -> list[tuple[int, int]]:
-        """Return (property index, position) for each violation among packed states."""
+        """Return (property index, position) for each violation in states without inboxes."""
         self.store.shards[0].words = words
-        violations = self.checker.check(self.store, [(0, positions)])
+        violations = self.checker.check_observations(self.store, [(0, positions)])
         return [(property_index, state // SHARDS) for property_index, state in violations]
 
 
@@ -330,6 +328,10 @@ class WalkBatch:
         needed = size * kernel.MAX_UNCHECKED * config.width
         if self.walkers.words.shape[0] < needed:
             self.walkers = self.walkers._replace(words=np.empty(needed, np.uint64))
+        # Saved states have no inboxes. If a property reads messages, leave room for one state only,
+        # so that each walker waits in the state that it has saved.
+        first = kernel.MAX_UNCHECKED - 1 if self.shared.checker.messages else 0
+        self.walkers.unchecked[:] = first
 
         def task(worker: int) -> None:
             kernel_walk.walk(
@@ -346,16 +348,24 @@ class WalkBatch:
 
         for _ in pool.map(task, range(workers)):
             pass
-        self._check()
+        self._check(first)
         self._resolve(worker_stats, stop)
 
-    def _check(self) -> None:
-        """Record the violating walks, and lower the length limit to find only shorter ones."""
-        walkers = self.walkers
-        kept = np.arange(kernel.MAX_UNCHECKED) < walkers.unchecked[:, None]
-        for property_index, position in self.shared.check_invariants(
-            walkers.words, np.flatnonzero(kept)
-        ):
+    def _check(self, first: int) -> None:
+        """Record the violating walks, and lower the length limit to find only shorter ones.
+
+        ``first`` is the index of each walker's first saved state.
+        """
+        walkers, indices = self.walkers, np.arange(kernel.MAX_UNCHECKED)
+        positions = np.flatnonzero((first <= indices) & (indices < walkers.unchecked[:, None]))
+        violated = self.shared.check_invariants(walkers.words, positions)
+        if messages := self.shared.checker.messages:
+            waiting = positions // kernel.MAX_UNCHECKED
+            sizes, inboxes = walkers.inbox_size[waiting], walkers.inboxes[waiting]
+            envelopes = inboxes[np.arange(inboxes.shape[2]) < sizes[:, :, None]]
+            found = messages.check(walkers.ids[waiting, : sizes.shape[1]], sizes, envelopes)
+            violated += [(property_index, int(positions[row])) for property_index, row in found]
+        for property_index, position in violated:
             walker, index = divmod(position, kernel.MAX_UNCHECKED)
             length, key = int(walkers.unchecked_at[walker, index]), int(walkers.key[walker])
             self.violations.append(
@@ -363,7 +373,6 @@ class WalkBatch:
                     length, is_step_violation=False, property_index=property_index, key=key
                 )
             )
-        walkers.unchecked[:] = 0
         failed = walkers.status == kernel.FAILED
         for length, key in zip(walkers.length[failed], walkers.key[failed], strict=True):
             self.violations.append(

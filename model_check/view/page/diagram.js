@@ -86,7 +86,7 @@ export function diagram(trace, rows, { title, notes, side }) {
         "svg",
         { class: "picture", "aria-hidden": "true" },
         trace.nodes.map((node) => lane(trace, node, rows, `${xOf.get(node)}%`)),
-        arrows.map((arrow) => arrowLine(arrow, xOf, rowIndices, isByzantine(trace, arrow))),
+        arrows.map((arrow) => arrowLine(arrow, xOf, rowIndices, classOf(trace, arrow))),
         rows.map(({ to, hidden }, at) => !hidden && to > 0 && mark(trace.steps[to], xOf, yOf(at))),
       ),
     ),
@@ -168,9 +168,22 @@ function lane(trace, node, rows, x) {
   );
 }
 
-const isByzantine = (trace, { outcome, to }) => outcome !== "flight" && trace.steps[to].untrusted;
+/** The classes of an arrow, which mark a Byzantine sender and the offending message. */
+function classOf(trace, { outcome, to, source, target, body }) {
+  const { property, model } = trace.document;
+  const offending = property?.message;
+  const isOffending =
+    (outcome === "flight" || model.network.delivery === "duplicating") &&
+    offending?.source === source &&
+    offending.to === target &&
+    JSON.stringify(offending.message) === JSON.stringify(body);
+  const isByzantine = outcome !== "flight" && trace.steps[to].untrusted;
+  return ["message", isByzantine && "byzantine", isOffending && "offending"]
+    .filter(Boolean)
+    .join(" ");
+}
 
-function arrowLine({ outcome, from, to, source, target, body }, xOf, rowIndices, byzantine) {
+function arrowLine({ outcome, from, to, source, target, body }, xOf, rowIndices, classes) {
   const [x1, y1] = [xOf.get(source), yOf(rowIndices[from])];
   const height = outcome === "flight" ? ROW * 0.75 : yOf(rowIndices[to]) - y1;
   const reach = DRAWN_FRACTION[outcome] ?? 1;
@@ -186,7 +199,7 @@ function arrowLine({ outcome, from, to, source, target, body }, xOf, rowIndices,
   const label = { class: "label", x: `${(x1 + x2) / 2}%`, y: (y1 + y2) / 2 - 4 };
   return s(
     "g",
-    { class: byzantine ? "message byzantine" : "message", "data-from": from, "data-to": to },
+    { class: classes, "data-from": from, "data-to": to },
     line,
     outcome !== "flight" && s("text", label, kindOf(body)),
   );

@@ -388,7 +388,7 @@ def _explanation(
     yield from hang("", _violation_heading(document, prop), width)
     for description in analysis.why:
         yield from hang("  ", plain(description), width)
-    if view.detail is Detail.DETAILS or not analysis.why:
+    if view.detail is Detail.DETAILS or not prop.explanation:
         yield from _evidence(document, width)
 
 

@@ -41,7 +41,7 @@ class Evaluations:
             arguments,
             orbit,
             lambda arguments: self._compute(rank, arguments),
-            self._renamed,
+            self.renamed,
             len(objects.generators),
         ):
             if expected != got:
@@ -92,7 +92,8 @@ class Evaluations:
             return tuple([None if each is None else observations[each] for each in part])
         return None if part is None else observations[part]
 
-    def _renamed(self, generator: int, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
+    def renamed(self, generator: int, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
+        """Return the image of a property's arguments under a generator."""
         images, sources = self._objects.observation_images[generator], self._sources[generator]
         return tuple(
             [

@@ -53,6 +53,7 @@ class OutcomeEncoder:
     def __init__(self, objects: Interner, evaluations: Evaluations) -> None:
         self.model, self._objects, self._evaluations = objects.model, objects, evaluations
         self.is_temporal = bool(self.model.temporal_properties)
+        self._subjects = {prop.subject for prop in self.model.message_properties}
         # Only the liveness check needs the next three attributes.
         self.fairness: dict[int, Fairness] = {}  # action -> its fairness
         self.progress = set[int]()  # actions that rule out a deadlock
@@ -101,7 +102,11 @@ class OutcomeEncoder:
             fills_own_inbox = is_bounded and any(
                 operation_slot(word) == slot for word in operations
             )
-            flags |= int(encoding.VISIBLE) if fills_own_inbox or pair[0] != pair[1] else 0
+            # Only a new message can violate a MESSAGE property, but the removal of one can violate
+            # a NETWORK property.
+            shows_messages = Subject.NETWORK in self._subjects or (self._subjects and sent)
+            is_visible = fills_own_inbox or shows_messages or pair[0] != pair[1]
+            flags |= int(encoding.VISIBLE) if is_visible else 0
             flags |= (
                 int(encoding.VIOLATION) if self._evaluations.violates(Subject.NODE, *pair) else 0
             )

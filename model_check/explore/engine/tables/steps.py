@@ -74,7 +74,7 @@ class Tables:
         self.delivery, self.capacity = objects.delivery, model.network.capacity or MAX_WORDS
         # A dead message cannot be eliminated if it blocks a FIFO queue or occupies capacity.
         self._keeps_dead_messages = self.delivery == maps.FIFO or model.network.capacity is not None
-        if reduced and not self._keeps_dead_messages:
+        if reduced and not self._keeps_dead_messages and not model.message_properties:
             consuming = self.delivery == maps.ONCE
             self.handlers.dead_messages = DeadMessages(self.outcomes, consuming=consuming)
         self._lists = np.zeros((4, INITIAL_LIST_SIZE), np.int64)

@@ -1,0 +1,159 @@
+"""Invariants and reachability properties over the messages in flight.
+
+A ``Subject.MESSAGE`` property is evaluated once per distinct message and observations of its two
+ends; NumPy finds these combinations for many states at a time. A ``Subject.NETWORK`` property needs
+a call to Python for each state.
+"""
+
+from collections.abc import Iterator
+from functools import lru_cache, partial
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from paxiom.model_check.explore.engine.kernel import maps
+from paxiom.model_check.explore.engine.tables.steps import Tables
+from paxiom.model_check.explore.symmetry import walk_orbit
+from paxiom.model_check.semantics.global_state import evaluate_property
+from paxiom.model_check.semantics.in_flight import message_arguments, observed_messages
+from paxiom.spec.property import DOWN, Kind, Subject
+
+BATCH = 1 << 13  # states; few enough that two observations and an envelope fit into 63 bits
+CACHE_SIZE = 1 << 17  # verdicts
+
+
+class Projection(NamedTuple):
+    """The part of a state that one evaluation reads, by the numbers of its objects."""
+
+    observations: tuple[int | None, ...]  # for each node; None if it is not read
+    envelopes: tuple[int, ...]
+
+
+class MessageChecker:
+    """Checks the properties that read messages, and records reachable ones in ``examples``."""
+
+    def __init__(self, tables: Tables, examples: dict[str, bool]) -> None:
+        self._tables, self._model, self._examples = tables, tables.model, examples
+        self._ranks = [*map(self._model.properties.index, self._model.message_properties)]
+        self._verdict = lru_cache(CACHE_SIZE)(self._evaluate_orbit)
+
+    def check_components(self, components: NDArray[np.int64]) -> Iterator[tuple[int, int]]:
+        """Like :meth:`check`, for states that are given as one component per node."""
+        c = self._tables.c
+        for first in range(0, len(components), BATCH):
+            batch = components[first : first + BATCH]
+            starts = c.inbox_at[c.inbox[batch]].astype(np.int64)
+            sizes = c.inbox_at[c.inbox[batch] + 1] - starts
+            shifts = np.repeat(starts.ravel() + sizes.ravel() - sizes.cumsum(), sizes.ravel())
+            envelopes = c.pool[shifts + np.arange(len(shifts))]
+            for rank, row in self.check(c.local[batch], sizes, envelopes):
+                yield rank, first + row
+
+    def check(
+        self, locals_: NDArray[np.uint32], sizes: NDArray[np.int64], envelopes: NDArray[np.uint32]
+    ) -> Iterator[tuple[int, int]]:
+        """Yield (property rank, row) for each violation among at most ``BATCH`` states.
+
+        ``locals_`` and ``sizes`` have a row for each state, which holds each node's local state and
+        the length of its inbox. ``envelopes`` is the concatenation of all these inboxes.
+        """
+        observed = self._tables.objects.observation_of[locals_]
+        for subject in (Subject.MESSAGE, Subject.NETWORK):
+            ranks = [rank for rank in self._ranks if self._is_due(rank, subject)]
+            if ranks:
+                check = self._each_message if subject is Subject.MESSAGE else self._each_state
+                yield from check(ranks, observed, sizes, envelopes)
+
+    def _is_due(self, rank: int, subject: Subject) -> bool:
+        prop = self._model.properties[rank]
+        return prop.subject is subject and not self._examples.get(prop.name)
+
+    def _each_state(
+        self,
+        ranks: list[int],
+        observed: NDArray[np.uint32],
+        sizes: NDArray[np.int64],
+        envelopes: NDArray[np.uint32],
+    ) -> Iterator[tuple[int, int]]:
+        limits = pairwise([0, *sizes.sum(axis=1).cumsum().tolist()])
+        for row, (nodes, (start, end)) in enumerate(zip(observed.tolist(), limits, strict=True)):
+            projection = Projection(tuple(nodes), self._sorted(envelopes[start:end].tolist()))
+            yield from ((rank, row) for rank in ranks if self._is_violated(rank, projection))
+
+    def _each_message(
+        self,
+        ranks: list[int],
+        observed: NDArray[np.uint32],
+        sizes: NDArray[np.int64],
+        envelopes: NDArray[np.uint32],
+    ) -> Iterator[tuple[int, int]]:
+        count = observed.shape[1]
+        rows, receivers = np.divmod(np.repeat(np.arange(observed.size), sizes.ravel()), count)
+        senders = self._tables.c.source[envelopes] if self._model.network.senders else receivers
+        distinct, renumbered = np.unique(observed.ravel(), return_inverse=True)
+        keys = np.ravel_multi_index(
+            (envelopes, renumbered[rows * count + senders], renumbered[rows * count + receivers]),
+            (len(self._tables.objects.envelopes) + 1, len(distinct), len(distinct)),
+        )
+        _, firsts, inverse = np.unique(keys, return_index=True, return_inverse=True)
+        columns = (each[firsts].tolist() for each in (envelopes, senders, receivers))
+        projections = []
+        for nodes, envelope, *ends in zip(observed[rows[firsts]].tolist(), *columns, strict=True):
+            read = [each if slot in ends else None for slot, each in enumerate(nodes)]
+            projections.append(Projection(tuple(read), (envelope,)))
+        for rank in ranks:
+            violated = np.array([self._is_violated(rank, each) for each in projections], np.bool_)
+            yield from ((rank, row) for row in np.unique(rows[violated[inverse]]).tolist())
+
+    def _is_violated(self, rank: int, projection: Projection) -> bool:
+        prop = self._model.properties[rank]
+        if prop.kind is Kind.ALWAYS:
+            return not self._verdict(rank, projection)
+        self._examples[prop.name] = self._examples[prop.name] or self._verdict(rank, projection)
+        return False
+
+    def _evaluate_orbit(self, rank: int, projection: Projection) -> bool:
+        """Evaluate a property; under symmetry, require the same result for every renaming."""
+        objects, orbit = self._tables.objects, dict[Projection, bool]()
+        for generator, preimage, expected, got in walk_orbit(
+            projection, orbit, partial(self._evaluate, rank), self._renamed, len(objects.generators)
+        ):
+            if expected != got:
+                assert objects.symmetry
+                messages = [objects.envelopes[each] for each in preimage.envelopes]
+                objects.symmetry.reject(
+                    f"the property {self._model.properties[rank].name!r} of {messages}",
+                    objects.generators[generator],
+                    expected=expected,
+                    got=got,
+                )
+        return orbit[projection]
+
+    def _evaluate(self, rank: int, projection: Projection) -> bool:
+        model, objects, prop = self._model, self._tables.objects, self._model.properties[rank]
+        nodes = [DOWN if at is None else objects.observations[at] for at in projection.observations]
+        messages = observed_messages(model, [objects.envelopes[at] for at in projection.envelopes])
+        results = [
+            evaluate_property(prop, *arguments)
+            for _, arguments in message_arguments(model, prop, nodes, messages)
+        ]
+        self._tables.evaluations.count += len(results)
+        return all(results) if prop.kind is Kind.ALWAYS else any(results)
+
+    def _renamed(self, generator: int, projection: Projection) -> Projection:
+        objects = self._tables.objects
+        (observations,) = self._tables.evaluations.renamed(generator, (projection.observations,))
+        envelopes = [objects.envelope_images.image(generator, at) for at in projection.envelopes]
+        return Projection(observations, self._sorted(envelopes))
+
+    def _sorted(self, envelopes: list[int]) -> tuple[int, ...]:
+        """Put envelopes in a canonical order, which keeps the order of each FIFO queue."""
+        objects = self._tables.objects
+
+        def channel(number: int) -> tuple[int, int]:
+            envelope = objects.envelopes[number]
+            return objects.slot_of[envelope.to], objects.slot_of[envelope.source]
+
+        return tuple(sorted(envelopes, key=channel if objects.delivery == maps.FIFO else None))

@@ -1,0 +1,53 @@
+"""The messages in flight, as ``Subject.MESSAGE`` and ``Subject.NETWORK`` properties see them.
+
+A message is in flight from the step that sends it until the step that delivers or loses it. On a
+duplicating network, delivery does not remove it. See docs/reference/in-flight.md.
+"""
+
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from typing import Any
+
+from paxiom.model_check.model.model import Delivery, Model
+from paxiom.model_check.semantics.environment import Envelope, in_order
+from paxiom.spec.property import Property, Subject
+
+
+def envelopes_of(model: Model, flight: Iterable[tuple[Any, Any]]) -> list[Envelope]:
+    """List each copy of each message in a state's ``flight``. FIFO queues keep their order."""
+    if model.network.delivery is Delivery.FIFO:
+        return [Envelope(*channel, message) for channel, queue in flight for message in queue]
+    return [envelope for envelope, multiplicity in flight for _ in range(multiplicity)]
+
+
+def observed_messages(model: Model, envelopes: Iterable[Envelope]) -> tuple[Envelope, ...]:
+    """Return the messages that properties see, sorted by receiver and then by sender.
+
+    Within a channel, they are in queue order if the network is FIFO, and otherwise in an order that
+    depends only on their values. Properties cannot see whether a message is optional.
+    """
+    if model.network.delivery is Delivery.DUPLICATING:
+        envelopes = {
+            each if type(each) is Envelope else Envelope(each.source, each.to, each.message)
+            for each in envelopes
+        }
+    if model.network.delivery is not Delivery.FIFO:
+        envelopes = in_order(model, envelopes)
+    position = {None: 0} | {node: index for index, node in enumerate(model.nodes)}
+    return tuple(sorted(envelopes, key=lambda each: (position[each.to], position[each.source])))
+
+
+def message_arguments(
+    model: Model, prop: Property, nodes: Sequence[Hashable], messages: tuple[Envelope, ...]
+) -> Iterator[tuple[tuple[Envelope, ...], tuple[Hashable, ...]]]:
+    """Yield each tuple of arguments of ``prop``, preceded by the messages that it covers.
+
+    ``nodes`` holds the observation of each node, and ``messages`` is a result of
+    :func:`observed_messages`.
+    """
+    if prop.subject is Subject.NETWORK:
+        yield from ((messages, each) for each in prop.subject.arguments(tuple(nodes), messages))
+        return
+    observed = {None: None} | dict(zip(model.nodes, nodes, strict=True))
+    for envelope in dict.fromkeys(messages):
+        ends = observed[envelope.source], observed[envelope.to]
+        yield from (((envelope,), each) for each in prop.subject.arguments(ends, envelope.message))
