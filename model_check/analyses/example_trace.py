@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from paxiom.model_check.analyses.nearest import nearest
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import (
-    initial_state,
+    initial_states,
     reconnected,
     satisfied,
     state_at_gst,
@@ -32,7 +32,8 @@ def example_trace(model: Model) -> ExampleTrace:
 
     Properties that apply after GST come last.
     """
-    prefix = _extend_to_examples(replace(model, after_gst=None), Trace(initial_state(model), ()))
+    first = Trace(next(initial_states(model)), ())
+    prefix = _extend_to_examples(replace(model, after_gst=None), first, is_start_open=True)
     if not model.after_gst:
         return prefix
     end = prefix.trace.end
@@ -42,13 +43,18 @@ def example_trace(model: Model) -> ExampleTrace:
     return ExampleTrace(trace, prefix.missed | suffix.missed)
 
 
-def _extend_to_examples(model: Model, trace: Trace) -> ExampleTrace:
+def _extend_to_examples(model: Model, trace: Trace, *, is_start_open: bool = False) -> ExampleTrace:
+    """Extend ``trace``. If ``is_start_open``, the first example may choose the initial state."""
     missed = dict[str, str | None]()
     for prop in model.properties:
-        if prop.kind is Kind.REACHABLE and not satisfied(model, trace.end, prop):
-            result = nearest(model, prop, trace.end)
-            if result.violation and result.violation.name == prop.name:
-                trace = replace(trace, steps=(*trace.steps, *result.violation.trace.steps))
-            else:
+        if prop.kind is not Kind.REACHABLE:
+            continue
+        if not satisfied(model, trace.end, prop):
+            result = nearest(model, prop, None if is_start_open else trace.end)
+            if not (result.violation and result.violation.name == prop.name):
                 missed[prop.name] = result.stopped
+                continue
+            found = result.violation.trace
+            trace = found if is_start_open else replace(trace, steps=(*trace.steps, *found.steps))
+        is_start_open = False
     return ExampleTrace(trace, missed)

@@ -9,7 +9,7 @@ the outcome is recorded: the property holds, the search was incomplete, or the m
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
-from paxiom.model_check.explore.rerun import rerun, steps_of
+from paxiom.model_check.explore.rerun import rerun, start_of, steps_of
 from paxiom.model_check.explore.result import Result, Verdict, Violation
 from paxiom.model_check.model.model import FAULTS, Model, UserError
 from paxiom.model_check.model.options import Option
@@ -126,7 +126,9 @@ class Shrinker:
             model = self._model(values)
         except (UserError, ValueError) as error:
             return Attempt(value, None, str(error))
-        violation = rerun(model, steps_of(self.violation.trace), self.violation.name).violation
+        trace = self.violation.trace
+        start = start_of(self._model(self.values), trace)
+        violation = rerun(model, steps_of(trace), self.violation.name, start=start).violation
         if violation and violation.name == self.violation.name:
             self.violation = violation
             return Attempt(value, Verdict.VIOLATED)

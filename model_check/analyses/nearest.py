@@ -5,21 +5,27 @@ from dataclasses import replace
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import GlobalState, initial_state
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    has_several_starts,
+    initial_states,
+)
 from paxiom.model_check.targets.search import SearchOptions
 from paxiom.spec.property import Kind, Property
 
 MAX_SECONDS = 30.0
 
 
-def nearest(model: Model, prop: Property | None, start: GlobalState) -> Result:
+def nearest(model: Model, prop: Property | None, start: GlobalState | None) -> Result:
     """Search from ``start``, and report the nearest matching state as a violation.
 
-    If ``prop`` is None, search for an exception in a handler. The engine is used if ``start`` is
-    the initial state before GST, and the slower reference explorer otherwise.
+    If ``prop`` is None, search for an exception in a handler. If ``start`` is None, search from
+    all initial states. Only then, and before GST, can the engine replace the reference explorer.
     """
     model = replace(model, properties=(_violated_when_found(prop),) if prop else ())
-    if start == initial_state(model) and model.synchrony is None:
+    if not has_several_starts(model) and start == next(initial_states(model)):
+        start = None
+    if start is None and model.synchrony is None:
         return SearchOptions(max_seconds=MAX_SECONDS).explore(model, lambda _: None)
     return reference.explore(model, start=start, max_seconds=MAX_SECONDS)
 

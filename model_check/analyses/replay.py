@@ -63,9 +63,21 @@ def rerun_recorded(model: Model, recorded: TraceDocument, *, exactly: bool = Tru
     if name not in {RAISED, *(prop.name for prop in model.all_properties)}:
         raise TraceMismatchError(f"{model.name} has no property {name!r}")
     steps = [
-        ScheduledStep(each.node, each.event, each.fault, each.effects) for each in recorded.steps
+        ScheduledStep(
+            each.node,
+            each.event,
+            each.fault,
+            each.effects,
+            each.alternative,
+            each.after and each.after.state,
+        )
+        for each in recorded.steps
     ]
-    result = rerun(model, steps, name, exactly=exactly, gst=recorded.gst)
+    start = [
+        ScheduledStep(each.node, None, alternative=each.alternative, state=each.state)
+        for each in recorded.initial.nodes
+    ]
+    result = rerun(model, steps, name, exactly=exactly, gst=recorded.gst, start=start)
     prop = next((prop for prop in model.all_properties if prop.name == name), None)
     if prop is None or not prop.kind.is_temporal or result.violation or result.mismatch:
         return result

@@ -28,7 +28,7 @@ from paxiom.model_check.semantics.hidden_state import (
     reject_empty_observations,
     requiring_purity,
 )
-from paxiom.model_check.semantics.purity import Invocation, differ
+from paxiom.model_check.semantics.purity import Invocation, differ, offered
 from paxiom.model_check.semantics.user_code import is_user_defined
 from paxiom.spec.property import Kind, Subject
 
@@ -114,13 +114,13 @@ class _Coverage:
             return
         state, inputs = call.arguments[0], call.arguments[1:]
         event = name, short(to_json(inputs[0])) if name == "request" else kind_name(inputs[-1])
-        if isinstance(result, Step):
-            self.latest.append(result.state)
-            if not self.events.get(event):
-                changes = result.effects or differ(result.state, state)
-                self.events[event] = bool(changes or self._is_watched(name, inputs))
-        else:
-            self.events.setdefault(event, False)
+        self.events.setdefault(event, False)
+        for step in offered(result):
+            if isinstance(step, Step):
+                self.latest.append(step.state)
+                if not self.events[event]:
+                    changes = step.effects or differ(step.state, state)
+                    self.events[event] = bool(changes or self._is_watched(name, inputs))
 
     def _is_watched(self, name: str, inputs: tuple[Any, ...]) -> bool:
         """Whether the monitor reacts to a message, even if the node ignores it."""

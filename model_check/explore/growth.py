@@ -5,7 +5,7 @@ from collections.abc import Hashable, Iterable, Iterator
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.model import Delivery, Model
-from paxiom.model_check.semantics.global_state import initial_state
+from paxiom.model_check.semantics.environment import boots
 
 GROWTH_THRESHOLD = 3  # smaller increases are not reported
 
@@ -31,7 +31,7 @@ def growth_warnings(
                 f"up to {result.max_multiplicity} copies of one message in flight: bound them with "
                 "Network(capacity=...), or use a duplicating network, which stores a message once"
             )
-    initial_sizes = _max_sizes(local.state for local in initial_state(model).locals)
+    initial_sizes = _max_sizes(local.state for node in model.nodes for local in boots(model, node))
     growth = {
         path: size - initial_sizes.get(path, 0) for path, size in _max_sizes(latest_states).items()
     }

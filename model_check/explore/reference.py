@@ -8,7 +8,7 @@ from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.gst import search_after_gst
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import GlobalState, initial_state, state_at_gst
+from paxiom.model_check.semantics.global_state import GlobalState, initial_states, state_at_gst
 
 
 @with_coverage
@@ -23,9 +23,9 @@ def explore(
 ) -> Result:
     """Visit every reachable state of ``model`` level by level, until a level has a violation.
 
-    ``start`` defaults to the initial state.
+    The search begins in ``start``, or by default in all initial states.
     """
-    search = BreadthFirstSearch(model, [start or initial_state(model)])
+    search = BreadthFirstSearch(model, [start] if start else initial_states(model))
     search.visit_all(max_states, max_seconds, max_memory)
     result = search.result(deadlock=deadlock)
     if not model.after_gst or result.violation or result.stopped:

@@ -2,7 +2,8 @@
 
 A step is identified by its node and event. If a fault interrupted the step, the identity also
 includes the fault and the effects executed before the fault. The current handlers determine each
-step's outcome.
+step's outcome. If a handler offers several steps, the replay takes the one that has the recorded
+result or, failing that, the recorded number. It chooses each node's initial state in the same way.
 """
 
 from collections.abc import Sequence
@@ -15,11 +16,13 @@ from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.json_values import Json, message_class, to_json
 from paxiom.model_check.model.model import BYZANTINE, Model, UserError
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.semantics.environment import Fail, outcomes
+from paxiom.model_check.semantics.environment import Alternative, Fail, Outcome, all_boots, outcomes
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    initial_state,
+    boot_combinations,
+    booted,
+    boots_of,
     network_events,
     reconnected,
     state_at_gst,
@@ -41,6 +44,8 @@ class ScheduledStep(NamedTuple):
     event: Json
     fault: str | None = None
     effects: Sequence[Json] = ()
+    alternative: Alternative | None = None
+    state: Json = None  # the node's next state, which is compared only among alternatives
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,8 +79,20 @@ def steps_of(trace: Trace) -> list[ScheduledStep]:
             _json(step.event),
             step.outcome.fault.phrase if step.outcome.fault else None,
             [] if step.outcome.fault == BYZANTINE else to_json(step.outcome.executed_effects),
+            step.outcome.alternative,
+            step.outcome.alternative and to_json(step.outcome.local.state),
         )
         for step in trace.steps
+    ]
+
+
+def start_of(model: Model, trace: Trace) -> list[ScheduledStep]:
+    """Return the steps of ``start`` that give the initial state of ``trace``, one per node."""
+    return [
+        ScheduledStep(
+            str(node), None, alternative=boot.alternative, state=to_json(boot.local.state)
+        )
+        for node, boot in zip(model.nodes, boots_of(model, trace.initial) or (), strict=False)
     ]
 
 
@@ -86,6 +103,7 @@ def rerun(
     *,
     exactly: bool = False,
     gst: int | None = None,
+    start: Sequence[ScheduledStep] = (),
 ) -> Rerun:
     """Replay ``schedule`` until the property ``name`` is violated or a handler raises.
 
@@ -93,9 +111,10 @@ def rerun(
     scheduled delivery matches any message with the same kind, sender and receiver. With
     ``exactly``, the replay stops at the first disabled step instead, unless that step delivers a
     message that the node now ignores. GST occurs after step number ``gst`` of the schedule.
+    ``start`` selects the initial state; see :func:`start_of`.
     """
     state: GlobalState | None
-    state = initial = initial_state(model)
+    state = initial = _same_start(model, start)
     post_gst_state: GlobalState | None = None  # ``state``, as a state of the model after GST
     after_gst = model.after_gst and unbounded(model.after_gst, len(schedule))
     steps: list[Transition] = []
@@ -166,10 +185,12 @@ def shrink_violation(model: Model, violation: Violation) -> Violation:
     local minimum; a shorter counterexample may exist.
     """
     best, chunk = violation, max(1, len(violation.trace) // 2)
+    boots = start_of(model, violation.trace)
     while True:
         start, before, steps = 0, best, steps_of(best.trace)
         while start < len(best.trace):
-            candidate = rerun(model, [*steps[:start], *steps[start + chunk :]], best.name).violation
+            fewer = [*steps[:start], *steps[start + chunk :]]
+            candidate = rerun(model, fewer, best.name, start=boots).violation
             if candidate and candidate.name == best.name and len(candidate.trace) < len(best.trace):
                 best, steps = candidate, steps_of(candidate.trace)
             else:
@@ -186,13 +207,36 @@ def shrink_violation(model: Model, violation: Violation) -> Violation:
 _json = lru_cache(2**16)(to_json)  # cached, because the same events are compared at every step
 
 
+def _same_start(model: Model, start: Sequence[ScheduledStep]) -> GlobalState:
+    """Return the initial state that best matches ``start``."""
+    boots = dict(zip(model.nodes, next(boot_combinations(model)), strict=True))
+    for scheduled in start:
+        if (node := NodeId(scheduled.node)) in boots and boots[node].alternative:
+            candidates = all_boots(model, node)
+            numbered = (each for each in candidates if each.alternative == scheduled.alternative)
+            ranked = [*numbered, *candidates]
+            same = (each for each in ranked if to_json(each.local.state) == scheduled.state)
+            boots[node] = next(same, ranked[0])
+    return booted(model, [*boots.values()])
+
+
+def _distance(outcome: Outcome, scheduled: ScheduledStep) -> tuple[bool, bool, bool]:
+    """Return whether an outcome differs from a scheduled one in result, alternative and effects."""
+    effects_differ = to_json(outcome.executed_effects) != list(scheduled.effects)
+    is_choice = bool(outcome.alternative or scheduled.alternative)
+    result_differs = effects_differ or (
+        is_choice and to_json(outcome.local.state) != scheduled.state
+    )
+    return result_differs, outcome.alternative != scheduled.alternative, effects_differ
+
+
 def _same_step(
     model: Model, state: GlobalState, scheduled: ScheduledStep, *, exactly: bool
 ) -> Transition | None:
-    """Return the enabled step that best matches ``scheduled``: by event first, then by effects.
+    """Return the enabled step that best matches ``scheduled``: by event first, then by result.
 
     With ``exactly``, the event must equal the scheduled one, and a fault that interrupts the step
-    must occur after the same effects.
+    must occur after the same effects. An alternative must have the same result or the same number.
     """
     if scheduled.node not in model.nodes:
         return None
@@ -205,13 +249,17 @@ def _same_step(
         if step.pruned_by or interruption != (scheduled.fault, len(scheduled.effects)):
             continue
         if _match_key(event) == _match_key(scheduled.event):
-            effects_differ = to_json(outcome.executed_effects) != list(scheduled.effects)
-            candidates.append((event != scheduled.event, effects_differ, step))
+            candidates.append(((event != scheduled.event, *_distance(outcome, scheduled)), step))
     if not candidates:
         return None
-    event_differs, effects_differ, step = min(candidates, key=lambda each: each[:2])
+    distance, step = min(candidates, key=lambda each: each[0])
+    event_differs, result_differs, alternative_differs, effects_differ = distance
     interrupted = scheduled.fault is not None and not isinstance(step.event, Fail)
-    is_exact = not event_differs and not (effects_differ and interrupted)
+    is_exact = not (
+        event_differs
+        or (effects_differ and interrupted)
+        or (result_differs and alternative_differs)
+    )
     return step if is_exact or not exactly else None
 
 

@@ -26,7 +26,7 @@ from paxiom.model_check.semantics.global_state import (
     events_at,
     observation,
 )
-from paxiom.model_check.semantics.purity import describe_error
+from paxiom.model_check.semantics.purity import collect, describe_error, offered
 from paxiom.model_check.semantics.rounds import with_rounds
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 
@@ -254,15 +254,15 @@ class Probes:
         )
 
 
-def _result(handler: Callable[..., Step[Any] | None], *arguments: Hashable) -> Hashable:
-    """Call a handler; return the new state and the multiset of effects.
+def _result(handler: Callable[..., object], *arguments: Hashable) -> Hashable:
+    """Call a handler; return the new state and the multiset of effects of each step it offers.
 
     Effects other than ``Send`` and ``Persist`` are represented only by their type.
     """
-    step = handler(*arguments)
-    if step is None:
-        return None
-    effects = (
-        each if isinstance(each, Send | Persist) else type(each).__name__ for each in step.effects
-    )
-    return step.state, frozenset(Counter(effects).items())
+
+    def effects(step: Step[Any]) -> Hashable:
+        kept = (e if isinstance(e, Send | Persist) else type(e).__name__ for e in step.effects)
+        return frozenset(Counter(kept).items())
+
+    steps = offered(collect(str, handler(*arguments)))
+    return frozenset((step.state, effects(step)) for step in steps)

@@ -41,7 +41,13 @@ from paxiom.model_check.semantics.environment import (
     outcomes,
     violated_bound,
 )
-from paxiom.model_check.semantics.global_state import GlobalState, add_messages, initial_state
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    add_messages,
+    boots_of,
+    has_several_starts,
+    initial_states,
+)
 
 MAX_LABELS = 16  # the engine packs a renaming into 64 bits, four for each label
 
@@ -82,13 +88,19 @@ class Symmetry:
 
     @classmethod
     def of(cls, model: Model) -> "Symmetry":
-        """Build the group of ``model``; raise ModelError if the initial state is not symmetric."""
+        """Build the group of ``model``; raise ModelError if it visibly starts asymmetrically.
+
+        Only the first initial state is checked here. The search checks each one that it visits.
+        """
         for problem in _problems(model):
             raise ModelError(f"model {model.name!r}: {problem}")
         sets = tuple(each for each in model.symmetry if len(each) > 1)
         generators = tuple(Renaming(model.name, moves) for moves in _generators(sets))
         symmetry = cls(model, sets, generators)
-        symmetry.check_initial_state()
+        symmetry.check_initial_state(next(initial_states(model)))
+        commands = model.requests.commands if model.requests else ()
+        for rename in generators:
+            symmetry.require("the clients' commands", rename, commands, map(rename, commands))
         return symmetry
 
     @property
@@ -117,19 +129,24 @@ class Symmetry:
             missing, surplus = expected_counts - actual_counts, actual_counts - expected_counts
             self.reject(what, rename, expected=[*missing.elements()], got=[*surplus.elements()])
 
-    def check_initial_state(self) -> None:
-        """Reject the model if a renaming changes its initial state, budgets or client commands.
+    def check_initial_state(self, state: GlobalState) -> None:
+        """Reject the model unless every renaming of an initial state is an initial state.
 
         It suffices to check the generators.
         """
-        model, state = self.model, initial_state(self.model)
-        commands = model.requests.commands if model.requests else ()
+        model = self.model
         for rename in self.generators:
             renamed = rename_state(model, rename, state)
+            if boots_of(model, renamed) is not None:
+                continue
+            if has_several_starts(model) and renamed.budgets == state.budgets:
+                raise ModelError(
+                    f"model {model.name!r}: {rename} turns an initial state into a state that is "
+                    f"not initial. {REMEDY}\n  initial: {state!r}\n  renamed: {renamed!r}"
+                )
+            parts = {"locals": "local states", "flight": "in-flight messages", "history": "history"}
             for part, name in (
-                ("locals", "local states"),
-                ("flight", "in-flight messages"),
-                ("history", "history"),
+                *(() if has_several_starts(model) else parts.items()),
                 ("budgets", "budgets"),
             ):
                 expected, got = getattr(state, part), getattr(renamed, part)
@@ -137,7 +154,6 @@ class Symmetry:
                     self.reject(
                         f"the {name} of the initial state", rename, expected=expected, got=got
                     )
-            self.require("the clients' commands", rename, commands, map(rename, commands))
 
     def check_local_events(self, rename: Renaming, node: NodeId, local: LocalState) -> None:
         """Reject a model whose timers or events at ``node`` are not symmetric."""

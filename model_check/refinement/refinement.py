@@ -20,7 +20,7 @@ relation must become non-empty, and every output to clients or to the applicatio
 
 from collections.abc import Container, Hashable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from itertools import chain, combinations
+from itertools import chain, combinations, product
 from textwrap import shorten
 
 from paxiom.model_check.model.model import Model, ModelError, Monitor
@@ -32,7 +32,8 @@ from paxiom.model_check.refinement.facts import (
     StrictMonitor,
     covered,
 )
-from paxiom.model_check.semantics.global_state import initial_state
+from paxiom.model_check.semantics.environment import all_boots
+from paxiom.model_check.semantics.global_state import booted
 from paxiom.spec.logic.formulas import (
     Formula,
     LogicError,
@@ -401,14 +402,19 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
         _refines=refinement.scope,
         _unrefined=model._unrefined or (model.monitor, model.properties),
     )
-    initial_facts = initial_state(refined_model).history
-    assert isinstance(initial_facts, frozenset)
-    if refinement.is_initial(initial_facts):
-        return refined_model
-    raise ModelError(
-        f"model {model.name!r}: its initial state is not an initial state of the spec: "
-        f"{set(initial_facts)}"
-    )
+    boots = (all_boots(refined_model, node) for node in model.nodes)
+    # Only the monitor's events matter here, so keep one boot for each sequence of them.
+    for starts in product(
+        *({boot.monitor_events: boot for boot in each}.values() for each in boots)
+    ):
+        initial_facts = booted(refined_model, starts).history
+        assert isinstance(initial_facts, frozenset)
+        if not refinement.is_initial(initial_facts):
+            raise ModelError(
+                f"model {model.name!r}: its initial state is not an initial state of the spec: "
+                f"{set(initial_facts)}"
+            )
+    return refined_model
 
 
 def element_name(element: Hashable) -> str:

@@ -37,7 +37,7 @@ from paxiom.model_check.semantics.user_code import (
 )
 from paxiom.model_check.semantics.values import field_names
 
-RANDOM = "draws random numbers", "Offer each choice as a timer: the checker tries them all"
+RANDOM = "draws random numbers", "Yield one Step for each choice: the checker tries them all"
 CLOCK = "reads a clock", "Model a timeout as a timer, or count ticks with tick() and skew="
 STATE = (
     "keeps state outside the nodes",

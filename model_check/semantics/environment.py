@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from functools import partial, update_wrapper
 from itertools import chain, groupby, product, zip_longest
-from typing import Any, TypeVar, TypeVarTuple
+from typing import Any, NamedTuple, TypeVar, TypeVarTuple
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Persist, Restore, Send, Step
@@ -41,13 +41,16 @@ from paxiom.model_check.semantics.budgets import (
 )
 from paxiom.model_check.semantics.dependencies import runs_user_code
 from paxiom.model_check.semantics.purity import (
+    Choice,
     Invocation,
     call_pure,
     call_user_code,
     checked_step,
+    collect,
     describe_error,
     evaluate,
     intern,
+    offered,
 )
 from paxiom.model_check.semantics.values import HashedOnce, difference
 
@@ -180,6 +183,13 @@ Concurrent = frozenset[tuple[Emitted, ...]]
 MonitorEvents = tuple[MonitorEvent | Concurrent, ...]
 
 
+class Alternative(NamedTuple):
+    """One of the steps that a handler offers. They are sorted by value and numbered from 1."""
+
+    number: int
+    of: int
+
+
 @dataclass(frozen=True, slots=True)
 class Outcome:
     """One possible outcome of an event at a node."""
@@ -193,6 +203,8 @@ class Outcome:
     fault: Fault | None = None  # the fault that occurred after those effects
     # The exception that the handler raised, in which case no state follows.
     error: str | None = None
+    alternative: Alternative | None = None  # None unless the handler offers several steps
+    may_stutter: bool = False  # whether one of several alternatives changes nothing
 
 
 def kind_name(value: object) -> str:
@@ -294,7 +306,7 @@ class HandlerCall:
     """A handler call, with its action name, the event that causes it and its budget operations."""
 
     action: str
-    handler: Callable[..., Step[Any] | None]
+    handler: Callable[..., object]
     arguments: tuple[Any, ...]
     cause: MonitorEvent | None = None
     budget_ops: tuple[BudgetOp, ...] = ()
@@ -416,8 +428,9 @@ def responds_with(
     The handler is called only once, so its purity is not checked.
     """
     try:
-        actual = model.protocol.receive(local.state, envelope.source, envelope.message)
-        if actual is None or step is None:
+        actual: object = model.protocol.receive(local.state, envelope.source, envelope.message)
+        actual = actual if isinstance(actual, Step | None) else collect(str, actual)
+        if not isinstance(actual, Step) or step is None:
             return actual is step
         if difference(step.state, actual.state):
             return False
@@ -430,20 +443,39 @@ def responds_with(
         return False
 
 
-def boot_node(model: Model, node: NodeId) -> Outcome:
-    """Start ``node`` for the first time; raise ModelError if that fails."""
-    down = LocalState(Status.DOWN, None)
-    start = next(_run(model, node, down, HandlerCall("start", model.protocol.start, (node,))))
-    if start.error:
-        raise ModelError(f"start({node}) raised {start.error}")
-    if bound := violated_bound(model, start.local):
-        raise ModelError(f"start({node}) is outside the bound {bound!r}: {start.local.state!r}")
-    if model.faults.byzantine and start.monitor_events:
+def boots(model: Model, node: NodeId) -> dict[LocalState, list[Outcome]]:
+    """Return the ways in which ``node`` can first start, grouped by the resulting local state.
+
+    Raises ModelError if ``start`` fails.
+    """
+    cache: dict[NodeId, dict[LocalState, list[Outcome]]] = model._cache["boot"]
+    if node in cache:
+        return cache[node]
+    found = dict[LocalState, list[Outcome]]()
+    call = HandlerCall("start", model.protocol.start, (node,), may_ignore=True)
+    for start in _run(model, node, LocalState(Status.DOWN, None), call):
+        if start.error:
+            raise ModelError(f"start({node}) raised {start.error}")
+        if bound := violated_bound(model, start.local):
+            raise ModelError(f"start({node}) is outside the bound {bound!r}: {start.local.state!r}")
+        if model.faults.byzantine and start.monitor_events:
+            raise ModelError(
+                f"the monitor records {start.monitor_events[0]!r} before it is known whether "
+                f"{node} is Byzantine: move the effect from start() to a later step, such as a "
+                "timer"
+            )
+        found.setdefault(start.local, []).append(start)
+    if not found:
         raise ModelError(
-            f"the monitor records {start.monitor_events[0]!r} before it is known whether {node} is "
-            "Byzantine: move the effect from start() to a later step, such as a timer"
+            f"start({node}) gives no initial state: return a Step, or yield at least one"
         )
-    return start
+    return cache.setdefault(node, found)
+
+
+@memoized
+def all_boots(model: Model, node: NodeId) -> Iterator[Outcome]:
+    """Yield each way in which ``node`` can first start."""
+    return chain.from_iterable(boots(model, node).values())
 
 
 def violated_bound(model: Model, local: LocalState) -> str | None:
@@ -468,7 +500,7 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
 def _run(
     model: Model, node: NodeId, local: LocalState, call: HandlerCall, *, once: bool = False
 ) -> Iterator[Outcome]:
-    """Call a handler; yield its complete step, then each way that a fault can interrupt it."""
+    """Call a handler, and yield the outcomes of each step that it offers."""
 
     def describe_call() -> str:
         return f"{call.action} at {node} in state {local.state!r}"
@@ -481,11 +513,17 @@ def _run(
     def unordered(result: object) -> object:
         nonlocal ordered
         ordered = False
-        return _without_send_order(model, node, result)
+        steps = [_without_send_order(model, node, each) for each in offered(result)]
+        return frozenset(steps) if isinstance(result, Choice) else steps
 
     try:
         result = call_pure(
-            describe_call, call.handler, *call.arguments, unordered=unordered, once=once
+            describe_call,
+            call.handler,
+            *call.arguments,
+            convert=partial(collect, describe_call),
+            unordered=unordered,
+            once=once,
         )
     except (ModelError, KeyboardInterrupt):
         raise
@@ -494,12 +532,40 @@ def _run(
         return
     if result is None and call.may_ignore:
         return
-    step = checked_step(model, describe_call, result)
-    if model.faults.byzantine:
-        _require_sent_to_all(model, node, describe_call, step.effects)
-    sends = (Emitted(node, each) for each in step.effects if isinstance(each, Send))
-    ordered = ordered and any(is_watched(model, each) for each in sends)
-    effects = step.effects if ordered else sort_concurrent(model.nodes, step.effects)
+    steps = dict[Step[Any], bool]()  # for each step, whether its messages keep their order
+    for each in offered(result) or (None,):
+        step = checked_step(model, describe_call, each)
+        if model.faults.byzantine:
+            _require_sent_to_all(model, node, describe_call, step.effects)
+        sends = (Emitted(node, each) for each in step.effects if isinstance(each, Send))
+        keeps_order = ordered and any(is_watched(model, each) for each in sends)
+        effects = step.effects if keeps_order else sort_concurrent(model.nodes, step.effects)
+        step = Step(step.state, effects)
+        if not isinstance(result, Choice):
+            yield from _take(model, node, local, call, step, ordered=keeps_order)
+            return
+        steps[step] = keeps_order
+    is_choice = len(steps) > 1
+    # A delivery or a tick changes the global state, even if the node's own state stays the same.
+    is_idle = not (isinstance(call.cause, Received) or ClockTick(node) in call.budget_ops)
+    may_stutter = is_choice and is_idle and local.status is Status.UP and Step(local.state) in steps
+    for number, step in enumerate(in_order(model, steps), start=1):
+        alternative = Alternative(number, len(steps)) if is_choice else None
+        for outcome in _take(model, node, local, call, step, ordered=steps[step]):
+            yield replace(outcome, alternative=alternative, may_stutter=may_stutter)
+
+
+def _take(
+    model: Model,
+    node: NodeId,
+    local: LocalState,
+    call: HandlerCall,
+    step: Step[Any],
+    *,
+    ordered: bool,
+) -> Iterator[Outcome]:
+    """Yield the outcome of a complete step, then each way that a fault can interrupt it."""
+    effects = step.effects
     disk, sent, watched = _execute(model, node, local, effects, call.cause, ordered=ordered)
     applied = (each.index for each in reversed(effects) if isinstance(each, Apply | Restore))
     up = LocalState(Status.UP, step.state, disk, next(applied, local.applied))
@@ -589,10 +655,12 @@ def _without_send_order(model: Model, node: NodeId, step: object) -> object:
 
     def visible(channel: list[Effect]) -> object:
         kept = [each for each in channel if order_matters or is_watched(model, Emitted(node, each))]
-        return Counter(channel), kept
+        return frozenset(Counter(channel).items()), tuple(kept)
 
     batches = map(_channels, _batches(step.effects))
-    return step.state, [{to: visible(each) for to, each in batch.items()} for batch in batches]
+    return step.state, tuple(
+        frozenset((to, visible(each)) for to, each in batch.items()) for batch in batches
+    )
 
 
 def _execute(
@@ -658,15 +726,8 @@ def _state_after_fault(fault: Fault, disk: Hashable) -> LocalState:
 
 
 def is_in_initial_state(model: Model, node: NodeId, local: LocalState) -> bool:
-    """Whether a node is in the state after its first boot."""
-    return _first_boot(model, node).local == local
-
-
-def _first_boot(model: Model, node: NodeId) -> Outcome:
-    cache: dict[NodeId, Outcome] = model._cache["boot"]
-    if node not in cache:
-        cache[node] = boot_node(model, node)
-    return cache[node]
+    """Whether a node is in a state that its first boot can give."""
+    return local in boots(model, node)
 
 
 def _split_by_sender(model: Model, event: Event, outcome: Outcome) -> list[Outcome]:
@@ -677,7 +738,7 @@ def _split_by_sender(model: Model, event: Event, outcome: Outcome) -> list[Outco
     """
     if isinstance(event, Deliver) and model.faults.byzantine and model.tracks_optional:
         source = event.envelope.source
-        if event.envelope in _first_boot(model, source).sent:
+        if any(event.envelope in boot.sent for boot in all_boots(model, source)):
             guards = (SenderGuard(source, byzantine) for byzantine in (False, True))
             return [replace(outcome, budget_ops=(*outcome.budget_ops, guard)) for guard in guards]
     return [outcome]

@@ -4,9 +4,10 @@ This is the reference semantics: the engine must agree with it, and every trace 
 """
 
 from collections import Counter
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
+from itertools import product
 from typing import Any, cast
 
 from paxiom.impl.names import NodeId
@@ -32,7 +33,8 @@ from paxiom.model_check.semantics.environment import (
     MonitorEvents,
     OptionalEnvelope,
     Outcome,
-    boot_node,
+    all_boots,
+    boots,
     cached_outcomes,
     canonical,
     interleaved,
@@ -89,19 +91,56 @@ class Transition:
     pruned_by: str | None = None
 
 
-def initial_state(model: Model) -> GlobalState:
-    """Return the initial state: start all nodes and execute their first effects."""
+def initial_states(model: Model) -> Iterator[GlobalState]:
+    """Yield the initial states, lazily and in a deterministic order.
+
+    There is one for each combination of the steps that ``start`` offers to the nodes. Different
+    combinations may give equal states.
+    """
+    return (booted(model, each) for each in boot_combinations(model))
+
+
+def boot_combinations(model: Model) -> Iterator[tuple[Outcome, ...]]:
+    """Yield each way to start all nodes, as one outcome of ``start`` per node."""
     for command in model.requests.commands if model.requests else ():
         intern(model._cache["command"], lambda: "the command", command)
-    boots = [boot_node(model, node) for node in model.nodes]
+    return product(*(all_boots(model, node) for node in model.nodes))
+
+
+def booted(model: Model, starts: Sequence[Outcome]) -> GlobalState:
+    """Return the initial state in which each node has executed its outcome of ``start``."""
     flight: Flight = frozenset()
-    history = initial_history(model)
-    for boot in boots:
-        flight = add_messages(model, flight, boot.sent)
+    history, budgets = _before_boot(model)
+    for boot in starts:
+        flight = add_messages(model, flight, boot.sent) if boot.sent else flight
         history = extend_history(model, history, boot.monitor_events)
     if exceeds_capacity(model, flight):
         raise ModelError(f"the initial state exceeds the bound {model.network.bound!r}")
-    return GlobalState(tuple(boot.local for boot in boots), flight, history, initial_budgets(model))
+    return GlobalState(tuple(boot.local for boot in starts), flight, history, budgets)
+
+
+@memoized
+def _before_boot(model: Model) -> tuple[Any, Any]:
+    return initial_history(model), initial_budgets(model)
+
+
+def boots_of(model: Model, state: GlobalState) -> tuple[Outcome, ...] | None:
+    """Return outcomes of ``start`` that give ``state``, or None if it is not an initial state."""
+
+    def may_have_sent(boot: Outcome) -> bool:
+        has_senders = boot.sent and model.network.senders
+        return not has_senders or add_messages(model, frozenset(), boot.sent) <= state.flight
+
+    candidates = (
+        filter(may_have_sent, boots(model, node).get(local, ()))
+        for node, local in zip(model.nodes, state.locals, strict=True)
+    )
+    return next((each for each in product(*candidates) if booted(model, each) == state), None)
+
+
+def has_several_starts(model: Model) -> bool:
+    """Whether ``start`` offers several steps to some node."""
+    return any(len(all_boots(model, node)) > 1 for node in model.nodes)
 
 
 def successors(model: Model, state: GlobalState) -> Iterator[Transition]:

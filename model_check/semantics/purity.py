@@ -1,10 +1,11 @@
 """Run-time checks of a model's contract: pure handlers, immutable values and well-formed steps."""
 
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Generator, Hashable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from enum import Enum
+from itertools import islice
 from typing import Any, NamedTuple, NoReturn, TypeVar
 
 from paxiom.impl.protocol import Effect, Send, Step
@@ -22,6 +23,7 @@ from paxiom.model_check.semantics.values import difference
 from paxiom.spec.property import truth
 
 MAX_LOGGED = 100_000  # the most calls to the user's code that are repeated after a search
+MAX_ALTERNATIVES = 1_000_000  # a handler that yields more is taken to be an endless generator
 
 Result = TypeVar("Result")
 Value = TypeVar("Value", bound=Hashable)
@@ -207,6 +209,63 @@ def differ(left: object, right: object) -> bool:
     return not call_user_code(
         lambda: f"comparing {left!r} and {right!r}", lambda: bool(left == right)
     )
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Choice:
+    """The result of a handler that offers several steps. Their order does not affect equality."""
+
+    steps: tuple[Step[Any], ...]
+
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, Choice):
+            return False
+        try:
+            return self.steps == other.steps or set(self.steps) == set(other.steps)
+        except TypeError:  # checked_step() rejects the mutable value, and explains why
+            return True
+
+    def __hash__(self) -> int:
+        return hash(frozenset(self.steps))
+
+
+def collect(describe_call: Callable[[], str], result: object) -> object:
+    """Exhaust the alternatives that a handler offers; return None, a Step or a :class:`Choice`.
+
+    Any other result is returned unchanged, for :func:`checked_step` to reject.
+    """
+    if isinstance(result, Step | None) or not (
+        isinstance(result, Iterator)
+        or (
+            isinstance(result, list | tuple | set | frozenset)
+            and all(isinstance(each, Step) for each in result)
+        )
+    ):
+        return result
+
+    def alternatives() -> Generator[object, None, None]:
+        if (returned := (yield from result)) is not None:
+            raise ModelError(
+                f"{describe_call()}: a handler that yields cannot also return {returned!r}: "
+                "yield that step, then write a bare return"
+            )
+
+    steps = list[Step[Any]]()
+    for each in islice(alternatives(), MAX_ALTERNATIVES + 1):
+        if not isinstance(each, Step):
+            raise ModelError(f"{describe_call()}: must yield Steps, not {each!r}")
+        steps.append(each)
+    if len(steps) > MAX_ALTERNATIVES:
+        raise ModelError(
+            f"{describe_call()}: yields more than {MAX_ALTERNATIVES:,} steps: "
+            "choose from a finite, smaller set"
+        )
+    return Choice(tuple(steps)) if len(steps) > 1 else next(iter(steps), None)
+
+
+def offered(result: Any) -> tuple[Any, ...]:
+    """Return the alternatives in a result of :func:`collect`."""
+    return result.steps if isinstance(result, Choice) else () if result is None else (result,)
 
 
 def checked_step(model: Model, describe_call: Callable[[], str], step: object) -> Step[Any]:

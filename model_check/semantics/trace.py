@@ -1,15 +1,14 @@
-"""Traces: steps from the initial state, replayed through the real handlers."""
+"""Traces: steps from an initial state, replayed through the real handlers."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.semantics.environment import Deliver, Lose
+from paxiom.model_check.semantics.environment import Deliver, Lose, sort_concurrent
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    initial_state,
     state_at_gst,
     steps_at,
 )
@@ -63,14 +62,16 @@ class ReplayError(Exception):
 Goal = Callable[[GlobalState, Transition], bool]
 
 
-def replay(model: Model, goals: Sequence[Goal], lengths: Sequence[int] = ()) -> Trace:
-    """Rebuild a trace from the initial state, taking for each goal the first step that meets it.
+def replay(
+    model: Model, initial: GlobalState, goals: Sequence[Goal], lengths: Sequence[int] = ()
+) -> Trace:
+    """Rebuild a trace from ``initial``, taking for each goal the first step that meets it.
 
     A goal is a predicate on a state and a step; it identifies one step that the search took.
     A search may merge several steps into one macro-step. For each goal, ``lengths`` gives the
     number of steps in the macro-step that ends with it.
     """
-    state = initial = initial_state(model)
+    state = initial
     steps: list[Transition] = []
     for number, goal in enumerate(goals, start=1):
         taken = _steps_to(model, state, goal, lengths[number - 1] if lengths else 1)
@@ -101,9 +102,11 @@ def same_step(model: Model, state: GlobalState, wanted: Transition) -> Transitio
     """Return the step enabled in ``state`` that has the event and outcome of ``wanted``, if any."""
 
     def identity(step: Transition) -> tuple[object, ...]:
-        if isinstance(step.event, Deliver):  # a duplicate may stand in for the original
-            return step.event.envelope.source, step.event.envelope.message, step.outcome.local
-        return step.event, step.outcome.local
+        event, outcome = step.event, step.outcome
+        effects = outcome.alternative and sort_concurrent(model.nodes, outcome.executed_effects)
+        if isinstance(event, Deliver):  # a duplicate may stand in for the original
+            return event.envelope.source, event.envelope.message, outcome.local, effects
+        return event, outcome.local, effects
 
     enabled = steps_at(model, state, model.nodes.index(wanted.node))
     return next((each for each in enabled if identity(each) == identity(wanted)), None)

@@ -13,6 +13,7 @@ from msgspec import UNSET, Meta, Struct
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.json_values import Change, Json
 from paxiom.model_check.model.model import Delivery, Status
+from paxiom.model_check.semantics.environment import Alternative
 from paxiom.spec.property import Kind, Subject
 
 VERSION: Final = 3
@@ -136,6 +137,7 @@ class NodeRecord(LocalRecord, frozen=True, kw_only=True):
 
     node: str
     shows: Json
+    alternative: Alternative | None = None  # set if ``start`` offers several steps
 
 
 class FoundQuorumRecord(Struct, frozen=True, kw_only=True):
@@ -184,6 +186,7 @@ class StepRecord(EventRecord, frozen=True, kw_only=True):
     violates: list[str]
     examples: list[str]
     untrusted: bool = False
+    alternative: Alternative | None = None  # set if the handler offers several steps
 
 
 class FairnessRecord(EventRecord, frozen=True, kw_only=True):

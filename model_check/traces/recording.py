@@ -27,7 +27,7 @@ from paxiom.model_check.semantics.environment import (
     Forward,
     LocalState,
     Lose,
-    boot_node,
+    Outcome,
     outcomes,
 )
 from paxiom.model_check.semantics.global_state import (
@@ -35,9 +35,9 @@ from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
     add_messages,
+    boots_of,
     consume,
     evaluate_property,
-    initial_state,
     network_events,
     observation,
     satisfied,
@@ -175,7 +175,8 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
     """Return the initial state and the steps of a trace as records."""
     unreached = [prop for prop in model.properties if prop.kind is Kind.REACHABLE]
     trace = trace if model.message_properties else _without_undelivered(trace)
-    routes = _routes(model, trace)
+    boots = boots_of(model, trace.initial)
+    routes = _routes(model, trace, boots)
     _, flight = next(routes)
     initial = InitialRecord(
         nodes=[
@@ -185,8 +186,9 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
                 state=to_json(local.state),
                 disk=to_json(local.disk),
                 shows=to_json(visible(observation(model, local))),
+                alternative=boots[at].alternative if boots else None,
             )
-            for node, local in zip(model.nodes, trace.initial.locals, strict=True)
+            for at, (node, local) in enumerate(zip(model.nodes, trace.initial.locals, strict=True))
         ],
         flight=_flight(model, flight),
         history=to_json(trace.initial.history),
@@ -216,6 +218,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
                 effects=to_json(outcome.executed_effects),
                 fault=outcome.fault.phrase if outcome.fault else None,
                 error=outcome.error,
+                alternative=outcome.alternative,
                 changes=changes(to_json(local.state), to_json(outcome.local.state))
                 if both_up
                 else [],
@@ -261,18 +264,20 @@ def _without_undelivered(trace: Trace) -> Trace:
     return Trace(trace.initial, tuple(steps))
 
 
-def _routes(model: Model, trace: Trace) -> Iterator[tuple[NodeId | None, Flight]]:
+def _routes(
+    model: Model, trace: Trace, boots: tuple[Outcome, ...] | None
+) -> Iterator[tuple[NodeId | None, Flight]]:
     """Yield (sender, messages in flight) for the initial state and then for each step.
 
     If the network does not track senders, they are reconstructed for display. If several nodes have
     sent equal messages, the one from the first of those nodes is taken to arrive first. The senders
-    of initial messages are known only if the trace starts in the model's initial state.
+    of initial messages are known only if the trace starts in an initial state, after ``boots``.
     """
     flight, is_anonymous = trace.initial.flight, not model.network.senders
-    if is_anonymous and trace.initial == initial_state(model):
+    if is_anonymous and boots:
         flight = frozenset()
-        for node in model.nodes:
-            flight = add_messages(model, flight, _with_sender(node, boot_node(model, node).sent))
+        for node, boot in zip(model.nodes, boots, strict=True):
+            flight = add_messages(model, flight, _with_sender(node, boot.sent))
     yield None, flight
     for step in trace.steps:
         event, source = step.event, None

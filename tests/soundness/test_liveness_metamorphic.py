@@ -19,7 +19,7 @@ from paxiom import (
 from paxiom.model_check.explore import breadth_first, engine
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.unbounded_rounds import States
-from paxiom.model_check.semantics.global_state import initial_state
+from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.property import Kind, Property
 from support.automata import verdict
 from support.random.properties import PHASES
@@ -136,7 +136,7 @@ def test_loss_before_gst_keeps_every_violation(model: Model, delivery: Delivery)
 
 def _order_types(model: Model) -> set[Hashable]:
     """Return the reachable states of the nodes, with each round replaced by its rank."""
-    search = breadth_first.BreadthFirstSearch(model, [initial_state(model)])
+    search = breadth_first.BreadthFirstSearch(model, [next(initial_states(model))])
     search.visit_all(400, None)
     assume(not search.stopped)
     found = set[Hashable]()

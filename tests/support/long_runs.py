@@ -6,7 +6,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import initial_state, successors
+from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.recording import behaviour_document
 from support.traces import as_json
@@ -42,7 +42,7 @@ class Ring(Protocol[int, Token]):
 def ring(*, nodes: int, steps: int) -> dict[str, Json]:
     """Return the trace of a ring as JSON."""
     model = Model(name="ring", protocol=Ring(node_ids(nodes)), properties=())
-    state = initial = initial_state(model)
+    state = initial = next(initial_states(model))
     taken = []
     for _ in range(steps):
         (step,) = successors(model, state)

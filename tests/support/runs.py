@@ -3,7 +3,7 @@
 from hypothesis import strategies as st
 
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import initial_state, successors
+from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
 from support.random.protocols import random_models
 
@@ -12,7 +12,7 @@ from support.random.protocols import random_models
 def runs(draw: st.DrawFn) -> tuple[Model, Trace]:
     """Draw a trace of a random protocol in a random environment."""
     model = draw(random_models(small=False))
-    state = initial = initial_state(model)
+    state = initial = next(initial_states(model))
     steps = []
     for _ in range(draw(st.integers(0, 12))):
         possible = [step for step in successors(model, state) if not step.pruned_by]

@@ -5,7 +5,7 @@ from itertools import permutations, product
 from paxiom.model_check.explore.renaming import Renaming, key
 from paxiom.model_check.explore.symmetry import rename_state
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import GlobalState, initial_state, successors
+from paxiom.model_check.semantics.global_state import GlobalState, initial_states, successors
 
 
 def renamings(model: Model) -> list[Renaming]:
@@ -31,7 +31,7 @@ def renaming(model: Model, what: str) -> Renaming:
 
 def reachable_states(model: Model) -> set[GlobalState]:
     """Return all reachable states, without using the engine."""
-    start = initial_state(model)
+    start = next(initial_states(model))
     seen, frontier = {start}, [start]
     while frontier:
         found = {each.target for state in frontier for each in successors(model, state)}

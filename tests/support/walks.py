@@ -18,7 +18,7 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    initial_state,
+    initial_states,
     satisfied,
     successors,
     violated_by_step,
@@ -52,7 +52,7 @@ def possible(model: Model, state: GlobalState) -> list[Transition]:
 
 def probabilities(model: Model, depth: int) -> dict[GlobalState, float]:
     """Return each state's probability after ``depth`` uniform steps, or at an earlier end."""
-    now = {initial_state(model): 1.0}
+    now = {next(initial_states(model)): 1.0}
     for _ in range(depth):
         following: dict[GlobalState, float] = {}
         for state, chance in now.items():
@@ -82,7 +82,7 @@ def assert_uniform(model: Model, depth: int) -> None:
 
 def is_counterexample(model: Model, violation: Violation) -> bool:
     """Whether the trace is valid for ``model`` and ends in a violation of the property."""
-    state, steps = initial_state(model), violation.trace.steps
+    state, steps = next(initial_states(model)), violation.trace.steps
     before = state
     for step in steps:
         if step not in possible(model, state):

@@ -115,8 +115,6 @@ class Checkpoint:
         self._number += 1
         self._write_states(search)
         tables = f"tables-{self._number}.npz"
-        # Computing the initial state may add to the tables, so do it before saving them.
-        initial = search.tables.initial().tolist()
         calls = np.array(search.tables.handlers.log, np.uint64)
         with (self.directory / tables).open("wb") as file:
             np.savez(file, calls=calls.reshape(-1, 2), **search.tables.c._asdict())
@@ -137,7 +135,6 @@ class Checkpoint:
             "tables": tables,
             "generation": self._generation,
             "packing": self._packing,
-            "initial": initial,
             "restarts": search.restarts,
             "restart_threshold": search.restart_threshold,
             "partitions": search.communicator.count,
@@ -259,7 +256,7 @@ class Checkpoint:
         with np.load(self.directory / manifest["tables"], allow_pickle=False) as saved:
             c = maps.Components(**{name: saved[name] for name in maps.Components._fields})
             calls = [(key, result) for key, result in saved["calls"].tolist()]
-        search.tables.restore(c, calls, manifest["initial"])
+        search.tables.restore(c, calls)
         search.tables.reduction.misspeculated |= manifest["misspeculated"]
         store = search.store
         self._packing = store.packing = tuple(manifest["packing"])

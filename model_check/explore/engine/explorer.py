@@ -187,22 +187,22 @@ def _run(search: Search, must_stop: Callable[[], str | None], reader: Checkpoint
         reader.read(search)
         if search.check_restored_states() and not search.must_restart:
             return
-    else:
-        search.begin()
+    if search.depth < 0:  # a checkpoint may hold only some of the initial states
+        search.begin(must_stop)
     while not search.stopped:
         if search.must_restart:
-            search.restart()
+            search.restart(must_stop)
         if search.level_is_done() and (search.violations or not search.next_level()):
             if search.violations or not search.tables.handlers.confirm_speculation():
                 return
-            search.restart()
+            search.restart(must_stop)
             continue
         search.finish_level(must_stop)
         if search.frontier and not (search.violations or search.stopped):
             search.stopped = must_stop()
     # Counterexamples cannot be reconstructed reliably while a restart is due, so discard them.
     if search.violations and search.must_restart:
-        search.restart()
+        search.restart(must_stop)
 
 
 def _unreduced_reason(model: Model, *, deadlock: bool) -> str:

@@ -35,7 +35,7 @@ from paxiom.model_check.explore.liveness.check import (
 from paxiom.model_check.explore.liveness.graph import Behaviour, GraphResult
 from paxiom.model_check.explore.result import LivenessResult, Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
-from paxiom.model_check.semantics.global_state import GlobalState, initial_state, observation
+from paxiom.model_check.semantics.global_state import GlobalState, observation
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
 
@@ -72,7 +72,6 @@ class _LivenessChecker:
         self.interrupted = interrupted
         self.pruned_count = int(search.pruned.sum())
         self.states = States(self.model)
-        self.states.begin(initial_state(self.model))
         # The states outside the bounds in which traces end. They are numbered from OUTSIDE + 1.
         self.beyond_bounds: list[GlobalState] = []
         self.observation_of = tables.objects.observation_of[tables.c.local]  # per component
@@ -130,10 +129,10 @@ class _LivenessChecker:
         labels = self._label(prop, group, self.graph)
         match prop.kind:
             case Kind.EVENTUALLY:
-                initial, setup = (self.graph.initial,), corruptions(self.model)
-                labels[[*replace(self.graph.explicit, initial=initial, setup=setup).starts]] |= (
-                    START
-                )
+                starts = self.graph.initial.tolist()
+                if setup := corruptions(self.model):
+                    starts = [*replace(self.graph.explicit, initial=(*starts,), setup=setup).starts]
+                labels[starts] |= START
                 result = state_graph.leads_to(self.graph_after_setup, labels)
             case Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
                 result = state_graph.leads_to(self.graph_after_setup, labels)
@@ -226,4 +225,6 @@ class _LivenessChecker:
 
     def trace(self, behaviour: Behaviour) -> Trace:
         """Convert a behaviour to a trace by calling the protocol's handlers again."""
+        path = (*behaviour.stem, *(behaviour.cycle or ()))
+        self.states.begin(self.global_state(path[0][0] if path else behaviour.end))
         return trace_of(self.states, self.global_state, behaviour)

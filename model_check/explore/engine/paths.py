@@ -14,7 +14,7 @@ Words = NDArray[np.uint64]  # packed states
 
 
 def path_to(search: Search, state: int) -> list[int]:
-    """Return the states on a shortest path from the initial state to ``state``.
+    """Return the states on a shortest path from an initial state to ``state``.
 
     Call this only after the search has ended. Each predecessor is found by re-expanding candidate
     states from an earlier level.

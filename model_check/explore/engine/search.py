@@ -15,7 +15,7 @@ effect of each transition on the other slots (:mod:`.kernel.encoding`). A step t
 table entry becomes a *deferred item*, and is retried in a later superstep.
 
 The partial-order reduction merges invisible steps into *macro-steps* (:mod:`.kernel.macro_steps`).
-If one of its assumptions turns out to be false, the search *restarts* from the initial state.
+If one of its assumptions turns out to be false, the search *restarts* from the initial states.
 """
 
 import os
@@ -40,7 +40,7 @@ from paxiom.model_check.explore.engine.kernel.visited import VISIBLE_BIT
 from paxiom.model_check.explore.engine.memory import sparse, zeros
 from paxiom.model_check.explore.engine.store import LINE, Store
 from paxiom.model_check.explore.engine.tables.native import MemoryLimit, TablesFullError
-from paxiom.model_check.explore.engine.tables.steps import Tables
+from paxiom.model_check.explore.engine.tables.steps import INITIAL_BATCH, Tables
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model, ModelError
 
@@ -153,23 +153,30 @@ class Search:
             for shard in range(shards)
         ]
 
-    def begin(self) -> None:
-        """Insert the initial state."""
-        ids = self.tables.initial()
-        if self.tables.symmetry:
-            ids = self.tables.canonicalizer.representative(ids)
-        self._fit_layout()
-        target, words = self.store.pack(ids)
-        if target in self.communicator.owned_shards:
-            words[0] |= VISIBLE_BIT
-            self.out[target, target, : self.store.width] = words
-            self.filled[target, target] = 1
-        self._insert()
-        self._check_visible()
-        self._collect([])
+    def begin(self, interrupted: Callable[[], str | None] = lambda: None) -> None:
+        """Insert the initial states, or stop early if ``interrupted`` returns a reason."""
+        for batch in self.tables.initial():
+            self._fit_layout()
+            while self._capacity * packed.SHARDS < len(batch):
+                self.grow_buffers()
+            width = self.store.width
+            for number, ids in enumerate(batch):
+                # Spread the states over the buffers of all source shards, so that they fit.
+                source, (target, words) = number % packed.SHARDS, self.store.pack(ids)
+                if target in self.communicator.owned_shards:
+                    words[0] |= VISIBLE_BIT
+                    at = int(self.filled[source, target])
+                    self.out[source, target, at * width : (at + 1) * width] = words
+                    self.filled[source, target] = at + 1
+            self._insert()
+            self._check_visible()
+            self._collect([])
+            if len(batch) == INITIAL_BATCH and (reason := interrupted()):
+                self.stopped = reason
+                return
 
-    def restart(self) -> None:
-        """Discard all states and start from the initial one, keeping the handler cache."""
+    def restart(self, interrupted: Callable[[], str | None]) -> None:
+        """Discard all states and start from the initial ones, keeping the handler cache."""
         self.restart_threshold = max(2 * self.store.count, RESTART_THRESHOLD)
         self.restarts += 1
         self.tables.restart()
@@ -179,7 +186,7 @@ class Search:
         self.actions[:], self.pruned[:] = 0, 0
         self._deferred_lengths = [0] * packed.SHARDS
         self._make_buffers()
-        self.begin()
+        self.begin(interrupted)
 
     @property
     def must_restart(self) -> bool:

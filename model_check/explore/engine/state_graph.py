@@ -4,7 +4,7 @@ from collections.abc import Callable, Container, Iterator, Sequence
 from copy import copy
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import pairwise
+from itertools import islice, pairwise
 from typing import Any, NamedTuple, overload
 
 import numpy as np
@@ -153,15 +153,15 @@ class StateGraph:
         return (state - int(self.first[shard])) * SHARDS + shard
 
     def path_to(self, state: int) -> Path:
-        """Return a shortest path from the initial state."""
+        """Return a shortest path from an initial state."""
         search = self._initial_bfs
         self._run_until_done(lambda: search.parents[state] != 0 or self._continue_full_bfs(search))
         return self.path(_path_from_root(state, search.parents))
 
     @cached_property
-    def initial(self) -> int:
-        """The number of the initial state."""
-        return _shallowest(self, np.ones(self.count, np.bool_))
+    def initial(self) -> NDArray[np.int64]:
+        """The numbers of the initial states."""
+        return np.concatenate([*islice(self.nearest(np.ones(self.count, np.bool_)), SHARDS)])
 
     @cached_property
     def _initial_bfs(self) -> "_Bfs":

@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import Callable, Iterator
-from itertools import pairwise
+from itertools import chain, pairwise
 
 import numpy as np
 from numpy.typing import NDArray
@@ -19,6 +19,7 @@ from paxiom.model_check.semantics.global_state import (
     Flight,
     GlobalState,
     Transition,
+    initial_states,
     is_discarded,
     state_at_gst,
     violated_by_step,
@@ -39,7 +40,11 @@ def trace_of(search: Search, site: ViolationSite) -> Trace:
     if site.item:
         goals.append(_violates(search, site.property_index))
         depths.append(search.depth + 1)
-    return replay(search.model, goals, [after - before for before, after in pairwise(depths)])
+    root, rows = search.ids(path[0]).tolist(), chain.from_iterable(search.tables.initial())
+    starts = zip(initial_states(search.model), rows, strict=True)
+    initial = next(state for state, row in starts if row.tolist() == root)
+    lengths = [after - before for before, after in pairwise(depths)]
+    return replay(search.model, initial, goals, lengths)
 
 
 def _reaches(search: Search, state: int) -> Callable[[GlobalState, Transition], bool]:

@@ -18,7 +18,7 @@ from math import inf
 from paxiom.model_check.explore.engine.compiling import prepare
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
-from paxiom.model_check.explore.rerun import rerun, shrink_violation, steps_of
+from paxiom.model_check.explore.rerun import rerun, shrink_violation, start_of, steps_of
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Violation
 from paxiom.model_check.explore.sweep.planner import Planner
 from paxiom.model_check.explore.sweep.result import SweepResult
@@ -219,7 +219,9 @@ class Sweep:
         result, model = outcome.result, self.space.valid_model(trial.point)
         is_walk = trial.method is not Method.SEARCH
         if outcome.violated:
-            violation = rerun(model, outcome.schedule, outcome.violated, exactly=True).violation
+            violation = rerun(
+                model, outcome.schedule, outcome.violated, exactly=True, start=outcome.start
+            ).violation
             if violation is None:  # a schedule alone cannot reproduce a lasso, so search again
                 unlimited = replace(trial, max_seconds=None, max_memory=self.max_memory)
                 result = self.runner.result(unlimited, self._report)
@@ -271,8 +273,9 @@ class Sweep:
         """Replay the trace in a configuration. If it still violates, keep that counterexample."""
         assert self.violating is not None
         known = self.violating[1]
+        start = start_of(self.space.valid_model(self.violating[0]), known.trace)
         violation = rerun(
-            self.space.valid_model(point), steps_of(known.trace), known.name
+            self.space.valid_model(point), steps_of(known.trace), known.name, start=start
         ).violation
         if violation:
             self.violating, self.last_search = (point, violation), None

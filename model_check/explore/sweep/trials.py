@@ -6,7 +6,7 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager, redirect_stdout, suppress
 from dataclasses import dataclass, replace
@@ -23,7 +23,7 @@ from paxiom.model_check.explore.distributed.loading import pickled, require_ray
 from paxiom.model_check.explore.engine.explorer import MAX_MEMORY_FRACTION, interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
-from paxiom.model_check.explore.rerun import ScheduledStep, steps_of
+from paxiom.model_check.explore.rerun import ScheduledStep, start_of, steps_of
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.explore.walks.simulate import simulate
@@ -63,12 +63,14 @@ class TrialOutcome:
         seconds: The duration, excluding compilation.
         violated: The name of the violated property, if any.
         schedule: The steps of the counterexample.
+        start: The steps of ``start`` that give its initial state.
     """
 
     result: Result
     seconds: float
     violated: str | None
     schedule: list[ScheduledStep]
+    start: Sequence[ScheduledStep] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,6 +110,9 @@ class Runner:
             time.monotonic() - start - result.compile_seconds,
             result.violation.name if result.violation else None,
             steps_of(result.violation.trace) if result.violation else [],
+            start_of(self.space.valid_model(trial.point), result.violation.trace)
+            if result.violation
+            else [],
         )
 
 

@@ -17,7 +17,6 @@ from collections import Counter
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
-from itertools import islice
 from random import Random
 
 from paxiom.impl.names import NodeId
@@ -41,6 +40,7 @@ from paxiom.model_check.semantics.environment import (
     Lose,
     Outcome,
     Recover,
+    all_boots,
     cached_outcomes,
     local_events,
     memoized,
@@ -49,9 +49,11 @@ from paxiom.model_check.semantics.environment import (
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
+    boot_combinations,
+    booted,
     evaluate_property,
     events_at,
-    initial_state,
+    has_several_starts,
     observation,
     satisfied,
     transition,
@@ -124,7 +126,10 @@ class Schedule:
         """Start all nodes, choose the Byzantine ones, and take the steps."""
         reject_temporal(model, "random tests")
         self.model, self.rng, self.length = model, rng, length
-        self.initial = self.state = initial_state(model)
+        starts = next(boot_combinations(model))
+        if has_several_starts(model):
+            starts = tuple(rng.choice(all_boots(model, node)) for node in model.nodes)
+        self.initial = self.state = booted(model, starts)
         self.steps: list[Transition] = []
         self.moves: Counter[str] = Counter()
         self.reached: set[str] = set()  # the ``reachable`` properties that a state has satisfied
@@ -175,12 +180,14 @@ class Schedule:
     def _try(self, candidate: Candidate) -> bool:
         """Take the step of ``candidate``, perhaps with a fault, unless it would have no effect."""
         index, event, node = candidate.index, candidate.event, self.model.nodes[candidate.index]
-        complete = _complete_outcome(self.model, node, self.state.locals[index], event)
+        complete = _complete_outcomes(self.model, node, self.state.locals[index], event)
         if not complete:
             candidate.ignored_in = self.state.locals[index]
             return False
-        step = self._step(index, event, complete[0])
-        if step is None or step.target == self.state:
+        shuffled = self.rng.sample(complete, len(complete)) if complete[1:] else complete
+        steps = (self._step(index, event, outcome) for outcome in shuffled)
+        step = next((each for each in steps if each and each.target != self.state), None)
+        if step is None:
             return False
         fault = self._fault() if step.target else None
         interrupted = fault and self.rng.random() < INTERRUPTING and self._fail(index, event, fault)
@@ -193,9 +200,10 @@ class Schedule:
             candidate.weight = self._weight(Move.DUPLICATE) * self._priority()
         else:
             del self.known[index][event]
+        sent = (*step.outcome.sent, *(self.steps[-1].outcome.sent if interrupted else ()))
         for envelope in step.outcome.sent:  # a message that is sent again is no longer a duplicate
             self.known[self.model.nodes.index(envelope.to)].pop(Deliver(envelope), None)
-        receivers = (self.model.nodes.index(each.to) for each in step.outcome.sent)
+        receivers = (self.model.nodes.index(each.to) for each in sent)
         for each in sorted({index, *receivers}):
             self.candidates[each] = self._candidates(each)
         return True
@@ -332,8 +340,13 @@ class Schedule:
 
 
 @memoized
-def _complete_outcome(
+def _complete_outcomes(
     model: Model, node: NodeId, local: LocalState, event: Event
 ) -> Iterator[Outcome]:
-    """Yield the outcome of ``event`` that no fault interrupts, unless the node ignores it."""
-    return islice(outcomes(model, node, local, event), 1)
+    """Yield the outcome of each alternative of ``event`` that no fault interrupts."""
+    for outcome in outcomes(model, node, local, event):
+        if outcome.alternative is None:
+            yield outcome
+            return
+        if outcome.fault is None:
+            yield outcome

@@ -1,4 +1,4 @@
-"""Simulation: random walks from the initial state, for models too large to search exhaustively.
+"""Simulation: random walks from the initial states, for models too large to search exhaustively.
 
 The result is determined by the model and the parameters of the walks. It does not depend on the
 number of workers, unless a time limit or Ctrl-C ends the simulation early.
@@ -172,10 +172,6 @@ class Simulator:
 
     def run(self) -> None:
         """Run batches of walks until all are done, a walk finds a violation, or a limit is hit."""
-        if violated := self.shared.violated_at_start():
-            self.violation = self._violation(
-                ViolatingWalk(0, is_step_violation=False, property_index=min(violated), key=0)
-            )
         walks, depth, started, size = self.limits.walks, self.limits.depth, 0, INITIAL_BATCH
         while started < walks and not (self.violation or self.stop_reason):
             if self.shared.tables.memory > MAX_TABLE_BYTES:
@@ -187,8 +183,9 @@ class Simulator:
 
     def _walk(self, batch: WalkBatch) -> None:
         """Complete one batch, and turn its shortest violation into a trace."""
+        starts_badly = bool(batch.violations)
         try:
-            while not (batch.is_over or self.stop_reason):
+            while not (batch.is_over or self.stop_reason or starts_badly):
                 batch.superstep(self.pool, self.workers, lambda: self._reason_to_stop() is not None)
                 self.stop_reason = self._reason_to_stop()
                 self._report(batch)
@@ -240,7 +237,7 @@ class Simulator:
         goals = [_reaches(state) for state in path[1:]]
         if walk.is_step_violation:
             goals.append(_violates(model, global_states[-1]))
-        trace = replay(model, goals)
+        trace = replay(model, global_states[0], goals)
         prop = None if walk.is_step_violation else model.properties[walk.property_index]
         if walk.is_step_violation and trace.steps[-1].target:
             before = trace.steps[-2].target if len(trace) > 1 else trace.initial

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from random import Random
 
 import numpy as np
 from numpy.typing import NDArray
@@ -25,7 +26,8 @@ from paxiom.model_check.explore.engine.tables.native import larger
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.engine.tracing import compose_state
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
-from paxiom.model_check.semantics.global_state import GlobalState
+from paxiom.model_check.semantics.environment import all_boots
+from paxiom.model_check.semantics.global_state import GlobalState, has_several_starts
 
 # The capacity of a walker's list of enabled steps. If the chosen step does not fit in the list, the
 # walker enumerates the steps again to find it.
@@ -86,9 +88,8 @@ class WalkTables:
         locals_: dict[Hashable, int] | None = None,
         envelopes: dict[Hashable, int] | None = None,
     ) -> None:
-        """Build the initial state, continuing the numbering of ``locals_`` and ``envelopes``."""
+        """Build the tables, continuing the numbering of ``locals_`` and ``envelopes``."""
         self.tables, self.fault_one_in = Tables(model, None), fault_one_in
-        self.start = self.tables.initial()
         self.checker, self.store = InvariantChecker(self.tables), Store(self.tables.slots)
         self.locals = Fingerprints({} if locals_ is None else locals_, 0)
         self._envelopes = Fingerprints({} if envelopes is None else envelopes, 1)
@@ -159,11 +160,17 @@ class WalkTables:
             )
         self._weight_count = len(tables.objects.actions)
 
-    def violated_at_start(self) -> list[int]:
-        """Return the indices of the properties that the initial state violates."""
-        _, self.store.shards[0].words = self.store.pack(self.start)
-        violations = self.checker.check(self.store, [(0, np.zeros(1, np.int64))])
-        return [property_index for property_index, _ in violations]
+    def starts(self, keys: Sequence[int]) -> NDArray[np.uint32]:
+        """Return the component indices of the initial state of each walk, drawn from its key."""
+        model = self.tables.model
+        if has_several_starts(model):
+            boots = [all_boots(model, node) for node in model.nodes]
+            drawn = ([*map(Random(key).choice, boots)] for key in keys)  # noqa: S311 - not a secret
+            rows = self.tables.ids_after(drawn)
+        else:
+            rows = next(self.tables.initial())
+        self._register_new()
+        return rows
 
     def check_invariants(
         self, words: NDArray[np.uint64], positions: NDArray[np.int64]
@@ -254,26 +261,22 @@ class WalkCoverage:
             level += 1
 
 
-def walkers_at(shared: WalkTables, keys: NDArray[np.uint64]) -> kernel.Walkers:
-    """Create one walker at the initial state for each random seed in ``keys``."""
+def walkers_at(
+    shared: WalkTables, starts: NDArray[np.uint32], keys: NDArray[np.uint64]
+) -> kernel.Walkers:
+    """Create a walker for each seed in ``keys``. ``starts`` has a row for each, or one for all."""
     c, size, slots = shared.tables.c, len(keys), shared.tables.slots
-    ids, inboxes, sizes = (
-        shared.start.copy(),
-        np.zeros((slots - 2, INITIAL_INBOX_SIZE), np.uint32),
-        [],
-    )
-    for slot in range(slots - 2):
-        g = int(ids[slot]) * slots + slot
-        ids[slot] = c.local[g]
-        inbox = c.pool[c.inbox_at[c.inbox[g]] : c.inbox_at[c.inbox[g] + 1]]
-        if len(inbox) > inboxes.shape[1]:
-            inboxes = np.pad(inboxes, ((0, 0), (0, len(inbox))))
-        inboxes[slot, : len(inbox)] = inbox
-        sizes.append(len(inbox))
+    components = starts[:, :-2] * slots + np.arange(slots - 2)
+    first, last = (c.inbox_at[c.inbox[components] + each].astype(np.int64) for each in (0, 1))
+    ids, sizes = np.hstack([c.local[components], starts[:, -2:]]), last - first
+    inboxes = np.zeros((*sizes.shape, max(INITIAL_INBOX_SIZE, sizes.max())), np.uint32)
+    for at in zip(*np.nonzero(sizes), strict=True):
+        inboxes[at][: sizes[at]] = c.pool[first[at] : last[at]]
+    copies = size // len(starts)
     return kernel.Walkers(
-        ids=np.tile(ids, (size, 1)),
-        inboxes=np.tile(inboxes, (size, 1, 1)),
-        inbox_size=np.tile(np.array(sizes, np.int64), (size, 1)),
+        ids=np.tile(ids, (copies, 1)),
+        inboxes=np.tile(inboxes, (copies, 1, 1)),
+        inbox_size=np.tile(sizes, (copies, 1)),
         key=keys,
         length=np.zeros(size, np.int64),
         status=np.full(size, kernel.WALKING, np.uint8),
@@ -290,8 +293,13 @@ class WalkBatch:
         self, shared: WalkTables, coverage: WalkCoverage, keys: NDArray[np.uint64], depth: int
     ) -> None:
         self.shared, self.coverage, self.limit = shared, coverage, depth
-        self.walkers = walkers_at(shared, keys)
-        self.violations: list[ViolatingWalk] = []
+        starts = shared.starts(keys.tolist())
+        self.walkers = walkers_at(shared, starts, keys)
+        words = np.concatenate([shared.store.pack(ids)[1] for ids in starts])
+        self.violations = [
+            ViolatingWalk(0, is_step_violation=False, property_index=index, key=int(keys[at]))
+            for index, at in shared.check_invariants(words, np.arange(len(starts)))
+        ]
 
     @property
     def is_over(self) -> bool:

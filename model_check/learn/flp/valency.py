@@ -26,7 +26,7 @@ from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import Bound, Model, UnboundedRounds
 from paxiom.model_check.protocols.ben_or.model import ben_or
 from paxiom.model_check.semantics.environment import ClientRequest, Fire
-from paxiom.model_check.semantics.global_state import GlobalState, initial_state, steps_at
+from paxiom.model_check.semantics.global_state import GlobalState, initial_states, steps_at
 
 Inputs = tuple[Value, ...]
 ZERO, ONE = VALUES
@@ -179,7 +179,7 @@ def is_toss(action: Any) -> bool:
 def explore(inputs: Inputs, protocol: type[BenOr] = WithoutCoin, *, max_gap: int = 2) -> ValencyMap:
     """Explore up to the first decision, with nodes at most ``max_gap`` rounds apart."""
     model = until_decided(protocol, max_gap=max_gap)
-    start = initial_state(model)
+    start = next(initial_states(model))
     for position, value in enumerate(inputs):
         steps = steps_at(model, start, position)
         start = next(

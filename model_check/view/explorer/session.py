@@ -14,7 +14,7 @@ from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    initial_state,
+    initial_states,
     successors,
 )
 from paxiom.model_check.semantics.trace import Trace
@@ -36,7 +36,7 @@ class Session:
 
     def __init__(self, model: Model) -> None:
         self.model = model
-        self.initial = initial_state(model)
+        self.initial = next(initial_states(model))
         self._successors = lru_cache(CACHE_SIZE)(lambda state: tuple(successors(model, state)))
 
     def trace(self, path: Path) -> Trace:

@@ -17,7 +17,7 @@ from paxiom.model_check.model.model import Model, Status, UserError
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
-    initial_state,
+    initial_states,
     observation,
     successors,
     violated_by_state,
@@ -32,9 +32,12 @@ ALERT = "#b00020"
 
 def state_graph(model: Model, limit: int = MAX_STATES) -> nx.MultiDiGraph:
     """Return the unreduced state graph of ``model``; raise UserError if it exceeds ``limit``."""
-    start = initial_state(model)
-    numbers, graph, queue = {start: 0}, nx.MultiDiGraph(name=plain(model.name)), [start]
-    graph.add_node(0, depth=0, **_attributes(model, start))
+    numbers, graph = dict[GlobalState, int](), nx.MultiDiGraph(name=plain(model.name))
+    for start in initial_states(model):
+        if numbers.setdefault(start, len(numbers)) == limit:
+            raise UserError(_too_many(model, limit))
+        graph.add_node(numbers[start], depth=0, **_attributes(model, start))
+    queue = [*numbers]
     for number, state in enumerate(queue):  # the queue grows while it is being iterated
         for step in successors(model, state):
             if step.pruned_by:

@@ -17,7 +17,7 @@ from paxiom.model_check.explore.rerun import violation_at_end
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Bound, Model
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.semantics.global_state import successors
+from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.semantics.trace import Trace, replay
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.spec.property import Subject, always
@@ -73,7 +73,9 @@ def walking(edges: Iterable[tuple[int, int]], bounds: tuple[Bound, ...] = ()) ->
 def along(model: Model, path: list[int]) -> Violation:
     """Walk along a path to the violation."""
     goals = [lambda _, step, to=to: step.outcome.local.state == to for to in path[1:]]
-    return Violation(not_there.name, not_there.description, replay(model, goals))
+    return Violation(
+        not_there.name, not_there.description, replay(model, next(initial_states(model)), goals)
+    )
 
 
 @pytest.mark.parametrize(

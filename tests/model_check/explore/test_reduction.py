@@ -25,7 +25,7 @@ from paxiom.model_check.model.model import (
     observe_nothing,
 )
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from paxiom.model_check.semantics.global_state import initial_state
+from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.properties.consensus import ConsensusHistory, validity
 from paxiom.spec.property import Kind, Property, Subject, step
 from support.agreement import exhausted
@@ -107,7 +107,7 @@ def on(network: Network, model: Model) -> Model:
     assume(not model.faults.byzantine)
     model = replace(model, network=network)
     try:
-        initial_state(model)
+        next(initial_states(model))
     except ModelError:  # they exceed the capacity
         reject()
     return model

@@ -22,7 +22,7 @@ from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
 from paxiom.model_check.protocols.hotstuff.liveness_bugs import TwoPhases
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
-from paxiom.model_check.semantics.global_state import GlobalState, initial_state, satisfied
+from paxiom.model_check.semantics.global_state import GlobalState, initial_states, satisfied
 from support.random.rounds import counting_models
 
 MODELS: dict[str, Callable[[], Model]] = {
@@ -49,7 +49,7 @@ def first_difference(
 ) -> int | None:
     """Take random steps with the original rounds, and the same steps between representatives."""
     chance, states = random.Random(seed), kind(model)  # noqa: S311 - reproducible
-    real = initial_state(model)
+    real = next(initial_states(model))
     stand_in = states.renamed(real)
     for number in range(steps):
         after = [

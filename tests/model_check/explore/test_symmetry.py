@@ -17,7 +17,7 @@ from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import Envelope, LocalState
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
-    initial_state,
+    initial_states,
     satisfied,
     successors,
 )
@@ -109,7 +109,7 @@ some_faults = st.builds(
 @given(st.data(), networks, some_faults)
 def test_steps_commute_with_renaming(data: st.DataObject, network: Network, faults: Faults) -> None:
     model = gossip(3, network=network, faults=faults)
-    state = initial_state(model)
+    state = next(initial_states(model))
     for _ in range(data.draw(st.integers(0, 12), "steps")):
         choices = [each.target for each in successors(model, state) if each.target]
         state = choices[data.draw(st.integers(0, len(choices) - 1), "choice")] if choices else state

@@ -19,7 +19,7 @@ from paxiom.model_check.learn.flp.valency import (
 )
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import Envelope, Fire
-from paxiom.model_check.semantics.global_state import initial_state, round_free_key, successors
+from paxiom.model_check.semantics.global_state import initial_states, round_free_key, successors
 
 ZERO, ONE = VALUES
 N1, N2, N3 = node_ids(3)
@@ -143,7 +143,7 @@ def first_difference(model: Model, seed: int, steps: int = 40) -> int | None:
     """Take random steps, and the same on a network that keeps all messages."""
     chance = random.Random(seed)  # noqa: S311 - reproducible
     models = model, replace(model, rounds=None, bounds=())
-    global_states = [initial_state(each) for each in models]
+    global_states = [next(initial_states(each)) for each in models]
     for number in range(steps):
         here, there = (
             {(step.node, step.event): step.target for step in successors(*each)}

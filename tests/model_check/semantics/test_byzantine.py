@@ -18,7 +18,7 @@ from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.semantics.environment import Envelope
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
-    initial_state,
+    initial_states,
     steps_at,
     successors,
 )
@@ -44,7 +44,7 @@ def sent_one_by_one(model: Model, byzantine_node: NodeId) -> set[Seen]:
     The message arrives immediately: a delayed message could equally be sent later.
     """
     honest = replace(model, faults=Faults())
-    start = initial_state(honest)
+    start = next(initial_states(honest))
     seen, waiting = {start}, [start]
     while waiting:
         here = waiting.pop()
@@ -88,7 +88,7 @@ def _seen(state: GlobalState, byzantine_node: NodeId, place: int) -> Seen:
 
 def sent_at_once(model: Model) -> set[Seen]:
     """Return the correct nodes' reachable states according to the explorers."""
-    start = initial_state(model)
+    start = next(initial_states(model))
     seen, waiting = {start}, [start]
     while waiting:
         for step in successors(model, waiting.pop()):

@@ -61,7 +61,7 @@ def taken_again(model: Model, trace: Trace) -> Trace:
         key = step.node, step.event, step.outcome
         return lambda _, each: (each.node, each.event, each.outcome) == key
 
-    return replay(model, [same(step) for step in trace.steps])
+    return replay(model, trace.initial, [same(step) for step in trace.steps])
 
 
 # --- a correct protocol ------------------------------------------------------------------------

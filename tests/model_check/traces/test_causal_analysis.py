@@ -12,7 +12,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Delivery, Model, Network
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.semantics.global_state import initial_state
+from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.causal_analysis import CausalAnalysis, analyse_trace
 from paxiom.model_check.traces.files import TraceFileError, dumps, parse
@@ -147,7 +147,7 @@ def test_only_the_document_of_a_mutant_names_a_bug(p03: TraceDocument) -> None:
     assert (bug.number, bug.rule) == ("P03", "may_vote")
     assert bug.rule_doc.startswith("Vote unless a higher ballot was promised (PMS")
     assert re.fullmatch(r"impl/paxos\.py:\d+", bug.place)
-    assert behaviour_document(correct, Trace(initial_state(correct), ())).origin is None
+    assert behaviour_document(correct, Trace(next(initial_states(correct)), ())).origin is None
 
 
 def test_a_story_explains_which_quorums_decided_and_where_they_meet(p03: TraceDocument) -> None:
@@ -200,7 +200,7 @@ def test_a_voter_that_counts_itself_has_sent_nothing() -> None:
 
 def test_a_trace_that_violates_nothing_is_a_document_too() -> None:
     model = paxos(nodes=2, ballots=1)
-    document = behaviour_document(model, Trace(initial_state(model), ()))
+    document = behaviour_document(model, Trace(next(initial_states(model)), ()))
 
     assert parse("run.json", dumps(document).encode()) == document
     assert (document.verdict, document.property, document.evidence) == ("EXAMPLE", None, [])
@@ -237,7 +237,7 @@ def analysis(
         properties=(),
         network=network,
     )
-    empty = behaviour_document(model, Trace(initial_state(model), ()))
+    empty = behaviour_document(model, Trace(next(initial_states(model)), ()))
     flying = [
         InFlightRecord(source=source, to=to, message=7, copies=copies)
         for source, to, copies in flight

@@ -15,7 +15,7 @@ from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.model import Faults, Model, Network
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.semantics.global_state import initial_state, successors
+from paxiom.model_check.semantics.global_state import initial_states, successors
 from paxiom.model_check.view.explorer.find import GoalError, find
 from paxiom.model_check.view.explorer.server import Server
 from paxiom.model_check.view.explorer.session import PATH_MAX, PathError, Session
@@ -35,7 +35,7 @@ def small() -> Model:
 def test_choices_are_all_successors_and_name_the_bound_that_prunes_them() -> None:
     model = small()
     session = Session(model)
-    state = initial_state(model)
+    state = next(initial_states(model))
     path: list[int] = []
 
     for _ in range(5):

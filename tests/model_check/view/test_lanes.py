@@ -9,7 +9,7 @@ from hypothesis import given
 from paxiom.impl.names import node_ids
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import initial_state
+from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.model_check.view.text.lanes import ASCII, UNICODE
@@ -80,7 +80,7 @@ def document() -> dict[str, Any]:
         step(7, "n2", "Recover"),
     ]
     model = Model(name="drawn", protocol=Counter(node_ids(3)), properties=())
-    return as_json(behaviour_document(model, Trace(initial_state(model), ()))) | {
+    return as_json(behaviour_document(model, Trace(next(initial_states(model)), ()))) | {
         "verdict": "VIOLATED",
         "property": {
             "name": "peace",

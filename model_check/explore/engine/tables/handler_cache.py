@@ -252,7 +252,7 @@ class HandlerCache:
             ):
                 if not first or first.action.startswith("discard "):
                     effects = ()
-                elif not flags_of(words[2]) & NO_STATE:
+                elif not (flags_of(words[2]) & NO_STATE or first.alternative):
                     after, effects = words[1], first.executed_effects
         words[0] |= LIVE * live
         return HandlerResult(words, after, effects)

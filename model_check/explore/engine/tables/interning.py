@@ -77,7 +77,7 @@ class Interner:
         self.observation_of = np.zeros(256, np.uint32)  # slot value -> its observation
         self._local_ids: dict[tuple[int, Hashable], int] = {}
         self._envelope_ids: dict[Envelope, int] = {}
-        self._action_ids: dict[tuple[str, Hashable], int] = {}
+        self._action_ids: dict[tuple[str, Hashable, int], int] = {}
         self._observation_ids: dict[tuple[bool, Hashable], int] = {}
         self._operation_ids: dict[tuple[str, tuple[Hashable, ...]], int] = {}
         self.operations: list[tuple[Hashable, ...]] = []
@@ -188,11 +188,11 @@ class Interner:
         self._native.c.source[number] = self.slot_of.get(value.source, 0)
         return number
 
-    def action(self, name: str, kind: Hashable = None) -> int:
-        """Return the number of an action; each fairness class ``kind`` gets a separate number."""
-        known = self._action_ids.get((name, kind))
+    def action(self, name: str, kind: Hashable = None, alternative: int = 0) -> int:
+        """Return the number of an action; each fairness class and alternative has its own."""
+        known = self._action_ids.get((name, kind, alternative))
         if known is None:
-            known = self._action_ids[name, kind] = len(self.actions)
+            known = self._action_ids[name, kind, alternative] = len(self.actions)
             if known >= MAX_ACTIONS:
                 raise ModelError(
                     f"model {self.model.name!r}: more than {MAX_ACTIONS:,} actions, such "

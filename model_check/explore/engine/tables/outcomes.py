@@ -116,7 +116,12 @@ class OutcomeEncoder:
         if not self.is_temporal:
             return self._objects.action(outcome.action)
         step = Transition(self.model.nodes[slot], event, outcome, None)
-        action = self._objects.action(outcome.action, fairness_action(self.model, step))
+        # ``targets`` must tell apart the alternatives that a bound may prune.
+        may_be_pruned = self._objects.exceeded_bound(outcome.local) or (
+            outcome.sent and self.model.network.capacity is not None
+        )
+        number = outcome.alternative.number if outcome.alternative and may_be_pruned else 0
+        action = self._objects.action(outcome.action, fairness_action(self.model, step), number)
         if strength := fairness(self.model, event, outcome):
             self.fairness[action] = strength
         if is_progress(self.model, event, outcome):

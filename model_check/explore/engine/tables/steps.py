@@ -1,6 +1,9 @@
 """The transitions of components and the results of operations, built on demand."""
 
-from collections.abc import Hashable, Iterable
+import zlib
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from functools import cache
+from itertools import chain, islice
 
 import numpy as np
 from numpy.typing import NDArray
@@ -28,17 +31,15 @@ from paxiom.model_check.explore.engine.tables.outcomes import OutcomeEncoder, Ou
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.semantics.budgets import initial_budgets
 from paxiom.model_check.semantics.environment import (
     Envelope,
     LocalState,
-    boot_node,
+    Outcome,
     violated_bound,
 )
 from paxiom.model_check.semantics.global_state import (
-    extend_history,
-    initial_history,
-    initial_state,
+    boot_combinations,
+    booted,
     observation,
 )
 from paxiom.spec.property import Subject
@@ -47,6 +48,11 @@ _NONE = int(maps.NONE)
 MAX_NODES = 14  # a slot has four bits in an operation word, and two slots are auxiliary
 INITIAL_LIST_SIZE = 1 << 10  # the initial size of the lists used to build macro-steps
 CALL_BATCH = 512  # the number of handler calls between two checks of the memory limit
+INITIAL_BATCH = 4096  # the number of initial states between two checks of the limits
+INITIAL = 1 << 62  # in the log, marks the checksum of a batch of initial states
+
+# An interned state: the number of each slot's value, and the operations that add the messages.
+Interned = tuple[list[int], list[int]]
 
 
 class Tables:
@@ -77,6 +83,7 @@ class Tables:
         if reduced and not self._keeps_dead_messages and not model.message_properties:
             consuming = self.delivery == maps.ONCE
             self.handlers.dead_messages = DeadMessages(self.outcomes, consuming=consuming)
+        self._logged_initial_states = 0
         self._lists = np.zeros((4, INITIAL_LIST_SIZE), np.int64)
 
     @property
@@ -84,7 +91,7 @@ class Tables:
         """The current native arrays."""
         return self.native.c
 
-    def restore(self, c: maps.Components, calls: list[tuple[int, int]], initial: list[int]) -> None:
+    def restore(self, c: maps.Components, calls: list[tuple[int, int]]) -> None:
         """Load native tables from a checkpoint, and replay the calls that built them.
 
         Raises ModelError if a call returns a different result, which means that the model has
@@ -92,11 +99,9 @@ class Tables:
         """
         self.native.c, idle_flags = c, c.idle_flags.copy()
         self.outcomes.restore()
-        is_unchanged = self.initial().tolist() == initial
         self.handlers.log.clear()
-        is_unchanged = is_unchanged and all(
-            self._is_unchanged(key, result) for key, result in calls
-        )
+        initial = self._interned_initial_states()
+        is_unchanged = all(self._is_unchanged(key, result, initial) for key, result in calls)
         self.auxiliary.check_idle_steps()
         if self.handlers.dead_messages:
             self.handlers.dead_messages.restore()
@@ -108,8 +113,11 @@ class Tables:
                 "different result. Start a new search in another directory"
             )
 
-    def _is_unchanged(self, key: int, result: int) -> bool:
+    def _is_unchanged(self, key: int, result: int, initial: Iterator[object]) -> bool:
         try:
+            if result & INITIAL:
+                next(initial, None)
+                return self.handlers.log[-1:] == [(key, result)]
             if result != HANDLER:
                 return result == self.auxiliary.result(key_high(key), key_low(key))
             results = self.handlers.evaluate_orbit(key)
@@ -219,35 +227,74 @@ class Tables:
             )
             self.native.grow(full)
 
-    def initial(self) -> NDArray[np.uint32]:
-        """Return the component indices of the initial state."""
-        initial_state(self.model)  # raises if the initial state exceeds a bound
-        history = initial_history(self.model)
-        boots = [boot_node(self.model, node) for node in self.model.nodes]
-        for boot in boots:
-            # The initial state is always reached, so do not defer an error in ``observe``.
-            observation(self.model, boot.local)
-            history = extend_history(self.model, history, boot.monitor_events)
-        sent = [envelope for boot in boots for envelope in boot.sent]
-        budgets = initial_budgets(self.model)
-        return self.ids_of([*(boot.local for boot in boots), history, budgets], sent)
+    def initial(self) -> Iterator[NDArray[np.uint32]]:
+        """Yield the component indices of the initial states, in batches with one row per state.
+
+        The order is that of ``initial_states``. Under symmetry, the rows are representatives.
+        """
+        for batch in self._interned_initial_states():
+            rows = self._components(batch)
+            for row in rows if self.symmetry else ():
+                row[:] = self.canonicalizer.representative(row)
+            yield rows
+
+    def _interned_initial_states(self) -> Iterator[list[Interned]]:
+        """Intern the initial states in batches, the last of which is not full.
+
+        Handlers may run between two batches. Each batch is therefore logged, so that ``restore``
+        numbers all objects in the same order.
+        """
+        combinations, size, start = boot_combinations(self.model), INITIAL_BATCH, 0
+        while size == INITIAL_BATCH:
+            batch = [*map(self._interned_start, islice(combinations, INITIAL_BATCH))]
+            if start >= self._logged_initial_states:
+                self.handlers.log.append((start, INITIAL | zlib.crc32(repr(batch).encode())))
+                self._logged_initial_states = start + INITIAL_BATCH
+            size, start = len(batch), start + INITIAL_BATCH
+            yield batch
+
+    def _interned_start(self, starts: Sequence[Outcome]) -> Interned:
+        state = booted(self.model, starts)
+        if self.symmetry:
+            self.symmetry.check_initial_state(state)
+        for local in state.locals:  # the state is always reached, so do not defer an error
+            observation(self.model, local)
+        sent = chain.from_iterable(boot.sent for boot in starts)
+        return self._interned((*state.locals, state.history, state.budgets), sent)
+
+    def ids_after(self, combinations: Iterable[Sequence[Outcome]]) -> NDArray[np.uint32]:
+        """Return the component indices of the initial state after each combination of boots."""
+        return self._components([*map(self._interned_start, combinations)])
 
     def ids_of(
         self, values: Iterable[Hashable], envelopes: Iterable[Envelope]
     ) -> NDArray[np.uint32]:
         """Return the component indices of the state with these slot values and messages."""
-        ids = np.zeros(self.slots, np.uint32)
-        for slot, value in enumerate(values):
-            ids[slot] = self.native.component(slot, self.objects.local(slot, value), 0)
-        # Intern all messages before any handler runs, so that numbering is reproducible.
-        for word in [*self.objects.additions(envelopes)]:
-            slot, operation = operation_slot(word), operation_number(word)
-            g = int(ids[slot]) * self.slots + slot
+        ids: NDArray[np.uint32] = self._components([self._interned(values, envelopes)])[0]
+        return ids
+
+    def _interned(self, values: Iterable[Hashable], envelopes: Iterable[Envelope]) -> Interned:
+        numbers = [self.objects.local(slot, value) for slot, value in enumerate(values)]
+        return numbers, [*self.objects.additions(envelopes)]
+
+    def _components(self, states: list[Interned]) -> NDArray[np.uint32]:
+        """Return the component indices of each state. Delivering its messages may call handlers."""
+        component: Callable[[int, int, int], int] = cache(self.native.component)
+
+        @cache
+        def after(g: int, operation: int) -> int:
             self._apply(np.array([make_key(g, operation)], np.uint64))
-            ids[slot] = int(maps.find_result(self.c, np.uint64(g), np.uint64(operation)))
+            return int(maps.find_result(self.c, np.uint64(g), np.uint64(operation)))
+
+        rows = np.zeros((len(states), self.slots), np.uint32)
+        for row, (numbers, words) in zip(rows, states, strict=True):
+            row[:] = [component(slot, number, 0) for slot, number in enumerate(numbers)]
+            for word in words:
+                slot = operation_slot(word)
+                row[slot] = after(int(row[slot]) * self.slots + slot, operation_number(word))
         self.canonicalizer.index_components()
         self.auxiliary.check_idle_steps()
-        return ids
+        return rows
 
     def violated_by_transition(self, ids: NDArray[np.uint32], slot: int, offset: int) -> list[int]:
         """Return the ranks of the action properties that the transition at ``offset`` violates.

@@ -15,7 +15,7 @@ import pytest
 
 from paxiom.model_check.model.json_values import short
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network
-from paxiom.model_check.semantics.global_state import Transition, initial_state, successors
+from paxiom.model_check.semantics.global_state import Transition, initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import behaviour_document
@@ -52,7 +52,7 @@ ODD = [
 
 def walk(model: Model, seed: int, steps: int = 60) -> TraceDocument:
     """Take steps at random: choose the action first, so that rare ones occur."""
-    state = initial = initial_state(model)
+    state = initial = next(initial_states(model))
     chance = random.Random(seed)  # noqa: S311 - no secret
     taken: list[Transition] = []
     while len(taken) < steps:
