@@ -188,7 +188,7 @@ def test_a_start_that_returns_nothing(explore: Explore) -> None:
         def start(self, node: NodeId) -> None:  # type: ignore[override]
             return None
 
-    with pytest.raises(ModelError, match=r"^start at n1 .* must return a Step, not None"):
+    with pytest.raises(ModelError, match=r"^start\(n1\) gives no initial state: return a Step"):
         explore(Model(name="idle", protocol=Idle(Step), properties=()))
 
 
