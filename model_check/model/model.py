@@ -397,6 +397,28 @@ class Emitted:
 
 
 @dataclass(frozen=True, slots=True)
+class Entered:
+    """A monitor event: a node started, restarted or changed its state.
+
+    Only a monitor that sets ``watches_states = True`` receives it. It precedes the effects of its
+    step, and is reported even if a crash preempts them.
+
+    Attributes:
+        node: The node.
+        state: The new state itself, not its observation.
+
+    Example:
+        >>> from paxiom import Entered, NodeId
+        >>> Entered(NodeId("n1"), "leader").state
+        'leader'
+
+    """
+
+    node: NodeId
+    state: Any
+
+
+@dataclass(frozen=True, slots=True)
 class OutOfOrder(Effect):
     """A ghost effect for monitors: a node applied ``index`` when ``expected`` was next."""
 
@@ -404,7 +426,7 @@ class OutOfOrder(Effect):
     expected: int
 
 
-MonitorEvent = Requested | Received | Emitted
+MonitorEvent = Requested | Received | Entered | Emitted
 
 
 class Monitor(ABC):
@@ -412,6 +434,9 @@ class Monitor(ABC):
 
     The events are :class:`Requested`, :class:`Received` and :class:`Emitted`. The history is part
     of the state, so it must be immutable, and should record no more than the properties need.
+
+    Attributes:
+        watches_states: Set it to True to receive :class:`Entered` events as well.
 
     Example:
         >>> from paxiom import Decide, Emitted, Monitor, NodeId
@@ -427,6 +452,7 @@ class Monitor(ABC):
 
     """
 
+    watches_states = False
     checks_apply_order = False  # whether the monitor receives the effect OutOfOrder
 
     @abstractmethod

@@ -5,7 +5,6 @@ from itertools import combinations
 from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import QuorumPair, QuorumSystem, Threshold, majorities, row_and_column
 from paxiom.model_check.model.model import ModelError, require_counts
-from paxiom.spec.logic.structure import Rows
 
 # Twelve nodes already have 4,096 subsets, and every pair of quorums is checked for intersection.
 MAX_NODES = 12
@@ -45,11 +44,6 @@ def quorums(nodes: tuple[NodeId, ...], system: QuorumSystem) -> Quorums:
     return tuple(each for each in sets if system.is_quorum(each))
 
 
-def members(nodes: tuple[NodeId, ...], all_quorums: Quorums) -> Rows:
-    """Return the membership relation, as pairs of a node index and a quorum index."""
-    return frozenset(
-        (node_index, quorum_index)
-        for quorum_index, quorum in enumerate(all_quorums)
-        for node_index, node in enumerate(nodes)
-        if node in quorum
-    )
+def members(all_quorums: Quorums) -> set[tuple[NodeId, frozenset[NodeId]]]:
+    """Return the membership relation, as pairs of a node and a quorum."""
+    return {(node, quorum) for quorum in all_quorums for node in quorum}

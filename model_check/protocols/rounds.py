@@ -86,10 +86,7 @@ def round_refinement(
             Phase1: phase1_quorums,
             Phase2: phase2_quorums,
         },
-        rigid={
-            "promises": members(protocol.nodes, phase1_quorums),
-            "votes": members(protocol.nodes, phase2_quorums),
-        },
+        rigid={"promises": members(phase1_quorums), "votes": members(phase2_quorums)},
         functions={"none": {(): NONE}},
         steps=steps,
     )

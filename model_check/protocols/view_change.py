@@ -74,10 +74,10 @@ def refinement(
             Value: commands,
             Quorum: all_quorums,
         },
-        rigid={"member": members(nodes, all_quorums)},
+        rigid={"member": members(all_quorums)},
         functions={
             "first": {(): 0},
-            "primary": {(view,): nodes.index(node) for view, node in enumerate(primaries)},
+            "primary": {(view,): node for view, node in enumerate(primaries)},
         },
         # Three actions leave a view, start the next view and join it. Each index then needs one
         # action to store its entry and one to commit it.

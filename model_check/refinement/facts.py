@@ -53,7 +53,7 @@ class StrictMonitor(Monitor):
     """Wraps ``monitor``, and records an UNKNOWN fact for each output that ``monitor`` ignores."""
 
     def __init__(self, monitor: Monitor) -> None:
-        self.monitor = monitor
+        self.monitor, self.watches_states = monitor, monitor.watches_states
 
     def initial(self) -> Hashable:
         return self.monitor.initial()

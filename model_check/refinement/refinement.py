@@ -18,10 +18,12 @@ nothing, everything would hold vacuously. Two further properties are therefore c
 relation must become non-empty, and every output to clients or to the application must be recorded.
 """
 
-from collections.abc import Container, Hashable, Iterator, Mapping
+from collections.abc import Container, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import chain, combinations, product
 from textwrap import shorten
+from types import MappingProxyType
+from typing import Any, TypeVar
 
 from paxiom.model_check.model.model import Model, ModelError, Monitor
 from paxiom.model_check.refinement.facts import (
@@ -35,7 +37,9 @@ from paxiom.model_check.refinement.facts import (
 from paxiom.model_check.semantics.environment import all_boots
 from paxiom.model_check.semantics.global_state import booted
 from paxiom.spec.logic.formulas import (
+    LE,
     Formula,
+    Function,
     LogicError,
     Or,
     Sort,
@@ -60,6 +64,11 @@ from paxiom.spec.property import Explanation, Kind, Property, Subject
 MAX_GUARD_LENGTH = 100  # a message quotes at most this many characters of a guard
 # To explain a violation, only actions with at most this many failing guards are considered.
 MAX_FAILING = 2
+# To explain a violation, this many actions beyond ``steps`` are tried.
+EXTRA_STEPS = 3
+
+Arguments = tuple[Hashable, ...]  # one element for each argument of a relation or function
+Symbol = TypeVar("Symbol")
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,16 +93,18 @@ class Refinement:
     Args:
         system: The ``system`` of a :class:`~paxiom.logic.Spec`.
         elements: The elements of each sort, in ascending order if the sort is ordered.
-        rigid: The tuples of each rigid relation, as indexes into ``elements``.
-        functions: The table of each function, which maps the indexes of the arguments to the index
-            of the result.
+        rigid: The tuples of elements in each rigid relation, such as
+            ``{"member": {(n, q) for q in quorums for n in q}}``.
+        functions: The table of each function, which maps a tuple of elements to an element. A
+            constant has the single key ``()``.
         steps: The maximum number of spec actions that one step of the implementation may map to.
             None of these actions may undo the effect of an earlier action.
         non_monotonic: Relations exempt from that restriction: within one step, a later action may
             undo an earlier action's change to them.
 
     Raises:
-        ModelError: If these elements, relations and functions violate an axiom of the spec.
+        ModelError: If these elements, relations and functions do not fit the spec's vocabulary, or
+            violate one of its axioms.
 
     Example:
         >>> from paxiom import node_ids
@@ -108,7 +119,7 @@ class Refinement:
         ...     @safety
         ...     def one_leader(self, m: Node, n: Node):
         ...         return implies(self.leader(m) & self.leader(n), m == n)
-        >>> Refinement(Election().system, {Node: node_ids(2)}, rigid={}, functions={}).steps
+        >>> Refinement(Election().system, {Node: node_ids(2)}).steps
         1
 
     """
@@ -118,24 +129,32 @@ class Refinement:
         system: System,
         elements: Mapping[type[Sort], tuple[Hashable, ...]],
         *,
-        rigid: Mapping[str, Rows],
-        functions: Mapping[str, Mapping[Row, int]],
+        rigid: Mapping[str, Iterable[Arguments]] = MappingProxyType({}),
+        functions: Mapping[str, Mapping[Arguments, Hashable]] = MappingProxyType({}),
         steps: int = 1,
         non_monotonic: Container[str] = (),
     ) -> None:
         """Build the scope; raise ModelError if it violates an axiom."""
         sizes = {sort: len(names) for sort, names in elements.items()}
         self.elements, self.steps = elements, steps
-        try:
-            self.scope = Scope(system, sizes, rigid, functions, elements)
-        except FalseAxiomError as error:
-            raise self._no_instance(error) from error
-        except LogicError as error:
-            raise ModelError(f"the model is not an instance of {error}") from error
         self._indexes = {
             sort: {name: index for index, name in enumerate(names)}
             for sort, names in elements.items()
         }
+        rows = {
+            name: frozenset(self._indexed(name, _symbol(system.rigid, name).sorts, x) for x in each)
+            for name, each in rigid.items()
+        }
+        tables = {
+            name: self._table(_symbol(system.functions, name), table)
+            for name, table in functions.items()
+        }
+        try:
+            self.scope = Scope(system, sizes, rows, tables, elements)
+        except FalseAxiomError as error:
+            raise self._no_instance(error) from error
+        except LogicError as error:
+            raise ModelError(f"the model is not an instance of {error}") from error
         self._actions = [
             _ActionMatcher(self.scope, action) for action in self.scope.actions.values()
         ]
@@ -146,6 +165,33 @@ class Refinement:
         self._rows: dict[Fact, tuple[int, Row]] = {}  # fact -> (relation index, row)
         self._states: dict[Facts, State] = {}
         self._step_cache: dict[tuple[State, State], tuple[SpecStep, ...] | None] = {}
+
+    def _indexed(self, symbol: str, sorts: tuple[type[Sort], ...], arguments: Arguments) -> Row:
+        """Return the index of each argument of ``symbol`` among the elements of its sort."""
+        if not isinstance(arguments, tuple) or len(arguments) != len(sorts):
+            expected = ", ".join(sort.__name__ for sort in sorts)
+            raise ModelError(f"{symbol} takes a tuple ({expected}), not {arguments!r}")
+        for sort, each in zip(sorts, arguments, strict=True):
+            if each not in self._indexes.get(sort, ()):
+                listed = ", ".join(map(element_name, self.elements.get(sort, ()))) or "none given"
+                raise ModelError(
+                    f"{symbol}{element_name(arguments)}: {each!r} is not among the elements of "
+                    f"{sort.__name__} ({listed}). Pass all of them to Refinement"
+                )
+        return tuple(self._indexes[sort][x] for sort, x in zip(sorts, arguments, strict=True))
+
+    def _table(
+        self, function: Function[Any], table: Mapping[Arguments, Hashable]
+    ) -> dict[Row, int]:
+        """Return the table of a function with indexes in place of elements."""
+        name, sorts = function.name, function.sorts
+        for arguments in product(*(self.elements.get(sort, ()) for sort in sorts)):
+            if arguments not in table:
+                raise ModelError(f"the table of the function {name} lacks the key {arguments!r}")
+        return {
+            self._indexed(name, sorts, key): self._indexed(name, (function.result,), (value,))[0]
+            for key, value in table.items()
+        }
 
     def _no_instance(self, error: FalseAxiomError) -> "NoInstanceError":
         """Return an error that explains why an axiom is false in this instance."""
@@ -170,13 +216,8 @@ class Refinement:
         return cached
 
     def _row(self, fact: Fact) -> tuple[int, Row]:
-        sorts = self.scope.system.relations[fact.relation].sorts
-        try:
-            row = tuple(
-                self._indexes[sort][term] for sort, term in zip(sorts, fact.arguments, strict=True)
-            )
-        except KeyError as error:
-            raise ModelError(f"{fact}: the spec's scope has no element {error}") from None
+        sorts = _symbol(self.scope.system.relations, fact.relation).sorts
+        row = self._indexed(fact.relation, sorts, fact.arguments)
         self._rows[fact] = self._relations[fact.relation], row
         return self._rows[fact]
 
@@ -241,16 +282,16 @@ class Refinement:
         return self._step_cache[pair]
 
     def _find_steps(self, before: State, after: State) -> tuple[SpecStep, ...] | None:
-        return () if before == after else self._search(before, after).get(after)
+        return () if before == after else self._search(before, after, self.steps).get(after)
 
-    def _search(self, before: State, after: State) -> dict[State, tuple[SpecStep, ...]]:
-        """Search breadth-first from ``before`` towards ``after``.
+    def _search(self, before: State, after: State, steps: int) -> dict[State, tuple[SpecStep, ...]]:
+        """Search breadth-first from ``before`` towards ``after``, to a depth of ``steps``.
 
         Return each state that is reached, with a shortest sequence of actions that leads to it.
         """
         reached: dict[State, tuple[SpecStep, ...]] = {before: ()}
         frontier = [before]
-        for _ in range(self.steps):
+        for _ in range(steps):
             level, frontier = frontier, []
             for state in level:
                 diff = _differences(state, after)
@@ -276,7 +317,14 @@ class Refinement:
     def explain_violation(self, before: Facts, after: Facts) -> str:
         """Explain why the spec does not allow a step, naming the guards that fail."""
         source, target = self.state(before), self.state(after)
-        reached = self._search(source, target).items()
+        if longer := self._search(source, target, self.steps + EXTRA_STEPS).get(target):
+            actions = self.scope.actions
+            sequence = ", ".join(self._format_action(actions[x.action], x.row) for x in longer)
+            return (
+                f"The step takes {len(longer)} actions of the spec: {sequence}. "
+                f"To allow that, pass steps={len(longer)} to Refinement."
+            )
+        reached = self._search(source, target, self.steps).items()
         for failing in range(1, MAX_FAILING + 1):
             candidates = [
                 candidate
@@ -390,7 +438,7 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
         ...     def record(self, history, event):
         ...         return history | {Fact("leader", (event.node,))}
         >>> model = raft(nodes=2, terms=1, noop=False, requests=0)
-        >>> mapping = Refinement(Election().system, {Node: model.nodes}, rigid={}, functions={})
+        >>> mapping = Refinement(Election().system, {Node: model.nodes})
         >>> check(refined(model, Leaders(), mapping)).violation is None
         True
 
@@ -424,6 +472,14 @@ def element_name(element: Hashable) -> str:
     if isinstance(element, tuple):
         return f"({', '.join(map(element_name, element))})"
     return str(element)
+
+
+def _symbol(declared: Mapping[str, Symbol], name: str) -> Symbol:
+    """Return the relation or function called ``name``; raise ModelError if there is none."""
+    if name not in declared:
+        known = ", ".join(each for each in declared if not each.endswith(LE)) or "none"
+        raise ModelError(f"the spec has no such symbol as {name!r}; of this kind it has: {known}")
+    return declared[name]
 
 
 def _differences(first: State, second: State) -> tuple[Rows, ...]:

@@ -22,6 +22,7 @@ from paxiom.model_check.model.model import (
     FAULTS,
     Delivery,
     Emitted,
+    Entered,
     Fault,
     Model,
     ModelError,
@@ -565,8 +566,8 @@ def _take(
     ordered: bool,
 ) -> Iterator[Outcome]:
     """Yield the outcome of a complete step, then each way that a fault can interrupt it."""
-    effects = step.effects
-    disk, sent, watched = _execute(model, node, local, effects, call.cause, ordered=ordered)
+    effects, causes = step.effects, (call.cause, _entered(model, node, local, step.state))
+    disk, sent, watched = _execute(model, node, local, effects, causes, ordered=ordered)
     applied = (each.index for each in reversed(effects) if isinstance(each, Apply | Restore))
     up = LocalState(Status.UP, step.state, disk, next(applied, local.applied))
     yield Outcome(call.action, up, sent, watched, call.budget_ops, effects)
@@ -577,7 +578,7 @@ def _take(
             continue
         distinct = set()
         for executed in partial_effects(effects):
-            partial_result = _execute(model, node, local, executed, call.cause, ordered=ordered)
+            partial_result = _execute(model, node, local, executed, causes, ordered=ordered)
             if partial_result not in distinct:
                 distinct.add(partial_result)
                 disk, sent, watched = partial_result
@@ -590,6 +591,13 @@ def _take(
                     executed,
                     fault,
                 )
+
+
+def _entered(model: Model, node: NodeId, local: LocalState, state: Any) -> Entered | None:
+    """Return the event that a node enters ``state``, if that is new and the monitor sees states."""
+    if model.monitor.watches_states and (local.status is Status.DOWN or state != local.state):
+        return Entered(node, state)
+    return None
 
 
 def _batches(effects: Iterable[Effect]) -> Iterator[tuple[Effect, ...]]:
@@ -668,7 +676,7 @@ def _execute(
     node: NodeId,
     local: LocalState,
     effects: tuple[Effect, ...],
-    cause: MonitorEvent | None,
+    causes: Iterable[MonitorEvent | None],
     *,
     ordered: bool = True,
 ) -> tuple[Hashable, tuple[Envelope, ...], MonitorEvents]:
@@ -685,7 +693,7 @@ def _execute(
         disk = effect.record if isinstance(effect, Persist) else disk
     if model.monitor.checks_apply_order:
         effects = (*effects, *out_of_order(local.applied, effects))
-    events: list[MonitorEvent | Concurrent] = [cause] if cause and is_watched(model, cause) else []
+    events: list[MonitorEvent | Concurrent] = [x for x in causes if x and is_watched(model, x)]
     for batch in _batches(effects):
         watched = [each for each in batch if is_watched(model, Emitted(node, each))]
         if ordered or len(channels := _channels(watched).values()) <= 1:
@@ -826,7 +834,7 @@ def _byzantine_step(model: Model, node: NodeId, name: str, call: Invocation) -> 
     )
     sends = (each for each in step.effects if isinstance(each, Send | Forward))
     effects = tuple(in_order(model, sends))
-    _, sent, _ = _execute(model, node, LocalState(Status.BYZANTINE, None), effects, None)
+    _, sent, _ = _execute(model, node, LocalState(Status.BYZANTINE, None), effects, ())
     if model.tracks_optional:
         sent = tuple(map(_optional, sent))
     return Outcome("", LocalState(Status.BYZANTINE, step.state), sent, executed_effects=effects)

@@ -52,6 +52,7 @@ from .model_check.model.model import (
     Monitor as Monitor,
     Requested as Requested,
     Received as Received,
+    Entered as Entered,
     Emitted as Emitted,
 )
 from .model_check.model.monitors import (

@@ -100,11 +100,7 @@ def refinement(
             spec.Value: (*commands, None),
             spec.Quorum: all_quorums,
         },
-        rigid={
-            "honest": frozenset((index,) for index, node in enumerate(nodes) if node in honest),
-            "member": members(nodes, all_quorums),
-        },
-        functions={},
+        rigid={"honest": {(node,) for node in honest}, "member": members(all_quorums)},
         # One action leaves a view, and each slot needs three more: prepare, commit and decide.
         steps=1 + 3 * slots,
     )

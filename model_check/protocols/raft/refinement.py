@@ -221,7 +221,7 @@ def refinement(protocol: Raft, commands: tuple[Command, ...], terms: int, log: i
             Value: (None, *commands),
             Quorum: all_quorums,
         },
-        rigid={"member": members(protocol.nodes, all_quorums)},
+        rigid={"member": members(all_quorums)},
         functions={"term_0": {(): 0}, "index_0": {(): 0}},
         # One step may win an election, append an entry, store or acknowledge it, and commit it. It
         # may then apply every entry of the log.

@@ -46,10 +46,9 @@ class EagerPaxos(FlexiblePaxos):
 def of(spec):
     model = paxos(nodes=2, ballots=1, faults=Faults())
     plain = read(model.protocol, ("a", "b"), 1)
-    scope = plain.scope
-    mine = Refinement(
-        spec.system, plain.elements, rigid=scope.rigid, functions=scope.functions
-    )
+    member = {(node, quorum) for quorum in plain.elements[Phase1] for node in quorum}
+    rigid = {"promises": member, "votes": member}
+    mine = Refinement(spec.system, plain.elements, rigid=rigid, functions={"none": {(): 0}})
     return refined(model, PaxosMapping(model.protocol, lambda ballot: ballot.round), mine)
 
 eager = of(EagerPaxos())

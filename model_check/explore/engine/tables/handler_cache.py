@@ -141,7 +141,7 @@ class HandlerCache:
 
         Returns the renamed result, or None if the fast path does not apply.
         """
-        if result.effects is None:
+        if result.effects is None or self.model.monitor.watches_states:
             return None
         model, (slot, local) = self.model, self._objects.locals[key_high(image_key)]
         assert isinstance(local, LocalState)

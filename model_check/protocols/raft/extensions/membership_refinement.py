@@ -259,7 +259,7 @@ def refinement(
         frozenset(subset) for size in range(len(nodes) + 1) for subset in combinations(nodes, size)
     )
     voters = reachable_configurations(protocol.initial_members, changes)
-    pairs = [(a, b, one, other) for (a, one), (b, other) in product(enumerate(voters), repeat=2)]
+    pairs = list(product(voters, repeat=2))
     return Refinement(
         RaftMembership().system,
         {
@@ -270,26 +270,20 @@ def refinement(
             spec.Quorum: node_sets,
         },
         rigid={
-            "member": members_of_sets(nodes, node_sets),
-            "quorum_of": frozenset(
-                (at, position)
-                for (at, subset), (position, voter_sets) in product(
-                    enumerate(node_sets), enumerate(voters)
-                )
-                if is_quorum(subset, voter_sets)
-            ),
-            "one_apart": frozenset(
-                (a, b)
-                for a, b, one, other in pairs
+            "member": members_of_sets(node_sets),
+            "quorum_of": {pair for pair in product(node_sets, voters) if is_quorum(*pair)},
+            "one_apart": {
+                (one, other)
+                for one, other in pairs
                 if len(one) == len(other) == 1 and len(one[0] ^ other[0]) <= 1
-            ),
-            "joint_of": frozenset((a, b) for a, b, one, other in pairs if set(other) < set(one)),
+            },
+            "joint_of": {(one, other) for one, other in pairs if set(other) < set(one)},
         },
         functions={
-            "term": {(at,): term for at, (term, _) in enumerate(entries)},
+            "term": {(entry,): entry[0] for entry in entries},
             "term_0": {(): 0},
-            "origin": {(): 0},
-            "first": {(): 0},
+            "origin": {(): ORIGIN},
+            "first": {(): voters[0]},
         },
         steps=4 + 2 * log,
         # A leader may append two entries in one step, which moves the end of its log twice.

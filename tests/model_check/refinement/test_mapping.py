@@ -1,0 +1,208 @@
+"""A user's refinement mapping, written with public names only."""
+
+from collections.abc import Hashable
+from dataclasses import dataclass, replace
+from typing import Any
+
+import pytest
+
+from paxiom import (
+    Emitted,
+    Entered,
+    Faults,
+    Model,
+    Monitor,
+    NodeId,
+    Protocol,
+    Send,
+    Step,
+    Subject,
+    UserError,
+    always,
+    check,
+    node_ids,
+)
+from paxiom.logic import (
+    Action,
+    Fact,
+    Formula,
+    Function,
+    Refinement,
+    Relation,
+    Rigid,
+    Sort,
+    Spec,
+    action,
+    implies,
+    refined,
+    safety,
+    when,
+)
+from support.traces import explanation_of
+
+NODES = A, B = node_ids(2)
+
+
+class Node(Sort):
+    """A node."""
+
+
+class Stages(Spec):
+    """Each eligible node becomes ready, and then done."""
+
+    eligible: Rigid[Node]
+    peer: Function[Node, Node]
+    ready: Relation[Node]
+    done: Relation[Node]
+
+    @action
+    def prepare(self, n: Node) -> Action:
+        return when(self.eligible(self.peer(n))).then(self.ready.add(n))
+
+    @action
+    def finish(self, n: Node) -> Action:
+        return when(self.ready(n)).then(self.done.add(n))
+
+    @safety
+    def in_order(self, n: Node) -> Formula:
+        return implies(self.done(n), self.ready(n))
+
+
+@dataclass(frozen=True)
+class Counting(Protocol[int, str]):
+    """Counts to two in strides. Only the last stride has an effect."""
+
+    nodes: tuple[NodeId, ...]
+    stride: int
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0)
+
+    def recover(self, node: NodeId, record: Any) -> Step[int]:
+        return Step(0)
+
+    def receive(self, state: int, source: NodeId | None, message: str) -> None:
+        return None
+
+    def timers(self, state: int) -> tuple[str, ...]:
+        return ("count",) if state < 2 else ()
+
+    def fire(self, state: int, timer: Hashable) -> Step[int]:
+        count = state + self.stride
+        return Step(count, tuple(Send(each, "done") for each in self.nodes if count == 2))
+
+
+class Reached(Monitor):
+    """Derives the facts from states alone."""
+
+    watches_states = True
+
+    def initial(self) -> frozenset[Fact]:
+        return frozenset()
+
+    def watches(self, event: object) -> bool:
+        return isinstance(event, Entered) and event.state > 0
+
+    def record(self, history: Any, event: Any) -> Any:
+        return history | {Fact(name, (event.node,)) for name in ("ready", "done")[: event.state]}
+
+
+def instance(**changes: Any) -> Refinement:
+    given = {"rigid": {"eligible": {(A,), (B,)}}, "functions": {"peer": {(A,): B, (B,): A}}}
+    return Refinement(Stages().system, {Node: NODES}, **given | changes)  # type: ignore[arg-type]
+
+
+def counting(stride: int) -> Model:
+    return Model(name="counting", protocol=Counting(NODES, stride), properties=())
+
+
+def explained(model: Model) -> str:
+    violation = check(model, reference=True).violation
+    assert violation is not None
+    return explanation_of(model, violation)
+
+
+def test_rigid_relations_and_functions_are_given_by_their_elements() -> None:
+    model = refined(counting(1), Reached(), instance(rigid={"eligible": {(B,)}}))
+
+    assert explained(model).startswith("prepare(n=n2): the guard eligible(")
+
+
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        ({"rigid": {"eligible": {(0,)}}}, r"0 is not among the elements of Node \(n1, n2\)"),
+        ({"rigid": {"eligible": {A}}}, r"eligible takes a tuple \(Node\), not n1"),
+        ({"rigid": {"elegible": {(A,)}}}, "no such symbol as 'elegible'; .*: eligible"),
+        ({"rigid": {}}, r"must give rigid relations for \['eligible'\]"),
+        ({"functions": {"peer": {(A,): B}}}, r"function peer lacks the key \(n2,\)"),
+        ({"functions": {"peer": {(A,): B, (B,): 0}}}, "0 is not among the elements of Node"),
+    ],
+)
+def test_an_instance_that_does_not_fit_is_rejected(changes: dict[str, Any], message: str) -> None:
+    with pytest.raises(UserError, match=message):
+        instance(**changes)
+
+
+def test_a_fact_of_an_unknown_relation_is_rejected() -> None:
+    with pytest.raises(UserError, match=r"no such symbol as 'redy'; .*: ready, done"):
+        instance().state(frozenset({Fact("redy", (A,))}))
+
+
+def test_a_step_of_two_actions_suggests_steps() -> None:
+    assert explained(refined(counting(2), Reached(), instance())) == (
+        "The step takes 2 actions of the spec: prepare(n=n1), finish(n=n1). "
+        "To allow that, pass steps=2 to Refinement."
+    )
+    assert (
+        check(refined(counting(2), Reached(), instance(steps=2)), reference=True).violation is None
+    )
+
+
+def test_steps_are_not_suggested_if_a_guard_fails() -> None:
+    model = refined(counting(2), Reached(), instance(rigid={"eligible": ()}))
+
+    assert "steps=" not in explained(model)
+
+
+class Order(Reached):
+    """Records which nodes have counted to one or two, and which have sent a message."""
+
+    def watches(self, event: object) -> bool:
+        return isinstance(event, Emitted) or super().watches(event)
+
+    def record(self, history: Any, event: Any) -> Any:
+        return history | {(event.node, event.state if isinstance(event, Entered) else "sent")}
+
+
+@always(Subject.HISTORY)
+def state_precedes_effects(history: Any) -> bool:
+    """A node has counted to two before it sends."""
+    return all((node, 2) in history for node, what in history if what == "sent")
+
+
+@always(Subject.HISTORY)
+def not_both_halfway(history: Any) -> bool:
+    """The nodes are never both halfway, which only a step without effects brings about."""
+    return sorted(str(what) for _, what in history) != ["1", "1"]
+
+
+@pytest.mark.parametrize("options", [{"reference": True}, {"symmetry": False}, {}], ids=str)
+def test_a_monitor_sees_every_state_before_its_effects(options: dict[str, Any]) -> None:
+    model = replace(counting(1), monitor=Order(), symmetry=(NODES,), faults=Faults(crashes=1))
+
+    ordered = check(replace(model, properties=(state_precedes_effects,)), **options)
+    halfway = check(replace(model, properties=(not_both_halfway,)), **options).violation
+
+    assert ordered.violation is None
+    assert halfway is not None
+    assert len(halfway.trace) == 2
+
+
+def test_a_monitor_sees_no_states_unless_it_asks() -> None:
+    class Blind(Order):
+        watches_states = False
+
+    model = replace(counting(1), monitor=Blind(), properties=(state_precedes_effects,))
+
+    assert check(model, reference=True).violation is not None
