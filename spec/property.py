@@ -5,11 +5,13 @@ the *history*. An observation is the part of a node's state that the model expos
 history variable that a monitor maintains.
 """
 
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
-from itertools import combinations
-from typing import Any, Final
+from itertools import combinations, islice, product
+from typing import Any, ClassVar, Final
+
+Role = str | tuple[str, ...] | None  # the name of a role, several names, or None for all nodes
 
 
 class Kind(Enum):
@@ -61,12 +63,16 @@ class Subject(Enum):
     ``MESSAGE`` and ``NETWORK`` read the messages in flight, and are subjects of :func:`always` and
     :func:`reachable` only.
 
+    With ``role="server"``, a property sees only the nodes of that role, and the messages between
+    them: see :class:`Roles`. A tuple of roles selects the nodes of all of them. For ``PAIR`` and
+    ``MESSAGE``, however, ``role=("client", "server")`` gives the roles of the first two arguments.
+
     Attributes:
         HISTORY: ``predicate(history)``.
         NODE: ``predicate(observation)``, for each node.
         PAIR: ``predicate(one, other)``, for each ordered pair of distinct nodes.
         NODE_AND_HISTORY: ``predicate(observation, history)``, for each node.
-        NODES: ``predicate(observations)``, a tuple in the order of the protocol's nodes.
+        NODES: ``predicate(observations)``, with :class:`Observations` of all nodes.
         ALL: ``predicate(observations, history)``.
         MESSAGE: ``predicate(sender, receiver, message)``, for each message in flight between nodes
             that are up. ``sender`` and ``receiver`` are their current observations.
@@ -140,6 +146,43 @@ class Subject(Enum):
                 yield observations[::-1]
 
 
+class Observations(tuple[Any, ...]):
+    """The observations of several nodes: a tuple, in the order of the protocol's nodes.
+
+    A node's name is an index too. The observation of a node that is down is None. If a predicate
+    distinguishes nodes that the model declares interchangeable, the checker rejects the model.
+
+    Example:
+        >>> from paxiom import Observations, Subject, always
+        >>> @always(Subject.NODES)
+        ... def durable(nodes: Observations):
+        ...     "Once the client is done, some server has its value."
+        ...     return nodes["c"] != "done" or "value" in nodes.role("server")
+
+    """
+
+    __slots__ = ()
+
+    # The checker defines these in a subclass, so that an instance is nothing but a tuple.
+    _positions: ClassVar[Mapping[str, int]] = {}
+    _roles: ClassVar[Mapping[str, Sequence[str]]] = {}
+
+    def __getitem__(self, index: Any) -> Any:
+        """Return an observation by its position, or by the name of its node."""
+        if not isinstance(index, str):
+            return tuple.__getitem__(self, index)
+        if index not in self._positions:
+            hint = f"write .role({str(index)!r}) for a role; " if index in self._roles else ""
+            raise LookupError(f"no node {index}: {hint}the nodes are {', '.join(self._positions)}")
+        return tuple.__getitem__(self, self._positions[index])
+
+    def role(self, name: str) -> tuple[Any, ...]:
+        """Return the observations of the nodes of a role; raise LookupError if there is none."""
+        if name not in self._roles:
+            raise LookupError(f"no role {name!r}: the roles are {', '.join(self._roles) or 'none'}")
+        return tuple(self[node] for node in self._roles[name])
+
+
 def visible(observation: Hashable) -> Hashable:
     """Replace ``DOWN`` by None, for action properties and for predicates on all nodes."""
     return None if observation is DOWN else observation
@@ -179,13 +222,14 @@ class Property:
         description: The property in one sentence; empty if the predicate has no docstring.
         kind: The temporal operator.
         subject: What the predicate receives.
+        role: Confines the property to the nodes of a role: see :class:`Subject`.
         predicate: A pure function that returns a bool.
         explain: Describes a violation: see :class:`Explanation`.
         after: The premise of :func:`leads_to`.
 
     Raises:
         TypeError: If ``kind`` or ``subject`` has the wrong type.
-        ValueError: If the temporal operator does not support the subject.
+        ValueError: If the temporal operator or ``role`` does not suit the subject.
 
     Example:
         >>> from paxiom.spec.properties.consensus import agreement
@@ -201,6 +245,7 @@ class Property:
     predicate: Callable[..., bool]
     explain: Callable[..., Explanation] | None = None
     after: Callable[..., bool] | None = None
+    role: Role = None
 
     def __post_init__(self) -> None:
         """Validate the kind and the subject."""
@@ -220,6 +265,47 @@ class Property:
                 f"property {self.name!r}: temporal properties cannot read messages in flight. Use "
                 "@always or @reachable, or state what the receiver observes once it has the message"
             )
+        if self.role is not None:
+            self._check_role()
+
+    def _check_role(self) -> None:
+        roles: Any = self.roles
+        if not (isinstance(roles, tuple) and roles and all(isinstance(r, str) for r in roles)):
+            raise TypeError(
+                f"property {self.name!r}: role= takes the name of a role or a tuple of names, "
+                f"not {self.role!r}"
+            )
+        if self.subject is Subject.HISTORY:
+            raise ValueError(f"property {self.name!r} reads no node: remove role=")
+        if self.subject in (Subject.PAIR, Subject.MESSAGE) and roles[2:]:
+            raise ValueError(f"property {self.name!r} reads two nodes: give it one role or two")
+
+    @property
+    def roles(self) -> tuple[str, ...]:
+        """The names of the roles that the property is confined to, if any."""
+        return (self.role,) if isinstance(self.role, str) else self.role or ()
+
+    @property
+    def is_directed(self) -> bool:
+        """Whether the predicate receives two nodes of different roles, in a fixed order."""
+        return self.subject is Subject.PAIR and len(set(self.roles)) > 1
+
+    def groups(self, count: int, members: Mapping[str, Sequence[int]]) -> list[tuple[int, ...]]:
+        """Return the tuples of node indexes on which to evaluate the predicate.
+
+        There are ``count`` nodes, and ``members`` maps each role to the indexes of its nodes.
+        """
+        if self.is_directed:
+            return list(product(*(members[role] for role in self.roles)))
+        chosen = sorted({at for role in self.roles for at in members[role]}) or range(count)
+        return [tuple(chosen[at] for at in group) for group in self.subject.groups(len(chosen))]
+
+    def arguments(
+        self, observations: tuple[Hashable, ...], history: Hashable
+    ) -> Iterator[tuple[Hashable, ...]]:
+        """Yield the arguments of the predicate for the observations of one of its groups."""
+        arguments = self.subject.arguments(observations, history)
+        return islice(arguments, 1) if self.role and self.is_directed else arguments
 
     def __call__(self, *observed: Any) -> bool:
         """Evaluate the predicate."""
@@ -243,7 +329,7 @@ Premise = Callable[..., bool] | None
 
 
 def _decorator(
-    kind: Kind, subject: Subject, explain: Explain = None, after: Premise = None
+    kind: Kind, subject: Subject, role: Role, explain: Explain = None, after: Premise = None
 ) -> Callable[[Callable[..., bool]], Property]:
     if not isinstance(subject, Subject):
         raise TypeError(f"specify the subject, for example @{kind.name.lower()}(Subject.NODES)")
@@ -252,19 +338,20 @@ def _decorator(
         description = (predicate.__doc__ or "").strip().split("\n\n")[0]
         name = predicate.__name__.replace("_", " ")
         return Property(
-            name, " ".join(description.split()), kind, subject, predicate, explain, after
+            name, " ".join(description.split()), kind, subject, predicate, explain, after, role
         )
 
     return decorate
 
 
 def always(
-    subject: Subject, *, explain: Explain = None
+    subject: Subject, *, role: Role = None, explain: Explain = None
 ) -> Callable[[Callable[..., bool]], Property]:
     """Declare an invariant, ``[]P``: the predicate holds in every reachable state.
 
     Args:
         subject: What the predicate receives.
+        role: Confines the property to the nodes of a role: see :class:`Subject`.
         explain: Describes a violation: see :class:`Explanation`.
 
     Returns:
@@ -284,10 +371,12 @@ def always(
         False
 
     """
-    return _decorator(Kind.ALWAYS, subject, explain)
+    return _decorator(Kind.ALWAYS, subject, role, explain)
 
 
-def step(subject: Subject, *, explain: Explain = None) -> Callable[[Callable[..., bool]], Property]:
+def step(
+    subject: Subject, *, role: Role = None, explain: Explain = None
+) -> Callable[[Callable[..., bool]], Property]:
     """Declare an action property, ``[][P]``: the predicate holds across every step.
 
     The predicate receives its subject twice, before and after the step. The subject is ``NODE``
@@ -295,6 +384,7 @@ def step(subject: Subject, *, explain: Explain = None) -> Callable[[Callable[...
 
     Args:
         subject: What the predicate receives.
+        role: Confines the property to the nodes of a role: see :class:`Subject`.
         explain: Describes a violation: see :class:`Explanation`.
 
     Returns:
@@ -314,16 +404,17 @@ def step(subject: Subject, *, explain: Explain = None) -> Callable[[Callable[...
         False
 
     """
-    return _decorator(Kind.STEP, subject, explain)
+    return _decorator(Kind.STEP, subject, role, explain)
 
 
-def reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
+def reachable(subject: Subject, *, role: Role = None) -> Callable[[Callable[..., bool]], Property]:
     """Declare that some reachable state satisfies the predicate, as a guard against vacuity.
 
     If no state does, the verdict is UNREACHED.
 
     Args:
         subject: What the predicate receives.
+        role: Confines the property to the nodes of a role: see :class:`Subject`.
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
@@ -342,17 +433,18 @@ def reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
         True
 
     """
-    return _decorator(Kind.REACHABLE, subject)
+    return _decorator(Kind.REACHABLE, subject, role)
 
 
 # --- temporal properties -----------------------------------------------------------------------
 
 
-def eventually(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
+def eventually(subject: Subject, *, role: Role = None) -> Callable[[Callable[..., bool]], Property]:
     """Declare ``<>P``: the predicate holds at least once in every fair behaviour.
 
     Args:
         subject: What the predicate receives.
+        role: Confines the property to the nodes of a role: see :class:`Subject`.
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
@@ -371,14 +463,17 @@ def eventually(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
         False
 
     """
-    return _decorator(Kind.EVENTUALLY, subject)
+    return _decorator(Kind.EVENTUALLY, subject, role)
 
 
-def always_eventually(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
+def always_eventually(
+    subject: Subject, *, role: Role = None
+) -> Callable[[Callable[..., bool]], Property]:
     """Declare ``[]<>P``: the predicate holds infinitely often in every fair behaviour.
 
     Args:
         subject: What the predicate receives.
+        role: Confines the property to the nodes of a role: see :class:`Subject`.
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
@@ -397,14 +492,17 @@ def always_eventually(subject: Subject) -> Callable[[Callable[..., bool]], Prope
         True
 
     """
-    return _decorator(Kind.ALWAYS_EVENTUALLY, subject)
+    return _decorator(Kind.ALWAYS_EVENTUALLY, subject, role)
 
 
-def eventually_always(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
+def eventually_always(
+    subject: Subject, *, role: Role = None
+) -> Callable[[Callable[..., bool]], Property]:
     """Declare ``<>[]P``: in every fair behaviour, the predicate eventually holds forever.
 
     Args:
         subject: What the predicate receives.
+        role: Confines the property to the nodes of a role: see :class:`Subject`.
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
@@ -423,16 +521,17 @@ def eventually_always(subject: Subject) -> Callable[[Callable[..., bool]], Prope
         True
 
     """
-    return _decorator(Kind.EVENTUALLY_ALWAYS, subject)
+    return _decorator(Kind.EVENTUALLY_ALWAYS, subject, role)
 
 
 def leads_to(
-    subject: Subject, *, after: Callable[..., bool]
+    subject: Subject, *, role: Role = None, after: Callable[..., bool]
 ) -> Callable[[Callable[..., bool]], Property]:
     """Declare ``after ~> P``: whenever ``after`` holds in a fair behaviour, P holds then or later.
 
     Args:
         subject: What the predicate receives.
+        role: Confines the property to the nodes of a role: see :class:`Subject`.
         after: The premise, which receives the same arguments.
 
     Returns:
@@ -452,10 +551,12 @@ def leads_to(
         False
 
     """
-    return _decorator(Kind.LEADS_TO, subject, after=after)
+    return _decorator(Kind.LEADS_TO, subject, role, after=after)
 
 
-def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
+def stays_reachable(
+    subject: Subject, *, role: Role = None
+) -> Callable[[Callable[..., bool]], Property]:
     """Declare ``AG EF P``: a state that satisfies the predicate is reachable from every state.
 
     The path to that state may use only fair steps and client requests. It may not use faults,
@@ -463,6 +564,7 @@ def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Propert
 
     Args:
         subject: What the predicate receives.
+        role: Confines the property to the nodes of a role: see :class:`Subject`.
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
@@ -481,10 +583,12 @@ def stays_reachable(subject: Subject) -> Callable[[Callable[..., bool]], Propert
         True
 
     """
-    return _decorator(Kind.STAYS_REACHABLE, subject)
+    return _decorator(Kind.STAYS_REACHABLE, subject, role)
 
 
-def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Property]:
+def at_terminal_states(
+    subject: Subject, *, role: Role = None
+) -> Callable[[Callable[..., bool]], Property]:
     """Declare the valid terminal states, like Spin's valid end states.
 
     A terminal state in which the predicate is false is a deadlock. A state is terminal if no fair
@@ -493,6 +597,7 @@ def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Prop
 
     Args:
         subject: What the predicate receives.
+        role: Confines the property to the nodes of a role: see :class:`Subject`.
 
     Returns:
         A decorator that turns a predicate into a :class:`Property`. The function's name and the
@@ -511,4 +616,4 @@ def at_terminal_states(subject: Subject) -> Callable[[Callable[..., bool]], Prop
         False
 
     """
-    return _decorator(Kind.AT_TERMINAL_STATES, subject)
+    return _decorator(Kind.AT_TERMINAL_STATES, subject, role)

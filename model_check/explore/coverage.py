@@ -62,8 +62,9 @@ def with_coverage(
             result = explore(replace(model), *limits, **keywords)  # a copy has empty caches
             if result.stopped:  # an incomplete search proves nothing, so skip the purity check
                 log.calls.clear()
-        if result and coverage.observed_none == {True}:
-            reject_empty_observations(model)
+        for observe in model.observers if result else ():
+            if coverage.observed_none[identity(observe)] == {True}:
+                reject_empty_observations(model, observe)
         warnings = list(too_many_byzantine(model))
         if result.verdict is Verdict.INCOMPLETE and (
             result.liveness is None or result.states_after_gst
@@ -78,18 +79,18 @@ def with_coverage(
 
 def too_many_byzantine(model: Model) -> Iterator[str]:
     """Warn if more nodes may be Byzantine than the protocol tolerates."""
-    byzantine, tolerated = (
-        model.faults.byzantine,
-        model.adversary.tolerates if model.faults.byzantine else None,
-    )
-    if tolerated is not None and byzantine > tolerated:
-        nodes, limit = len(model.nodes), tolerated or "none"
-        yield f"{byzantine} of {nodes} nodes may be Byzantine, but the protocol tolerates {limit}"
+    for protocol in model.protocols if model.faults.byzantine else ():
+        fallible = [node for node in protocol.nodes if node in model.fallible]
+        byzantine = min(model.faults.byzantine, len(fallible))
+        tolerated = model.adversary(fallible[0]).tolerates if fallible else None
+        if tolerated is not None and byzantine > tolerated:
+            share, limit = f"{byzantine} of {len(protocol.nodes)}", tolerated or "none"
+            yield f"{share} nodes may be Byzantine, but the protocol tolerates {limit}"
 
 
 class _Coverage:
     def __init__(self, model: Model) -> None:
-        self.model, self.kind = model, type(model.protocol)
+        self.model = model
         # Maps (handler, kind of event) to whether such an event ever had an effect.
         self.events: dict[tuple[str, str], bool] = {}
         # Whether each override ever differed from the original; None if it was never called.
@@ -98,18 +99,24 @@ class _Coverage:
         )
         self.latest = deque[Any](maxlen=RECENT_STATES)
         self.called = set[tuple[int, int]]()  # the identities of the functions that were called
-        defined = (name for name in HANDLERS if hasattr(model.protocol, name))
-        self.handlers = {identity(getattr(model.protocol, name)): name for name in defined}
-        self.calls: list[tuple[str, Invocation]] = []  # kept only if a rule is overridden
-        self.observed_none = set[bool]()  # the values of "observe(...) is None" seen so far
+        self.handlers = {
+            identity(getattr(protocol, name)): (role, name)
+            for role, protocol in enumerate(model.protocols)
+            for name in HANDLERS
+            if hasattr(protocol, name)
+        }
+        self.calls: list[tuple[int, str, Invocation]] = []  # kept only if a rule is overridden
+        # For each role's observe, the values of "observe(...) is None" seen so far.
+        self.observed_none = {identity(each): set[bool]() for each in model.observers}
 
     def record(self, call: Invocation, result: object) -> None:
         """Record a call made by the search and, for a handler, whether it had an effect."""
         self.called.add(key := identity(call.function))
-        if call.function is self.model.observe:
-            self.observed_none.add(result is None)
-        if (name := self.handlers.get(key)) and self.rules:
-            self.calls.append((name, call))
+        if key in self.observed_none:
+            self.observed_none[key].add(result is None)
+        role, name = self.handlers.get(key, (0, ""))
+        if name and self.rules:
+            self.calls.append((role, name, call))
         if name not in NO_EFFECT:
             return
         state, inputs = call.arguments[0], call.arguments[1:]
@@ -130,11 +137,13 @@ class _Coverage:
 
     def _compare_rules(self) -> None:
         """Replay the handler calls until each override has differed from the rule it overrides."""
-        protocol = map_layers(self.model.protocol, self._with_comparisons) if self.rules else None
-        for name, call in self.calls:
+        protocols = [
+            map_layers(each, self._with_comparisons) for each in self.model.protocols if self.rules
+        ]
+        for role, name, call in self.calls:
             if all(self.rules.values()):
                 return
-            call._replace(function=getattr(protocol, name))()
+            call._replace(function=getattr(protocols[role], name))()
 
     def _with_comparisons(self, layer: Any) -> Any:
         rules = {rule.name: self._with_comparison(rule) for rule in overrides(type(layer))}
@@ -180,16 +189,19 @@ class _Coverage:
             if not had_effect:
                 yield NO_EFFECT[handler].format(kind)
         called = {handler for handler, _ in self.events}
-        if "fire" not in called and self.kind.fire is not Protocol.fire:
+        if "fire" not in called and _defines(self.model, "fire"):
             yield "fire() is never called: timers() returns no timer in any state"
-        can_receive = self.kind.receive is not Protocol.receive and len(self.model.nodes) > 1
+        can_receive = _defines(self.model, "receive") and len(self.model.nodes) > 1
         if "receive" not in called and can_receive:
             yield "receive() is never called: no node sends anything"
         unused_handlers = _unused_handlers(self.model)
         sent = {kind for handler, kind in self.events if handler == "receive"}
-        for kind in [] if unused_handlers or self.model.expected_actions else declared(self.kind):
+        messages = {
+            kind: type(each) for each in self.model.protocols for kind in declared(type(each))
+        }
+        for kind in [] if unused_handlers or self.model.expected_actions else messages:
             if kind not in sent:
-                yield f"never sent: {kind}, which {self.kind.__name__} declares as a message"
+                yield f"never sent: {kind}, which {messages[kind].__name__} declares as a message"
         bounds = f" ({', '.join(result.pruned)})" if result.pruned else ""
         self._compare_rules()
         for rule, differed in self.rules.items():
@@ -207,12 +219,13 @@ def _unused_handlers(model: Model) -> list[str]:
         "recover": model.faults.allow_recovery,
         "tick": model.skew,
     }
-    kind = type(model.protocol)
-    return [
-        name
-        for name, used in handlers.items()
-        if not used and getattr(kind, name) is not getattr(Protocol, name)
-    ]
+    return [name for name, used in handlers.items() if not used and _defines(model, name)]
+
+
+def _defines(model: Model, handler: str) -> bool:
+    """Whether the protocol of some role defines an optional handler."""
+    default = getattr(Protocol, handler)
+    return any(getattr(type(each), handler) is not default for each in model.protocols)
 
 
 def _with_methods(protocol: Any, methods: dict[str, Any]) -> Any:

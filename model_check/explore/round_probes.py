@@ -24,6 +24,7 @@ from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
     events_at,
+    named,
     observation,
 )
 from paxiom.model_check.semantics.purity import collect, describe_error, offered
@@ -145,9 +146,9 @@ class Probes:
         model, probe = self.model, partial(self._probe, lowest)
         for at, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
             if local.status is Status.UP:
-                probe("timers()", local, self._timers, local.state)
-                probe("a bound", local, self._bounds, local.state)
-                probe("observe=", local, self._observe, local.state)
+                probe("timers()", local, partial(self._timers, local.role), local.state)
+                probe("a bound", local, partial(self._bounds, local.role), local.state)
+                probe("observe=", local, partial(self._observe, local.role), local.state)
             for event in events_at(model, state, at):
                 if call := handler_call_for(model, node, local, event):
                     handler = partial(_result, call.handler)
@@ -216,15 +217,15 @@ class Probes:
 
         return with_rounds(value, image)
 
-    def _timers(self, state: Hashable) -> Hashable:
-        return frozenset(self.model.protocol.timers(state) or ())
+    def _timers(self, role: int, state: Hashable) -> Hashable:
+        return frozenset(self.model.protocols[role].timers(state) or ())
 
-    def _bounds(self, state: Hashable) -> Hashable:
-        return tuple(bound.within(state) for bound in self.model.bounds)
+    def _bounds(self, role: int, state: Hashable) -> Hashable:
+        return tuple(bound.within(state) for bound in self.model.bounds_of(role))
 
-    def _observe(self, state: Hashable) -> None:
+    def _observe(self, role: int, state: Hashable) -> None:
         """Call ``observe`` but drop the result, which may hold rounds not annotated as Round."""
-        self.model.observer(state)
+        self.model.observers[role](state)
 
     def _values(self, prop: Property, history: Hashable, *nodes: LocalState) -> Hashable:
         """Evaluate a property and its premise.
@@ -234,23 +235,23 @@ class Probes:
         """
         if prop.subject is Subject.HISTORY:  # histories contain no rounds
             return None
-        count = len(self.model.nodes)
+        count, groups = len(self.model.nodes), self.model.groups(prop)
         observations = [
-            self.model.observer(n.state) if n.status is Status.UP else DOWN for n in nodes
+            self.model.observers[n.role](n.state) if n.status is Status.UP else DOWN for n in nodes
         ]
         if prop.kind is Kind.STEP:
             before, after = (
-                tuple(map(visible, observations[:count])),
-                tuple(map(visible, observations[count:])),
+                tuple(visible(observations[start + at]) for group in groups for at in group)
+                for start in (0, count)
             )
-            per_node = prop.subject is Subject.NODE
-            return tuple(map(prop, before, after)) if per_node else prop(before, after)
+            if prop.subject is Subject.NODE:
+                return tuple(map(prop, before, after))
+            return prop(*named(self.model, prop, (before, after)))
         return tuple(
             (prop(*arguments), prop.after and prop.after(*arguments))
-            for group in prop.subject.groups(count)
-            for arguments in prop.subject.arguments(
-                tuple(observations[at] for at in group), history
-            )
+            for group in groups
+            for each in prop.arguments(tuple(observations[at] for at in group), history)
+            for arguments in [named(self.model, prop, each)]
         )
 
 

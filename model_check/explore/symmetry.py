@@ -94,13 +94,17 @@ class Symmetry:
         """
         for problem in _problems(model):
             raise ModelError(f"model {model.name!r}: {problem}")
-        sets = tuple(each for each in model.symmetry if len(each) > 1)
+        sets = tuple(each for each in model.symmetry_sets if len(each) > 1)
         generators = tuple(Renaming(model.name, moves) for moves in _generators(sets))
         symmetry = cls(model, sets, generators)
         symmetry.check_initial_state(next(initial_states(model)))
-        commands = model.requests.commands if model.requests else ()
         for rename in generators:
-            symmetry.require("the clients' commands", rename, commands, map(rename, commands))
+            for node, each in model.requests_at.items():
+                commands, renamed = (
+                    model.requests_at[rename(node)].commands,
+                    map(rename, each.commands),
+                )
+                symmetry.require("the clients' commands", rename, commands, renamed)
         return symmetry
 
     @property
@@ -181,7 +185,7 @@ class Symmetry:
                 what = f"which bound is exceeded by {outcome.local.state!r}"
                 self.reject(what, rename, expected=expected, got=got)
         self.require(
-            f"{_describe_handler(model, event)} at {node} in {local!r}",
+            f"{_describe_handler(model, node, event)} at {node} in {local!r}",
             rename,
             (_comparable_parts(model, rename(each)) for each in originals),
             (
@@ -233,7 +237,7 @@ def _comparable_parts(model: Model, outcome: Outcome) -> tuple[Hashable, ...]:
     )
 
 
-def _describe_handler(model: Model, event: Event) -> str:
+def _describe_handler(model: Model, node: NodeId, event: Event) -> str:
     """Describe the handler that reacts to ``event``."""
     names: dict[type, str] = {
         Deliver: "receive",
@@ -242,7 +246,7 @@ def _describe_handler(model: Model, event: Event) -> str:
         Recover: "recover",
     }
     name = names.get(type(event))
-    return f"{type(model.protocol).__name__}.{name} of {event!r}" if name else repr(event)
+    return f"{type(model.protocol_of(node)).__name__}.{name} of {event!r}" if name else repr(event)
 
 
 # --- static checks -------------------------------------------------------------------------------
@@ -252,7 +256,7 @@ def _problems(model: Model) -> Iterable[str]:
     """List the problems with the sets of labels of ``model``, most basic first."""
     seen_labels: set[tuple[type, str]] = set()
     nodes = {key(node) for node in model.nodes}
-    declared: Any = model.symmetry
+    declared: Any = model.symmetry_sets
     for labels in declared:
         if isinstance(labels, tuple) and any(type(each) is str for each in labels):
             yield (
@@ -269,13 +273,33 @@ def _problems(model: Model) -> Iterable[str]:
         seen_labels |= keys
         if unknown := [text for kind, text in keys - nodes if issubclass(kind, NodeId)]:
             yield f"symmetry= names unknown nodes: {', '.join(sorted(unknown))}"
-    count = sum(len(labels) for labels in model.symmetry if len(labels) > 1)
+        yield from _differences(model, [each for each in labels if isinstance(each, NodeId)])
+    count = sum(len(labels) for labels in model.symmetry_sets if len(labels) > 1)
     if count > MAX_LABELS:
         yield (
             f"{count} labels are interchangeable; at most {MAX_LABELS} can be. "
             f"Declare smaller sets in symmetry=. {REMEDY}"
         )
     yield from _declared_orders(model)
+
+
+def _differences(model: Model, nodes: Sequence[NodeId]) -> Iterable[str]:
+    """Report how the model's declarations distinguish ``nodes``, which are in one symmetry set."""
+    limits = {node: each.per_node for node, each in model.requests_at.items()}
+    aspects: dict[str, Callable[[NodeId], object]] = {
+        "they have different roles": model.role_of.get,
+        "only one is in Faults(nodes=...)": lambda node: (
+            model.faults.limits and node in model.fallible
+        ),
+        "they receive different numbers of requests": lambda node: limits.get(node, 0),
+    }
+    for difference, aspect in aspects.items():
+        for node in nodes:
+            if aspect(node) != aspect(nodes[0]):
+                yield (
+                    f"symmetry= declares {nodes[0]} and {node} interchangeable, but {difference}. "
+                    f"Treat them alike, or put them in different sets. {REMEDY}"
+                )
 
 
 def _declared_orders(model: Model) -> Iterable[str]:
@@ -285,12 +309,13 @@ def _declared_orders(model: Model) -> Iterable[str]:
     nodes a field can hold, and the check is left to the search.
     """
     nodes = {key(node) for node in model.nodes}
-    sets = [{key(label) for label in labels} for labels in model.symmetry]
+    sets = [{key(label) for label in labels} for labels in model.symmetry_sets]
     if len(nodes) == 1 or nodes not in sets:
         return
     declared = [
         argument
-        for base in type(model.protocol).__mro__
+        for protocol in model.protocols
+        for base in type(protocol).__mro__
         for generic in base.__dict__.get("__orig_bases__", ())
         if get_origin(generic) in INTERFACES
         for argument in get_args(generic)

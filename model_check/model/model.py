@@ -6,20 +6,24 @@ only under these assumptions, so every result prints them.
 
 from abc import ABC, abstractmethod
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass, field, fields, replace
 from enum import Enum
-from typing import Any
+from functools import cached_property
+from typing import Any, TypeGuard, cast
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import Label, NodeId
 from paxiom.impl.protocol import Effect, Protocol
+from paxiom.impl.roles import Roles
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Kind, Property, Subject
 
 INTERFACES = (Protocol, LogProtocol, ByzantineProtocol)
+Observe = Callable[[Any], Hashable]
+Nodes = tuple[NodeId | str, ...] | str  # nodes or roles, or one role
 MAX_COUNT = 1_000_000  # the limit on a model's numeric options; far more than any search needs
 
 
@@ -58,6 +62,14 @@ def require_counts(owner: str, minimum: int, maximum: int = MAX_COUNT, **counts:
 def not_a_tuple(value: object) -> str:
     """Return the error message for a single value given in place of a tuple."""
     return f"takes a tuple, not a {type(value).__name__}: write (x,) for one item"
+
+
+def _require_nodes(owner: str, nodes: object) -> None:
+    """Raise ModelError unless ``nodes`` is the name of a role, or a tuple of names."""
+    if isinstance(nodes, Label) or not isinstance(nodes, str | tuple | list):
+        raise ModelError(f"{owner}: nodes= {not_a_tuple(nodes)}")
+    if not nodes or not all(isinstance(each, str) for each in nodes):
+        raise ModelError(f"{owner}: nodes= must name at least one node or role, not {nodes!r}")
 
 
 class Delivery(Enum):
@@ -193,6 +205,7 @@ class Faults:
         disk_losses: Crashes that also erase stable storage. The node may restart.
         byzantine: Nodes that are Byzantine from the start. Requires a :class:`ByzantineProtocol`
             and a duplicating network.
+        nodes: The nodes that may fail, as a tuple or as the name of a role; None for all nodes.
 
     Raises:
         ModelError: If a number is out of range.
@@ -205,15 +218,18 @@ class Faults:
 
     """
 
-    # These fields are the only list of fault kinds: FAULTS is derived from them.
+    # The limits are the only list of fault kinds: FAULTS is derived from them.
     crashes: int = _kind("crash", "crashes", Status.DOWN, keeps_disk=True)
     crash_stops: int = _kind("crash-stop", "crashes permanently", Status.STOPPED)
     disk_losses: int = _kind("disk loss", "crashes and loses its disk", Status.DOWN)
     byzantine: int = _kind("Byzantine fault", "is Byzantine from the start", Status.BYZANTINE)
+    nodes: Nodes | None = None
 
     def __post_init__(self) -> None:
         """Validate the limits."""
         require_counts("Faults", 0, **{each.plural: getattr(self, each.plural) for each in FAULTS})
+        if self.nodes is not None:
+            _require_nodes("Faults", self.nodes)
 
     @property
     def limits(self) -> dict[Fault, int]:
@@ -226,7 +242,7 @@ class Faults:
         return any(each.status is Status.DOWN for each in self.limits)
 
 
-FAULTS = tuple(Fault(each.name, *each.metadata["kind"]) for each in fields(Faults))
+FAULTS = tuple(Fault(each.name, *each.metadata["kind"]) for each in fields(Faults) if each.metadata)
 (BYZANTINE,) = (each for each in FAULTS if each.status is Status.BYZANTINE)
 
 
@@ -235,7 +251,7 @@ class Requests:
     """The client workload. A request may arrive at any time; :meth:`Protocol.request` handles it.
 
     Attributes:
-        nodes: The nodes that receive requests.
+        nodes: The nodes that receive requests, as a tuple or as the name of a role.
         commands: The commands that a request may carry.
         per_node: The maximum number of requests that each node accepts; None for no limit.
 
@@ -249,20 +265,20 @@ class Requests:
 
     """
 
-    nodes: tuple[NodeId, ...]
+    nodes: Nodes
     commands: tuple[Hashable, ...]
     per_node: int | None = 1
 
     def __post_init__(self) -> None:
         """Validate the workload."""
         require_counts("Requests", 1, per_node=self.per_node)
-        for name, value in (("nodes", self.nodes), ("commands", self.commands)):
-            if type(value) not in (tuple, list):  # a named tuple is one command
-                raise ModelError(f"Requests: {name}= {not_a_tuple(value)}")
+        if type(self.commands) not in (tuple, list):  # a named tuple is one command
+            raise ModelError(f"Requests: commands= {not_a_tuple(self.commands)}")
         if not self.commands or not self.nodes:
             raise ModelError(
                 f"{self}: give at least one node and one command, or no requests at all"
             )
+        _require_nodes("Requests", self.nodes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -274,6 +290,7 @@ class Bound:
     Attributes:
         name: The name that results print.
         within: A predicate on the state of one node.
+        role: The role whose nodes are bounded; None for all nodes.
 
     Example:
         >>> from paxiom import Bound
@@ -284,6 +301,7 @@ class Bound:
 
     name: str
     within: Callable[[Any], bool]
+    role: str | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -510,17 +528,19 @@ class Model:
 
     Attributes:
         name: The name that results print; by default, that of the protocol's class.
-        protocol: The protocol instance.
+        protocol: The protocol instance, or :class:`Roles` if nodes run different protocols.
         properties: The properties to check. An exception in a handler is always a violation too.
         network: The network; by default unordered, without loss or duplication.
         faults: The fault budget; by default no faults.
-        requests: The client workload, if any.
+        requests: The client workload, if any, or a tuple of workloads for different nodes.
         monitor: Maintains the history that properties read.
         observe: Maps a node's state to the observation that properties read; by default, the
-            whole state. A narrower observation makes the search faster.
+            whole state. A narrower observation makes the search faster. With :class:`Roles`, it
+            may be a dict with a function for some of the roles.
         bounds: State constraints that make the state space finite.
         symmetry: Sets of interchangeable labels, such as ``(nodes, values)``. The checker rejects a
-            protocol whose behaviour changes when a set is permuted.
+            protocol whose behaviour changes when a set is permuted. The name of a role stands for
+            the set of its nodes.
         rounds: Allows unbounded ballots, terms or views.
         skew: Gives each node a clock, which may run at most this many ticks ahead of the slowest
             clock. Ticks call :meth:`Protocol.tick`, and have no effect on a node that is down.
@@ -560,11 +580,11 @@ class Model:
     properties: tuple[Property, ...]
     network: Network = Network()
     faults: Faults = Faults()
-    requests: Requests | None = None
+    requests: Requests | tuple[Requests, ...] | None = None
     monitor: Monitor = field(default_factory=NoMonitor)
-    observe: Callable[[Any], Hashable] = observe_state
+    observe: Observe | Mapping[str, Observe] = observe_state
     bounds: tuple[Bound, ...] = ()
-    symmetry: tuple[tuple[Label, ...], ...] = ()
+    symmetry: tuple[tuple[Label, ...] | str, ...] = ()
     rounds: UnboundedRounds | None = None
     skew: int | None = None
     fair_restarts: bool = False
@@ -586,25 +606,101 @@ class Model:
         if not self.name:
             kind = self.protocol if isinstance(self.protocol, type) else type(self.protocol)
             object.__setattr__(self, "name", kind.__name__)
-        for error in _type_errors(self) or _errors(self):
+        for error in _type_errors(self) or _role_errors(self) or _errors(self):
             raise ModelError(f"model {self.name!r}: {error}")
 
-    @property
+    @cached_property
     def nodes(self) -> tuple[NodeId, ...]:
         """The protocol's nodes."""
         return self.protocol.nodes
 
-    @property
-    def observer(self) -> Callable[[Any], Hashable]:
-        """The function that searches observe nodes with.
+    @cached_property
+    def roles(self) -> Mapping[str, Protocol[Any, Any]]:
+        """The protocol of each role, by name; empty unless the protocol is :class:`Roles`."""
+        return dict(self.protocol.roles) if isinstance(self.protocol, Roles) else {}
 
-        If no property reads the nodes, the default ``observe`` would only prevent reduction.
-        """
-        if self.observe is observe_state and all(
-            prop.subject is Subject.HISTORY for prop in self.all_properties
-        ):
-            return observe_nothing
-        return self.observe
+    @cached_property
+    def protocols(self) -> tuple[Protocol[Any, Any], ...]:
+        """The protocol of each role, by number. A model without :class:`Roles` has one role."""
+        return tuple(self.roles.values()) or (self.protocol,)
+
+    @cached_property
+    def role_of(self) -> Mapping[NodeId, int]:
+        """The number of each node's role."""
+        return {node: role for role, each in enumerate(self.protocols) for node in each.nodes}
+
+    def protocol_of(self, node: NodeId) -> Protocol[Any, Any]:
+        """Return the protocol that ``node`` runs."""
+        return self.protocols[self.role_of[node]]
+
+    @cached_property
+    def observers(self) -> tuple[Observe, ...]:
+        """The function that searches observe the nodes of each role with, by the role's number."""
+        return tuple(map(self._observer, self.roles or [""]))
+
+    def _observer(self, role: str) -> Observe:
+        given = self.observe
+        observe = given.get(role, observe_state) if isinstance(given, Mapping) else given
+        is_read = any(
+            prop.subject is not Subject.HISTORY and role in (prop.roles or [role])
+            for prop in self.all_properties
+        )
+        # If no property reads the nodes, the default would only prevent reduction.
+        return observe if is_read or observe is not observe_state else observe_nothing
+
+    def bounds_of(self, role: int) -> tuple[Bound, ...]:
+        """Return the bounds on the nodes of the role with this number."""
+        return tuple(
+            each for each in self.bounds if each.role is None or [*self.roles][role] == each.role
+        )
+
+    def select(self, nodes: Nodes | None) -> tuple[NodeId, ...]:
+        """Return the nodes that names of nodes and roles stand for; for None, all nodes."""
+        if nodes is None:
+            return self.nodes
+        selected = list[NodeId]()
+        for name in (nodes,) if isinstance(nodes, str) else nodes:
+            is_role = name in self.roles and not isinstance(name, NodeId)
+            selected += self.roles[name].nodes if is_role else (NodeId(name),)
+        return tuple(dict.fromkeys(selected))
+
+    @cached_property
+    def fallible(self) -> tuple[NodeId, ...]:
+        """The nodes that may fail, if the fault budget allows it."""
+        return self.select(self.faults.nodes)
+
+    @cached_property
+    def workloads(self) -> tuple[Requests, ...]:
+        """The client workloads, as a tuple."""
+        return (
+            (self.requests,) if isinstance(self.requests, Requests) else (*(self.requests or ()),)
+        )
+
+    @cached_property
+    def requests_at(self) -> Mapping[NodeId, Requests]:
+        """The workload of each node that receives requests."""
+        return {node: each for each in self.workloads for node in self.select(each.nodes)}
+
+    @cached_property
+    def commands(self) -> tuple[Hashable, ...]:
+        """The commands of all workloads."""
+        return tuple(command for each in self.workloads for command in each.commands)
+
+    @property
+    def symmetry_sets(self) -> tuple[tuple[Label, ...], ...]:
+        """The sets of interchangeable labels, with the name of a role replaced by its nodes."""
+        return tuple(
+            self.select(e) if _is_role(e) else cast("tuple[Label, ...]", e) for e in self.symmetry
+        )
+
+    def groups(self, prop: Property) -> list[tuple[int, ...]]:
+        """Return the tuples of node indexes on which ``prop`` is evaluated."""
+        cache, key = self._cache["groups"], (prop.subject, prop.role)
+        if key not in cache:
+            members = {role: [*map(self.nodes.index, self.select(role))] for role in prop.roles}
+            cache[key] = prop.groups(len(self.nodes), members)
+        groups: list[tuple[int, ...]] = cache[key]
+        return groups
 
     @property
     def log_protocol(self) -> LogProtocol[Any, Any]:
@@ -612,11 +708,17 @@ class Model:
         assert isinstance(self.protocol, LogProtocol)
         return self.protocol
 
-    @property
-    def adversary(self) -> ByzantineProtocol[Any, Any]:
-        """The protocol as a :class:`ByzantineProtocol`, which defines what Byzantine nodes send."""
-        assert isinstance(self.protocol, ByzantineProtocol)
-        return self.protocol
+    def adversary(self, node: NodeId) -> ByzantineProtocol[Any, Any]:
+        """Return the protocol of ``node``, which defines what it sends if it is Byzantine."""
+        protocol = self.protocol_of(node)
+        assert isinstance(protocol, ByzantineProtocol)
+        return protocol
+
+    @cached_property
+    def broadcast_types(self) -> tuple[type, ...]:
+        """The types of message that, according to some role, are always sent to all other nodes."""
+        protocols = (each for each in self.protocols if isinstance(each, ByzantineProtocol))
+        return tuple(kind for each in protocols for kind in each.broadcast_types)
 
     @property
     def empty_at_gst(self) -> bool:
@@ -816,19 +918,36 @@ TUPLE_FIELDS = {  # field -> (the type of its items, the advice if an item has t
 }
 
 
-def _type_errors(model: Model) -> list[str]:
-    """List the arguments of the wrong type, for users without a type checker."""
-    protocol: object = model.protocol
+def _is_role(name: object) -> TypeGuard[str]:
+    """Whether ``name`` is meant as the name of a role, as opposed to a label or a tuple."""
+    return isinstance(name, str) and not isinstance(name, Label)
+
+
+def _protocol_errors(argument: str, protocol: object) -> list[str]:
+    """List the reasons why ``protocol`` is not a protocol with a tuple of nodes."""
     errors = []
     if isinstance(protocol, type):
         name = protocol.__name__
-        errors.append(f"protocol= takes an object, not the class {name}: write {name}()")
+        errors.append(f"{argument}= takes an object, not the class {name}: write {name}()")
     elif not isinstance(protocol, Protocol):
-        errors.append(f"protocol= takes a Protocol, not {protocol!r}")
+        errors.append(f"{argument}= takes a Protocol, not {protocol!r}")
+    elif isinstance(protocol, Roles):
+        if argument != "protocol":
+            errors.append(f"Roles cannot be nested: list the roles of {argument}= with the others")
+        for name, each in protocol.roles:
+            errors += _protocol_errors(f"Roles: {name}", each)
     elif not hasattr(protocol, "nodes"):
         errors.append(f"{type(protocol).__name__} has no nodes: give it a field of that name")
     elif not isinstance(protocol.nodes, tuple | list):
         errors.append(f"{type(protocol).__name__}.nodes {not_a_tuple(protocol.nodes)}")
+    return errors
+
+
+def _type_errors(model: Model) -> list[str]:
+    """List the arguments of the wrong type, for users without a type checker."""
+    errors = _protocol_errors("protocol", model.protocol)
+    if isinstance(model.symmetry, str):
+        errors.append(f"symmetry= {not_a_tuple(model.symmetry)}")
     for name, (kind, remedy) in TUPLE_FIELDS.items():
         value = getattr(model, name)
         if not isinstance(value, tuple | list):
@@ -843,9 +962,66 @@ def _type_errors(model: Model) -> list[str]:
         ("rounds", UnboundedRounds | None),
     )
     for name, expected_type in expected_types:
-        if not isinstance(value := getattr(model, name), expected_type):
+        value = getattr(model, name)
+        several = name == "requests" and isinstance(value, tuple | list)
+        if not (
+            all(isinstance(each, Requests) for each in value)
+            if several
+            else isinstance(value, expected_type)
+        ):
             errors.append(f"{name}= takes {name.capitalize()}(...), not {value!r}")
     return errors
+
+
+def _role_errors(model: Model) -> list[str]:
+    """List the roles without nodes of their own, and the names that stand for no role or node."""
+    errors, owners = [], dict[str, str]()
+    for role, protocol in model.roles.items():
+        if not protocol.nodes:
+            errors.append(f"the role {role!r} has no nodes: leave it out")
+        errors += [
+            f"{node} has two roles, {owners[str(node)]!r} and {role!r}: give each its own nodes"
+            for node in protocol.nodes
+            if owners.setdefault(str(node), role) != role
+        ]
+    selections = [("faults", model.faults.nodes), *(("requests", e.nodes) for e in model.workloads)]
+    references = [
+        *((f"{what}=", nodes) for what, nodes in selections if _is_role(nodes)),
+        *(("symmetry=", each) for each in model.symmetry if _is_role(each)),
+        *((f"bound {each.name!r}", each.role) for each in model.bounds if each.role is not None),
+        *((f"property {each.name!r}", role) for each in model.properties for role in each.roles),
+        *(
+            ("observe=", each)
+            for each in (model.observe if isinstance(model.observe, Mapping) else ())
+        ),
+    ]
+    known = (
+        f"the roles are {', '.join(model.roles)}"
+        if model.roles
+        else "its protocol is not Roles(...)"
+    )
+    errors += [
+        f"{where} names the unknown role {role!r}: {known}"
+        for where, role in references
+        if role not in [*model.roles]
+    ]
+    errors += [
+        f"{what} go to unknown nodes: {unknown}; the nodes are {', '.join(map(str, model.nodes))}"
+        for what, nodes in selections
+        if (unknown := [each for each in model.select(nodes) if each not in model.nodes])
+    ]
+    receivers = [node for each in model.workloads for node in model.select(each.nodes)]
+    return errors + [
+        f"{node} is in two Requests: give it one, with all its commands"
+        for node in receivers
+        if receivers.count(node) > 1
+    ]
+
+
+def _lacking(model: Model, nodes: Iterable[NodeId], handler: str) -> list[str]:
+    """Return the names of the protocol classes of ``nodes`` that do not define ``handler``."""
+    kinds = dict.fromkeys(type(model.protocol_of(node)) for node in nodes)
+    return [each.__name__ for each in kinds if getattr(each, handler) is getattr(Protocol, handler)]
 
 
 def _errors(model: Model) -> list[str]:
@@ -859,8 +1035,15 @@ def _errors(model: Model) -> list[str]:
     names = [prop.name for prop in model.all_properties]
     if len(set(names)) < len(names):
         errors.append(f"two properties have the same name: {names}")
-    if model.faults.allow_recovery and type(protocol).recover is Protocol.recover:
-        errors.append(f"it allows crashes, but {kind} does not define recover(node, record)")
+    if errors:
+        return errors
+    confine = ": define it, or confine the faults with Faults(nodes=...)" if model.roles else ""
+    errors += [
+        f"it allows crashes, but {each} does not define recover(node, record){confine}"
+        for each in _lacking(
+            model, model.fallible if model.faults.allow_recovery else (), "recover"
+        )
+    ]
     if model.faults.byzantine:
         errors += _byzantine_errors(model)
     fifo = {each.network.delivery is Delivery.FIFO for each in (model, model.after_gst or model)}
@@ -874,10 +1057,10 @@ def _errors(model: Model) -> list[str]:
         errors.append(f"the partition names unknown nodes: {sorted(invalid)}")
     if model.rounds and model.network != Network() and model.synchrony is None:
         errors.append("UnboundedRounds requires the default Network(): remove network= or rounds=")
-    if model.requests and type(protocol).request is Protocol.request:
-        errors.append(f"it has client requests, but {kind} does not define request(state, command)")
-    if model.requests and (invalid := set(model.requests.nodes) - set(protocol.nodes)):
-        errors.append(f"requests go to unknown nodes: {sorted(invalid)}")
+    errors += [
+        f"it has client requests, but {each} does not define request(state, command)"
+        for each in _lacking(model, model.requests_at, "request")
+    ]
     return errors + _property_errors(model)
 
 
@@ -902,6 +1085,11 @@ def _property_errors(model: Model) -> list[str]:
                 f"property {prop.name!r} reads messages in flight, but UnboundedRounds drops and "
                 "merges messages: remove rounds=, and limit the rounds with a Bound"
             )
+    errors += [
+        f"property {prop.name!r} selects messages by role, which requires Network(senders=True)"
+        for prop in model.message_properties
+        if prop.role and not model.network.senders
+    ]
     if not model.has_monitor:
         errors += [
             f"property {prop.name!r} reads the history, but there is no monitor"
@@ -938,29 +1126,34 @@ def _records_apply_order(model: Model) -> bool:
 
 def _clock_errors(model: Model) -> list[str]:
     """List the errors in a model with clocks."""
-    kind, errors = type(model.protocol), []
+    errors = []
     if model.skew is not None and model.skew < 1:
         errors.append(f"skew={model.skew}: no clock could tick; choose 1 or more, or None")
-    if kind.tick is Protocol.tick:
-        errors.append(f"it has clocks, but {kind.__name__} does not define tick(state)")
-    return errors
+    return errors + [
+        f"it has clocks, but {each} does not define tick(state)"
+        for each in _lacking(model, model.nodes, "tick")
+    ]
 
 
 def _byzantine_errors(model: Model) -> list[str]:
     """List the errors in a model with Byzantine nodes."""
-    kind, network, errors = type(model.protocol), model.network, []
+    network, errors = model.network, []
     if model.after_gst or model.synchrony is not None:
         errors.append(
             "after_gst() does not cover what Byzantine nodes do after GST: put the temporal "
             "properties in properties=, or check silent nodes only, with Faults(crash_stops=...)"
         )
-    if not issubclass(kind, ByzantineProtocol):
-        errors.append(f"it has Byzantine nodes, so {kind.__name__} must subclass ByzantineProtocol")
-    elif kind.byzantine_messages is ByzantineProtocol.byzantine_messages:
-        errors.append(
-            f"it has Byzantine nodes, but {kind.__name__} does not define "
-            "byzantine_messages(node): return every message that such a node can sign on its own"
-        )
+    for kind in dict.fromkeys(type(model.protocol_of(node)) for node in model.fallible):
+        if not issubclass(kind, ByzantineProtocol):
+            errors.append(
+                f"it has Byzantine nodes, so {kind.__name__} must subclass ByzantineProtocol"
+            )
+        elif kind.byzantine_messages is ByzantineProtocol.byzantine_messages:
+            errors.append(
+                f"it has Byzantine nodes, but {kind.__name__} does not define "
+                "byzantine_messages(node): return every message that such a node can sign on "
+                "its own"
+            )
     if network.delivery is not Delivery.DUPLICATING:
         errors.append(
             "Byzantine nodes need Network(delivery=Delivery.DUPLICATING): all their messages are "

@@ -17,7 +17,7 @@ from functools import partial
 from types import NoneType, UnionType
 from typing import Any, Union, get_args, get_origin
 
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.model import Faults, Model, UserError
 
 # Options whose name differs from that of their field or parameter.
 SPELLINGS = {"delivery": "network", "value_count": "values", "view": "views"}
@@ -229,6 +229,21 @@ def arguments(values: Mapping[Option, object]) -> dict[str, object]:
         else:
             changed.setdefault(option.parameter, (option.record, {}))[1][option.field] = value
     return keywords | {name: replace(record, **new) for name, (record, new) in changed.items()}
+
+
+def instantiate(factory: Callable[..., Any], values: Mapping[Option, object]) -> Any:
+    """Call a model's factory function with these options.
+
+    Options set the limits of faults, but not the nodes that may fail. If the function chooses its
+    own default faults, their nodes are therefore carried over.
+    """
+    keywords: dict[str, Any] = arguments(values)
+    computed = (each for each in values if each.is_default_computed)
+    for name in {each.parameter: None for each in computed if isinstance(each.record, Faults)}:
+        with suppress(UserError):  # the default faults need not suit the other options
+            if isinstance(default := factory(**keywords | {name: None}), Model):
+                keywords[name] = replace(keywords[name], nodes=default.faults.nodes)
+    return factory(**keywords)
 
 
 def without_defaults(values: Mapping[Option, object]) -> dict[Option, object]:

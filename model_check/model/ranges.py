@@ -14,8 +14,8 @@ from paxiom.model_check.model.model import Model, ModelError, UserError
 from paxiom.model_check.model.options import (
     REQUIRED,
     Option,
-    arguments,
     flags,
+    instantiate,
     option_values,
     options_of,
     parse_options,
@@ -234,7 +234,7 @@ class Space:
         The model function rejects a configuration by raising ModelError or ValueError.
         """
         try:
-            model: object = self.function(**arguments(self.setting(point)))
+            model: object = instantiate(self.function, self.setting(point))
         except (ModelError, ValueError) as error:
             self.rejected[point] = str(error)
             return None

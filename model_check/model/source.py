@@ -13,6 +13,7 @@ from types import FunctionType
 from typing import Any, NamedTuple
 
 from paxiom.impl.protocol import Protocol
+from paxiom.impl.roles import Roles
 from paxiom.impl.service import Service
 from paxiom.model_check.model.model import INTERFACES
 
@@ -101,13 +102,16 @@ def location_of_rules(protocol: type, root: Path) -> SourceLocation | None:
 
 def layers(protocol: Any) -> Iterator[Any]:
     """Yield a protocol and its layers: the protocols and services that it contains."""
-    yield protocol
+    if not isinstance(protocol, Roles):
+        yield protocol
     for layer in _named_layers(protocol).values():
         yield from layers(layer)
 
 
 def map_layers(protocol: Any, change: Callable[[Any], Any]) -> Any:
     """Return a copy of a protocol with ``change`` applied to each layer, innermost first."""
+    if isinstance(protocol, Roles):
+        return Roles(**{name: map_layers(each, change) for name, each in protocol.roles})
     clone = copy(protocol)
     for name, layer in _named_layers(protocol).items():
         object.__setattr__(clone, name, map_layers(layer, change))
@@ -138,6 +142,8 @@ def overriding_layer(protocol: Any) -> Any:
 
 
 def _named_layers(protocol: Any) -> dict[str, Any]:
+    if isinstance(protocol, Roles):
+        return dict(protocol.roles)
     values = (
         {each.name: getattr(protocol, each.name) for each in fields(protocol)}
         if is_dataclass(protocol)

@@ -1,8 +1,9 @@
 """Remove the bounds that exist only to keep a state space small."""
 
 from dataclasses import replace
+from typing import Any
 
-from paxiom.model_check.model.model import Faults, Model
+from paxiom.model_check.model.model import Model
 
 
 def unbounded(model: Model, steps: int) -> Model:
@@ -12,14 +13,14 @@ def unbounded(model: Model, steps: int) -> Model:
     loss and crash-recovery faults. The limits on other faults stay, because they are assumptions of
     the protocol. A fault that the model excludes stays excluded.
     """
-    limits = {
+    limits: dict[str, Any] = {
         fault.plural: max(steps, limit) if fault.keeps_disk else limit
         for fault, limit in model.faults.limits.items()
     }
     return replace(
         model,
         bounds=(),
-        faults=Faults(**limits),
+        faults=replace(model.faults, **limits),
         network=replace(model.network, drops=None, capacity=None),
-        requests=model.requests and replace(model.requests, per_node=None),
+        requests=tuple(replace(each, per_node=None) for each in model.workloads),
     )

@@ -33,9 +33,10 @@ def _fairness(model: Model) -> Iterator[str]:
         weak, unfair = ["each message delivery"], list[str]()
         if model.faults.allow_recovery:
             (weak if phase.fair_restarts else unfair).append("restarts")
-        if phase.requests:
-            repeated = phase.synchrony is not None and not phase.requests.per_node
-            (weak if repeated else unfair).append("client requests")
+        for each in phase.workloads:
+            repeated = phase.synchrony is not None and not each.per_node
+            to = f" to {' and '.join(phase.select(each.nodes))}" if phase.workloads[1:] else ""
+            (weak if repeated else unfair).append(f"client requests{to}")
         optional = {
             "faults": phase.faults.limits,
             "message loss": phase.network.lossy,

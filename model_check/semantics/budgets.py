@@ -112,7 +112,6 @@ def initial_budgets(model: Model) -> Budgets:
     left = dict[BudgetOp, int](model.faults.limits.items())
     if model.network.drops:
         left[Loss()] = model.network.drops
-    if model.requests and model.requests.per_node:
-        left |= dict.fromkeys(model.requests.nodes, model.requests.per_node)
+    left |= {node: each.per_node for node, each in model.requests_at.items() if each.per_node}
     clocks = model.skew and Clocks(model.skew, frozenset((node, 0) for node in model.nodes))
     return Budgets(frozenset(left.items()), clocks or None)

@@ -8,7 +8,7 @@ tested against each other.
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from functools import partial, update_wrapper
 from itertools import chain, groupby, product, zip_longest
@@ -67,7 +67,7 @@ class LocalState(HashedOnce):
 
     ``applied`` is a ghost variable: the index of the last Apply or Restore since the node started.
     The variable does not enlarge the state space if the node also keeps that index in its state, as
-    the built-in logs do.
+    the built-in logs do. ``role`` is the number of the node's role, which never changes.
     """
 
     __hash__ = HashedOnce.__hash__
@@ -76,6 +76,7 @@ class LocalState(HashedOnce):
     state: Any
     disk: Hashable = None
     applied: int = 0
+    role: int = field(default=0, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -251,9 +252,11 @@ def local_events(model: Model, local: LocalState) -> Iterator[Event]:
         return
     for timer in dict.fromkeys(_timers(model, local)):
         yield Fire(timer)
-    if model.requests:
-        yield from map(ClientRequest, dict.fromkeys(model.requests.commands))
-    yield from (Fail(fault.label) for fault in model.faults.limits)
+    nodes = model.protocols[local.role].nodes  # an event may have outcomes at only some of them
+    workloads = (model.requests_at[node] for node in nodes if node in model.requests_at)
+    yield from map(ClientRequest, dict.fromkeys(c for each in workloads for c in each.commands))
+    if any(node in model.fallible for node in nodes):
+        yield from (Fail(fault.label) for fault in model.faults.limits)
 
 
 def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
@@ -271,7 +274,7 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
 
     pure = partial(call_pure, convert=_checked_timers, unordered=unordered)
     timers: Iterable[Hashable] = call_user_code(
-        describe_call, pure, describe_call, model.protocol.timers, local.state
+        describe_call, pure, describe_call, model.protocols[local.role].timers, local.state
     )
     for timer in timers:
         intern(model._cache["timer"], lambda: f"{describe_call()}: the timer", timer)
@@ -329,11 +332,16 @@ def outcomes(
         case Lose(Envelope(message=message)):
             budget_ops = () if model.network.drops is None else (Loss(),)
             yield Outcome(f"lose {kind_name(message)}", local, budget_ops=budget_ops)
+        case Fail() if node not in model.fallible:
+            pass
         case Fail(name):
             fault = next(fault for fault in FAULTS if fault.label == name)
             if fault != BYZANTINE:
                 yield Outcome(
-                    name, _state_after_fault(fault, local.disk), budget_ops=(fault,), fault=fault
+                    name,
+                    _state_after_fault(fault, local.disk, local.role),
+                    budget_ops=(fault,),
+                    fault=fault,
                 )
             elif is_in_initial_state(model, node, local):
                 yield _become_byzantine(model, node)
@@ -395,7 +403,7 @@ def handler_call_for(
     model: Model, node: NodeId, local: LocalState, event: Event
 ) -> HandlerCall | None:
     """Return the handler call for ``event``, or None if the event is not enabled."""
-    protocol, state, requests = model.protocol, local.state, model.requests
+    protocol, state, requests = model.protocol_of(node), local.state, model.requests_at.get(node)
     match event:
         case Recover():
             return HandlerCall("recover", protocol.recover, (node, local.disk))
@@ -406,7 +414,7 @@ def handler_call_for(
         case Fire(timer):
             action = f"fire {kind_name(timer)}"
             return HandlerCall(action, protocol.fire, (state, timer), may_ignore=True)
-        case ClientRequest(command) if requests and node in requests.nodes:
+        case ClientRequest(command) if requests and command in requests.commands:
             cause: MonitorEvent = Requested(node, command)
             handler = protocol.request
             budget_ops = () if requests.per_node is None else (node,)
@@ -429,7 +437,8 @@ def responds_with(
     The handler is called only once, so its purity is not checked.
     """
     try:
-        actual: object = model.protocol.receive(local.state, envelope.source, envelope.message)
+        receive = model.protocols[local.role].receive
+        actual: object = receive(local.state, envelope.source, envelope.message)
         actual = actual if isinstance(actual, Step | None) else collect(str, actual)
         if not isinstance(actual, Step) or step is None:
             return actual is step
@@ -453,8 +462,8 @@ def boots(model: Model, node: NodeId) -> dict[LocalState, list[Outcome]]:
     if node in cache:
         return cache[node]
     found = dict[LocalState, list[Outcome]]()
-    call = HandlerCall("start", model.protocol.start, (node,), may_ignore=True)
-    for start in _run(model, node, LocalState(Status.DOWN, None), call):
+    call = HandlerCall("start", model.protocol_of(node).start, (node,), may_ignore=True)
+    for start in _run(model, node, LocalState(Status.DOWN, None, role=model.role_of[node]), call):
         if start.error:
             raise ModelError(f"start({node}) raised {start.error}")
         if bound := violated_bound(model, start.local):
@@ -484,15 +493,15 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
     if local.status is not Status.UP:
         return None
     # The cache is keyed by id(). Each entry holds a reference to its state, so the id stays valid.
-    cache: dict[int, tuple[Any, str | None]] = model._cache["bound"]
-    if id(local.state) not in cache:
+    cache: dict[tuple[int, int], tuple[Any, str | None]] = model._cache["bound"]
+    if (key := (id(local.state), local.role)) not in cache:
         exceeded = (
             bound.name
-            for bound in model.bounds
+            for bound in model.bounds_of(local.role)
             if not evaluate(lambda: f"a bound on {local.state!r}", bound.within, local.state)
         )
-        cache[id(local.state)] = local.state, next(exceeded, None)
-    return cache[id(local.state)][1]
+        cache[key] = local.state, next(exceeded, None)
+    return cache[key][1]
 
 
 # --- executing a step --------------------------------------------------------------------------
@@ -569,11 +578,11 @@ def _take(
     effects, causes = step.effects, (call.cause, _entered(model, node, local, step.state))
     disk, sent, watched = _execute(model, node, local, effects, causes, ordered=ordered)
     applied = (each.index for each in reversed(effects) if isinstance(each, Apply | Restore))
-    up = LocalState(Status.UP, step.state, disk, next(applied, local.applied))
+    up = LocalState(Status.UP, step.state, disk, next(applied, local.applied), local.role)
     yield Outcome(call.action, up, sent, watched, call.budget_ops, effects)
     if call.action == "start":
         return
-    for fault in model.faults.limits:
+    for fault in model.faults.limits if node in model.fallible else ():
         if fault == BYZANTINE:
             continue
         distinct = set()
@@ -584,7 +593,7 @@ def _take(
                 disk, sent, watched = partial_result
                 yield Outcome(
                     f"{call.action}, {fault.label}",
-                    _state_after_fault(fault, disk),
+                    _state_after_fault(fault, disk, local.role),
                     sent,
                     watched,
                     (*call.budget_ops, fault),
@@ -725,9 +734,9 @@ def is_watched(model: Model, event: MonitorEvent) -> bool:
     return bool(cache[event])
 
 
-def _state_after_fault(fault: Fault, disk: Hashable) -> LocalState:
+def _state_after_fault(fault: Fault, disk: Hashable, role: int) -> LocalState:
     """Return the state of a node after ``fault``."""
-    return LocalState(fault.status, None, disk if fault.keeps_disk else None)
+    return LocalState(fault.status, None, disk if fault.keeps_disk else None, role=role)
 
 
 # --- Byzantine nodes ---------------------------------------------------------------------------
@@ -764,7 +773,7 @@ def _become_byzantine(model: Model, node: NodeId) -> Outcome:
         model,
         node,
         f"byzantine_messages({node})",
-        Invocation(model.adversary.byzantine_messages, (node,), to_others),
+        Invocation(model.adversary(node).byzantine_messages, (node,), to_others),
     )
     budget_ops = (BYZANTINE, BecameByzantine(node)) if model.tracks_optional else (BYZANTINE,)
     return replace(outcome, action=BYZANTINE.label, budget_ops=budget_ops, fault=BYZANTINE)
@@ -779,9 +788,7 @@ def _byzantine_receive(
     completes.
     """
     source, message = envelope.source, envelope.message
-    was_broadcast = (
-        isinstance(message, model.adversary.broadcast_types) and not model.network.partitioned
-    )
+    was_broadcast = isinstance(message, model.broadcast_types) and not model.network.partitioned
     receivers = (to for to in model.protocol.others(node) if to == source or not was_broadcast)
     replays = tuple(Forward(source, to, message) for to in receivers)
 
@@ -791,7 +798,7 @@ def _byzantine_receive(
 
     name = f"byzantine_receive({collected!r}, {node}, {source}, {message!r})"
     call = Invocation(
-        model.adversary.byzantine_receive, (collected, node, source, message), with_replays
+        model.adversary(node).byzantine_receive, (collected, node, source, message), with_replays
     )
     outcome = _byzantine_step(model, node, name, call)
     if outcome.sent or outcome.local.state != collected:
@@ -808,13 +815,18 @@ def _require_sent_to_all(
     """
     receivers = defaultdict[Hashable, set[NodeId]](set)
     for each in effects:
-        if isinstance(each, Send) and isinstance(each.message, model.adversary.broadcast_types):
+        if isinstance(each, Send) and isinstance(each.message, model.broadcast_types):
             receivers[each.message].add(each.to)
     for message, reached in receivers.items():
         if missing := sorted(set(model.protocol.others(node)) - reached):
+            owner = next(
+                each
+                for each in model.protocols
+                if isinstance(message, getattr(each, "broadcast_types", ()))
+            )
             raise ModelError(
                 f"{describe_call()}: {kind_name(message)} is not sent to {', '.join(missing)}: "
-                f"remove it from {type(model.protocol).__name__}.broadcast_types"
+                f"remove it from {type(owner).__name__}.broadcast_types"
             )
 
 
@@ -837,4 +849,5 @@ def _byzantine_step(model: Model, node: NodeId, name: str, call: Invocation) -> 
     _, sent, _ = _execute(model, node, LocalState(Status.BYZANTINE, None), effects, ())
     if model.tracks_optional:
         sent = tuple(map(_optional, sent))
-    return Outcome("", LocalState(Status.BYZANTINE, step.state), sent, executed_effects=effects)
+    local = LocalState(Status.BYZANTINE, step.state, role=model.role_of[node])
+    return Outcome("", local, sent, executed_effects=effects)

@@ -11,6 +11,7 @@ strongly fair: a message that is resent forever would then eventually arrive bef
 would hide livelocks such as dueling proposers.
 """
 
+from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.model import Model, Status
 from paxiom.model_check.semantics.budgets import SenderGuard
@@ -40,8 +41,8 @@ def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
             return Fairness.STRONG
         case Recover() if model.fair_restarts:
             return Fairness.WEAK
-        case ClientRequest() if (
-            model.synchrony is not None and model.requests and not model.requests.per_node
+        case ClientRequest() if model.synchrony is not None and not any(
+            isinstance(op, NodeId) for op in outcome.budget_ops
         ):
             return Fairness.WEAK
     return None

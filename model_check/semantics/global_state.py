@@ -4,7 +4,7 @@ This is the reference semantics: the engine must agree with it, and every trace 
 """
 
 from collections import Counter
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 from itertools import product
@@ -56,7 +56,7 @@ from paxiom.model_check.semantics.partial_synchrony import (
 from paxiom.model_check.semantics.purity import call_pure, call_user_code, evaluate, intern
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.values import HashedOnce
-from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
+from paxiom.spec.property import DOWN, Kind, Observations, Property, Subject, visible
 
 # The messages in flight. In an unordered network, each element is an (envelope, multiplicity) pair.
 # In a FIFO network, each element is a ((source, receiver), queue) pair.
@@ -102,7 +102,7 @@ def initial_states(model: Model) -> Iterator[GlobalState]:
 
 def boot_combinations(model: Model) -> Iterator[tuple[Outcome, ...]]:
     """Yield each way to start all nodes, as one outcome of ``start`` per node."""
-    for command in model.requests.commands if model.requests else ():
+    for command in model.commands:
         intern(model._cache["command"], lambda: "the command", command)
     return product(*(all_boots(model, node) for node in model.nodes))
 
@@ -485,8 +485,8 @@ def observation(model: Model, local: LocalState) -> Hashable:
     if local.status is not Status.UP:
         return DOWN
     # Keyed by id(); the entry keeps the state alive so that the id stays valid.
-    cache: dict[int, tuple[Any, Hashable]] = model._cache["observed"]
-    if id(local.state) not in cache:
+    cache: dict[tuple[int, int], tuple[Any, Hashable]] = model._cache["observed"]
+    if (key := (id(local.state), local.role)) not in cache:
         # Intern the state here too: symmetry reduction may have produced it by renaming nodes or
         # values, in which case no handler has returned it.
         intern(model._cache["state"], lambda: "the state", local.state)
@@ -494,15 +494,34 @@ def observation(model: Model, local: LocalState) -> Hashable:
         def where() -> str:
             return f"observe({local.state!r})"
 
-        observed = call_user_code(where, call_pure, where, model.observer, local.state)
+        observed = call_user_code(where, call_pure, where, model.observers[local.role], local.state)
         observed = intern(model._cache["observation"], lambda: "the result of observe=", observed)
-        cache[id(local.state)] = local.state, observed
-    return cache[id(local.state)][1]
+        cache[key] = local.state, observed
+    return cache[key][1]
 
 
-def evaluate_property(prop: Property, *observed: Any) -> bool:
+def named(model: Model, prop: Property, arguments: Iterable[Any]) -> tuple[Any, ...]:
+    """Return ``arguments`` as the code of ``prop`` receives them, with nodes indexable by name."""
+    first, *others = map(visible, arguments)
+    if prop.subject not in (Subject.NODES, Subject.ALL, Subject.NETWORK):
+        return first, *others
+    cache = model._cache["observations"]
+    if prop.role not in cache:
+        (group,) = model.groups(prop)
+        attributes = {
+            "__slots__": (),
+            "_positions": {model.nodes[at]: position for position, at in enumerate(group)},
+            "_roles": {role: model.select(role) for role in prop.roles or model.roles},
+        }
+        cache[prop.role] = type("Observations", (Observations,), attributes)
+    kind = cache[prop.role]
+    return kind(first), *(map(kind, others) if prop.kind is Kind.STEP else others)
+
+
+def evaluate_property(model: Model, prop: Property, *observed: Any) -> bool:
     """Evaluate a property on observations."""
-    return evaluate(lambda: f"property {prop.name!r}", prop.predicate, *map(visible, observed))
+    arguments = named(model, prop, observed)
+    return evaluate(lambda: f"property {prop.name!r}", prop.predicate, *arguments)
 
 
 def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
@@ -517,10 +536,10 @@ def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:
     else:
         cases = (
             arguments
-            for group in prop.subject.groups(len(nodes))
-            for arguments in prop.subject.arguments(tuple(nodes[at] for at in group), state.history)
+            for group in model.groups(prop)
+            for arguments in prop.arguments(tuple(nodes[at] for at in group), state.history)
         )
-    results = (evaluate_property(prop, *arguments) for arguments in cases)
+    results = (evaluate_property(model, prop, *arguments) for arguments in cases)
     return any(results) if prop.kind is Kind.REACHABLE else all(results)
 
 
@@ -539,20 +558,33 @@ def violated_by_step(model: Model, before: GlobalState, transition: Transition) 
     if after is None:
         return []
     position = model.nodes.index(transition.node)
-
-    def pair(subject: Subject) -> tuple[Any, Any]:
-        if subject is Subject.HISTORY:
-            return before.history, after.history
-        first, second = (
-            tuple(visible(observation(model, local)) for local in state.locals)
-            if subject is Subject.NODES
-            else observation(model, state.locals[position])
-            for state in (before, after)
-        )
-        return first, second
-
     return [
         prop
         for prop in model.properties
-        if prop.kind is Kind.STEP and not evaluate_property(prop, *pair(prop.subject))
+        if prop.kind is Kind.STEP
+        and (group := step_group(model, prop, position)) is not None
+        and not evaluate_property(
+            model, prop, *(step_argument(model, prop, group, each) for each in (before, after))
+        )
     ]
+
+
+def step_group(model: Model, prop: Property, position: int) -> tuple[int, ...] | None:
+    """Return the nodes that an action property reads in a step of the node at ``position``.
+
+    Returns None if the property concerns the steps of another role.
+    """
+    groups = model.groups(prop)
+    if prop.subject is Subject.NODE:
+        return (position,) if (position,) in groups else None
+    return groups[0]
+
+
+def step_argument(
+    model: Model, prop: Property, group: tuple[int, ...], state: GlobalState
+) -> Hashable:
+    """Return what an action property reads in the state before or after a step."""
+    if prop.subject is Subject.HISTORY:
+        return state.history
+    observed = tuple(visible(observation(model, state.locals[at])) for at in group)
+    return observed if prop.subject is Subject.NODES else observed[0]

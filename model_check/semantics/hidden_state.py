@@ -4,7 +4,7 @@ import random
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.model import Model, ModelError, Observe
 from paxiom.model_check.semantics.dependencies import (
     RANDOM,
     STATE,
@@ -24,15 +24,19 @@ MAX_WRITERS, MAX_READERS = 32, 2000  # the most calls that _behave_as_caches com
 Calls = list[tuple[Invocation, object]]  # each call with its result during the search
 
 
-def reject_empty_observations(model: Model) -> None:
-    """Raise ModelError if a property reads the nodes through a user-defined ``observe``.
+def reject_empty_observations(model: Model, observe: Observe) -> None:
+    """Raise ModelError if a property reads nodes only through a user-defined ``observe``.
 
     The caller has already found that ``observe`` returns None for every state.
     """
-    needed = any(prop.subject is not Subject.HISTORY for prop in model.all_properties)
-    if needed and (runs_user_code(model.observe) or module_of(model.observe) == "operator"):
+    blind = {node for node, role in model.role_of.items() if model.observers[role] is observe}
+    needed = any(
+        prop.subject is not Subject.HISTORY and blind >= {*model.select(prop.role)}
+        for prop in model.all_properties
+    )
+    if needed and (runs_user_code(observe) or module_of(observe) == "operator"):
         raise ModelError(
-            f"observe={describe(model.observe)} returns None for every state, so properties cannot "
+            f"observe={describe(observe)} returns None for every state, so properties cannot "
             "observe the nodes. Add the missing return, or raise the bounds"
         )
 
@@ -41,7 +45,7 @@ def _roots(model: Model) -> Iterator[object]:
     yield from (
         model.protocol,
         model.monitor,
-        model.observe,
+        *model.observers,
         model.requests,
         model.rounds,
         *model.bounds,
@@ -64,8 +68,8 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
     before, log = Dependencies(_roots(model)), CallLog(listener)
     if before.sources:
         raise ModelError(before.sources[0])
-    if always_returns_none(model.observe):
-        reject_empty_observations(model)
+    for observe in filter(always_returns_none, model.observers):
+        reject_empty_observations(model, observe)
     try:
         with logging_to(log):
             yield log

@@ -44,7 +44,14 @@ def message_arguments(
     ``nodes`` holds the observation of each node, and ``messages`` is a result of
     :func:`observed_messages`.
     """
+    if prop.role:
+        is_one = prop.subject is Subject.MESSAGE
+        sources, receivers = (
+            model.select(prop.roles[at] if is_one else prop.role) for at in (0, -1)
+        )
+        messages = tuple(e for e in messages if e.source in sources and e.to in receivers)
     if prop.subject is Subject.NETWORK:
+        nodes = [nodes[at] for at in model.groups(prop)[0]]
         yield from ((messages, each) for each in prop.subject.arguments(tuple(nodes), messages))
         return
     observed = {None: None} | dict(zip(model.nodes, nodes, strict=True))

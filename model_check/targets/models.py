@@ -21,7 +21,7 @@ from paxiom.model_check import protocols
 from paxiom.model_check.model.model import Model, ModelError, UserError
 from paxiom.model_check.model.options import (
     Option,
-    arguments,
+    instantiate,
     option_values,
     options_of,
     parse_options,
@@ -57,7 +57,7 @@ class Target:
             values = parse_options(self.name, self.options(), args)
             model = self.source
             if not isinstance(model, Model):
-                model = model(**arguments(values))
+                model = instantiate(model, values)
         except (UserError, KeyboardInterrupt):
             raise
         except BaseException as error:

@@ -96,7 +96,9 @@ def _never_sent(model: Model, trace: Trace, document: TraceDocument) -> list[str
     A fix may stop a message from being sent in the trace itself, but seldom in every behaviour that
     branches off the trace.
     """
-    missing = _kinds(step.event for step in document.steps) - {*declared(type(model.protocol))}
+    missing = _kinds(step.event for step in document.steps) - {
+        kind for each in model.protocols for kind in declared(type(each))
+    }
     queue = [trace.initial, *(step.target for step in trace.steps if step.target)]
     visited = set(queue)
     for state in islice(queue, NEARBY_STATES):  # the list grows during the loop

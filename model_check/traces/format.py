@@ -55,6 +55,14 @@ class RequestsSummary(Struct, frozen=True, kw_only=True):
     per_node: int | None
 
 
+class RoleSummary(Struct, frozen=True, kw_only=True):
+    """A role, the class of its protocol, and its nodes."""
+
+    name: str
+    protocol: str
+    nodes: list[str]
+
+
 class ModelSummary(Struct, frozen=True, kw_only=True):
     """The model that was checked, and its bounds."""
 
@@ -64,10 +72,12 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
     network: NetworkSummary
     faults: dict[str, int]
     skew: int | None
-    requests: RequestsSummary | None
+    requests: list[RequestsSummary]
     scope: list[str]
     bounds: list[str]
     symmetry: list[list[Json]]
+    roles: list[RoleSummary] = []
+    fallible: list[str] | None = None  # the nodes that may fail, if the faults are confined
     empty_at_gst: bool = False
     assumptions: dict[str, str] = {}  # keyed by topic, such as fairness or GST
 

@@ -7,7 +7,7 @@ each step violates or first satisfies, and the quorums that each handler found.
 import copy
 from collections.abc import Hashable, Iterable, Iterator
 from collections.abc import Set as AbstractSet
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal, NamedTuple
 
 import msgspec
@@ -16,10 +16,11 @@ from msgspec import UNSET
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
 from paxiom.impl.quorum import QuorumSystem
+from paxiom.impl.roles import Roles
 from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
 from paxiom.model_check.explore.result import RAISED, Violation
 from paxiom.model_check.model.json_values import Json, changes, sort_key, to_json
-from paxiom.model_check.model.model import Delivery, Model, ModelError, Status
+from paxiom.model_check.model.model import FAULTS, Delivery, Model, ModelError, Status
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.model_check.semantics.environment import (
     Deliver,
@@ -38,9 +39,12 @@ from paxiom.model_check.semantics.global_state import (
     boots_of,
     consume,
     evaluate_property,
+    named,
     network_events,
     observation,
     satisfied,
+    step_argument,
+    step_group,
     violated_by_state,
     violated_by_step,
 )
@@ -66,6 +70,7 @@ from paxiom.model_check.traces.format import (
     Origin,
     PropertySummary,
     RequestsSummary,
+    RoleSummary,
     StepRecord,
     TraceDocument,
     ViolatedProperty,
@@ -139,7 +144,6 @@ def _property(
 
 def summary_of(model: Model) -> ModelSummary:
     """Summarize a model and its bounds."""
-    requests = model.requests
     network = msgspec.convert(
         replace(model.network, partitioned=()), NetworkSummary, from_attributes=True
     )
@@ -147,22 +151,28 @@ def summary_of(model: Model) -> ModelSummary:
     return ModelSummary(
         name=model.name,
         protocol=type(model.protocol).__name__,
+        roles=[
+            RoleSummary(name=name, protocol=type(each).__name__, nodes=to_json(each.nodes))
+            for name, each in model.roles.items()
+        ],
         nodes=to_json(model.nodes),
         network=msgspec.structs.replace(
             network, newest=model.replaces_older_rounds, partitioned=partitioned
         ),
-        faults=asdict(model.faults),
+        faults={each.plural: getattr(model.faults, each.plural) for each in FAULTS},
+        fallible=to_json(model.fallible) if model.faults.nodes else None,
         skew=model.skew,
-        requests=RequestsSummary(
-            nodes=to_json(requests.nodes),
-            commands=to_json(requests.commands),
-            per_node=requests.per_node,
-        )
-        if requests
-        else None,
+        requests=[
+            RequestsSummary(
+                nodes=to_json(model.select(each.nodes)),
+                commands=to_json(each.commands),
+                per_node=each.per_node,
+            )
+            for each in model.workloads
+        ],
         scope=list(model.assumptions),
         bounds=list(model.bound_names),
-        symmetry=to_json(model.symmetry),
+        symmetry=to_json(model.symmetry_sets),
         empty_at_gst=model.empty_at_gst,
         assumptions=assumptions(model),
     )
@@ -400,10 +410,12 @@ class _RecordingQuorums:
 def _quorums(model: Model, local: LocalState, step: Transition) -> list[FoundQuorumRecord]:
     """Call the handler once more, and record the quorums that it finds."""
     found: dict[tuple[str, frozenset[NodeId]], None] = {}
-    protocol = copy.copy(model.protocol)
-    for name, system in _quorum_systems(model):
+    protocol = copy.copy(model.protocols[local.role])
+    for name, system in _quorum_systems(protocol):
         # Avoid dataclasses.replace, which would run __post_init__ and its validation again.
         object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
+    if model.roles:
+        protocol = Roles(**{**model.roles, [*model.roles][local.role]: protocol})
     instrumented = replace(model, protocol=protocol)
     for _ in outcomes(instrumented, step.node, local, step.event):
         break
@@ -415,9 +427,9 @@ def _quorums(model: Model, local: LocalState, step: Transition) -> list[FoundQuo
     ]
 
 
-def _quorum_systems(model: Model) -> Iterator[tuple[str, QuorumSystem]]:
-    for name in getattr(model.protocol, "__dataclass_fields__", ()):
-        system = getattr(model.protocol, name)
+def _quorum_systems(protocol: object) -> Iterator[tuple[str, QuorumSystem]]:
+    for name in getattr(protocol, "__dataclass_fields__", ()):
+        system = getattr(protocol, name)
         if callable(getattr(system, "is_quorum", None)):
             yield name, system
 
@@ -468,7 +480,7 @@ def _explanation(
     nodes = tuple(None if index is None else model.nodes[index] for index in indexes)
     names = () if prop.subject is Subject.HISTORY else (nodes,)
     explanation = call_user_code(
-        lambda: f"explain of {prop.name!r}", prop.explain, *names, *arguments
+        lambda: f"explain of {prop.name!r}", prop.explain, *names, *named(model, prop, arguments)
     )
     return explanation.description, to_json(explanation.parts)
 
@@ -498,28 +510,24 @@ class _Falsification(NamedTuple):
 def _falsification(model: Model, trace: Trace, prop: Property) -> _Falsification:
     """Return the nodes and the arguments for which ``prop`` is false."""
     before, after = _last_two_states(trace)
-    if prop.kind is Kind.STEP and prop.subject is Subject.HISTORY:
-        return _Falsification((), (before.history, after.history))
-    nodes = [observation(model, local) for local in after.locals]
     if prop.kind is Kind.STEP:
-        earlier = [observation(model, local) for local in before.locals]
-        if prop.subject is Subject.NODES:
-            pair = tuple(tuple(map(visible, each)) for each in (earlier, nodes))
-            return _Falsification(tuple(range(len(nodes))), pair)
-        index = model.nodes.index(trace.steps[-1].node)
-        return _Falsification((index,), (visible(earlier[index]), visible(nodes[index])))
+        group = step_group(model, prop, model.nodes.index(trace.steps[-1].node)) or ()
+        pair = (step_argument(model, prop, group, each) for each in (before, after))
+        return _Falsification(group, tuple(pair))
+    nodes = [observation(model, local) for local in after.locals]
     if prop.subject.reads_messages:
         messages = observed_messages(model, envelopes_of(model, after.flight))
         for read, arguments in message_arguments(model, prop, nodes, messages):
-            if not evaluate_property(prop, *arguments):
+            if not evaluate_property(model, prop, *arguments):
                 is_one = prop.subject is Subject.MESSAGE
-                ends = (read[0].source, read[0].to) if is_one else model.nodes
+                seen = (model.nodes[at] for group in model.groups(prop) for at in group)
+                ends = (read[0].source, read[0].to) if is_one else seen
                 positions = tuple(None if end is None else model.nodes.index(end) for end in ends)
                 return _Falsification(positions, arguments, read)
-    for group in () if prop.subject.reads_messages else prop.subject.groups(len(nodes)):
-        candidates = prop.subject.arguments(tuple(nodes[at] for at in group), after.history)
+    for group in () if prop.subject.reads_messages else model.groups(prop):
+        candidates = prop.arguments(tuple(nodes[at] for at in group), after.history)
         for indexes, arguments in zip((group, group[::-1]), candidates, strict=False):
-            if not evaluate_property(prop, *arguments):
+            if not evaluate_property(model, prop, *arguments):
                 return _Falsification(indexes, arguments)
     raise ModelError(
         f"{model.name}: {prop.name!r} was violated, but holds when it is evaluated again; "

@@ -21,6 +21,7 @@ from .impl.protocol import (
     Reply as Reply,
     broadcast as broadcast,
 )
+from .impl.roles import Roles as Roles
 from .impl.log_protocol import LogProtocol as LogProtocol
 from .impl.byzantine.protocol import ByzantineProtocol as ByzantineProtocol
 
@@ -65,6 +66,7 @@ from .model_check.model.monitors import (
 from .spec.property import (
     Property as Property,
     Subject as Subject,
+    Observations as Observations,
     Explanation as Explanation,
     always as always,
     step as step,

@@ -119,7 +119,7 @@ def test_a_witness_that_takes_over_sends_entries_without_commands() -> None:
 
     one_at_a_time = Network(lossy=True, capacity=1)
     made: Any = raft_witness(protocol=Unfit, requests=2, noop=False, network=one_at_a_time)
-    asked = replace(made.requests, commands=(*made.requests.commands, TransferLeadership()))
+    asked = replace(made.workloads[0], commands=(*made.commands, TransferLeadership()))
     violation = explore(replace(made, requests=asked)).violation
 
     assert violation

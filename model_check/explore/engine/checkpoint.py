@@ -50,7 +50,7 @@ def fingerprint(model: Model, *, symmetric: bool) -> str:
         {name: each for name, each in protocol.items() if not name.startswith("$")},
         to_json((model.network, model.faults, model.requests, model.skew)),
         [bound.name for bound in model.bounds],
-        to_json(model.symmetry if symmetric else ()),
+        to_json(model.symmetry_sets if symmetric else ()),
         sorted({prop.subject.value for prop in model.message_properties}),  # they limit reduction
     )
     return hashlib.sha256(json.dumps(parts).encode()).hexdigest()

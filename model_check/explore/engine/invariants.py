@@ -17,7 +17,7 @@ from paxiom.model_check.explore.engine.kernel import states as packed
 from paxiom.model_check.explore.engine.message_invariants import MessageChecker
 from paxiom.model_check.explore.engine.store import Store
 from paxiom.model_check.explore.engine.tables.steps import Tables
-from paxiom.spec.property import DOWN, Down, Kind, Subject
+from paxiom.spec.property import DOWN, Down, Kind, Role, Subject
 
 PASSED_CACHE_SIZE = 1 << 12  # entries, each for a combination of observations that passed
 
@@ -48,7 +48,7 @@ class Trie:
 
 @dataclass(eq=False)
 class PropertyGroup:
-    """The properties that share a subject, with their cached verdicts.
+    """The properties that share a subject and a role, with their cached verdicts.
 
     The properties are evaluated together, for each group of slots that the subject defines. The
     observations of a group form a path from ``root`` in the trie. The leaf at the end of that path
@@ -70,14 +70,15 @@ class InvariantChecker:
         self.examples = {
             prop.name: False for prop in self.model.properties if prop.kind is Kind.REACHABLE
         }
-        ranks = defaultdict[Subject, list[int]](list)
+        ranks = defaultdict[tuple[Subject, Role], list[int]](list)
         for rank, prop in enumerate(self.model.properties):
             if prop.kind in (Kind.ALWAYS, Kind.REACHABLE) and not prop.subject.reads_messages:
-                ranks[prop.subject].append(rank)
+                ranks[prop.subject, prop.role].append(rank)
         self._trie, self._property_groups = Trie(), list[PropertyGroup]()
-        for subject, subject_ranks in ranks.items():
+        for (subject, _), subject_ranks in ranks.items():
             history = (tables.history_slot,) * subject.reads_history
-            groups = [group + history for group in subject.groups(len(self.model.nodes))]
+            first = self.model.properties[subject_ranks[0]]
+            groups = [group + history for group in self.model.groups(first)]
             self._property_groups.append(
                 PropertyGroup(subject, subject_ranks, groups, self._trie.new_root())
             )
@@ -205,7 +206,7 @@ class InvariantChecker:
             return False
         results = [
             self.tables.evaluations.evaluate(rank, arguments)
-            for arguments in prop.subject.arguments(node_observations, history)
+            for arguments in prop.arguments(node_observations, history)
         ]
         if prop.kind is Kind.REACHABLE:
             self.examples[prop.name] = any(results)

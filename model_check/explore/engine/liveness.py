@@ -182,7 +182,7 @@ class _LivenessChecker:
                     tuple(observations[: len(group)]),
                     observations[-1] if len(observations) > len(group) else None,
                 )
-                state_labels = labels_of(prop, *arguments)
+                state_labels = labels_of(self.model, prop, *arguments)
                 value = (
                     GOAL * state_labels.goal
                     | START * state_labels.start
@@ -208,7 +208,7 @@ class _LivenessChecker:
 
         def labels_at(global_state: GlobalState) -> Labels:
             observations = tuple(observation(self.model, global_state.locals[at]) for at in group)
-            return labels_of(prop, observations, global_state.history)
+            return labels_of(self.model, prop, observations, global_state.history)
 
         state = behaviour.stem[-1][0]
         steps = [

@@ -136,7 +136,7 @@ class MessageChecker:
         nodes = [DOWN if at is None else objects.observations[at] for at in projection.observations]
         messages = observed_messages(model, [objects.envelopes[at] for at in projection.envelopes])
         results = [
-            evaluate_property(prop, *arguments)
+            evaluate_property(model, prop, *arguments)
             for _, arguments in message_arguments(model, prop, nodes, messages)
         ]
         self._tables.evaluations.count += len(results)

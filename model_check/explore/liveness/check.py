@@ -23,6 +23,7 @@ from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
+    named,
     observation,
     pruned_successor,
     round_free_key,
@@ -30,7 +31,7 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.model_check.semantics.purity import evaluate
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.spec.property import Kind, Property, Subject, visible
+from paxiom.spec.property import Kind, Property, Subject
 
 LAPS = 3  # how many times a cycle is replayed, to confirm that it can be repeated
 WORST_FIRST = (Verdict.VIOLATED, Verdict.INCONCLUSIVE, Verdict.HOLDS)
@@ -118,7 +119,7 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
 
 def corruptions(model: Model) -> set[Action]:
     """Return the actions (see :func:`fairness_action`) that make a node Byzantine."""
-    nodes = model.nodes if model.faults.byzantine else ()
+    nodes = model.fallible if model.faults.byzantine else ()
     return {(node, BYZANTINE.label) for node in nodes}
 
 
@@ -172,10 +173,10 @@ def trace_of(
 
 def groups_of(model: Model, prop: Property) -> list[Group]:
     """Return the groups of nodes; a temporal property must hold for each group separately."""
-    count = len(model.nodes)
-    if prop.subject is Subject.PAIR:
-        return list(permutations(range(count), 2))
-    return prop.subject.groups(count)
+    groups = model.groups(prop)
+    if prop.subject is Subject.PAIR and not prop.is_directed:
+        return sorted(each for group in groups for each in permutations(group))
+    return groups
 
 
 def check_groups(
@@ -186,7 +187,7 @@ def check_groups(
         tuple(observation(model, local) for local in global_state.locals)
         for global_state in global_states
     ]
-    label, results = cache(partial(labels_of, prop)), {}
+    label, results = cache(partial(labels_of, model, prop)), {}
     for group in groups_of(model, prop):
         labels = [
             label(tuple(nodes[at] for at in group), global_state.history)
@@ -228,14 +229,18 @@ class Labels(NamedTuple):
     down: bool  # the predicate cannot be evaluated, because a node of the group is down
 
 
-def labels_of(prop: Property, observed: tuple[Hashable, ...], history: Hashable) -> Labels:
+def labels_of(
+    model: Model, prop: Property, observed: tuple[Hashable, ...], history: Hashable
+) -> Labels:
     """Evaluate a temporal property on the observations of a group's nodes, in the given order."""
-    arguments = next(prop.subject.arguments(observed, history), None)
+    arguments = next(prop.arguments(observed, history), None)
     if arguments is None:
         return Labels(goal=False, start=False, down=True)
 
     def holds(predicate: Callable[..., bool]) -> bool:
-        return evaluate(lambda: f"property {prop.name!r}", predicate, *map(visible, arguments))
+        return evaluate(
+            lambda: f"property {prop.name!r}", predicate, *named(model, prop, arguments)
+        )
 
     start = holds(prop.after) if prop.after else prop.kind is not Kind.EVENTUALLY
     return Labels(goal=holds(prop.predicate), start=start, down=False)

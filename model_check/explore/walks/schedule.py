@@ -140,9 +140,9 @@ class Schedule:
         self.checked: set[tuple[int, ...]] = set()  # ids of the (history, observations) checked
         self.known: list[dict[Event, Candidate]] = [{} for _ in model.nodes]
         self._check(self._violated_invariants())
-        count = min(model.faults.byzantine, len(model.nodes), length)
-        for index in rng.sample(range(len(model.nodes)), count):
-            self._fail(index, Fail(BYZANTINE.label), BYZANTINE)
+        count = min(model.faults.byzantine, len(model.fallible), length)
+        for node in rng.sample(model.fallible, count):
+            self._fail(model.nodes.index(node), Fail(BYZANTINE.label), BYZANTINE)
         self.candidates = [self._candidates(index) for index in range(len(model.nodes))]
         self._run()
 
@@ -317,21 +317,24 @@ class Schedule:
             return
         cache = self.model._cache["property results"]
         history = self.state.history if prop.subject.reads_history else None
-        for group in prop.subject.groups(len(observed)):
+        for group in self.model.groups(prop):
             nodes = tuple(map(observed.__getitem__, group))
             key = prop.name, id(history), *map(id, nodes)
             if key not in cache:
-                arguments = prop.subject.arguments(nodes, history)
-                cache[key] = [evaluate_property(prop, *each) for each in arguments]
+                arguments = prop.arguments(nodes, history)
+                cache[key] = [evaluate_property(self.model, prop, *each) for each in arguments]
             yield from cache[key]
 
     def _violated_by_step(
         self, before: GlobalState, step: Transition, index: int
     ) -> list[Property]:
         cache = self.model._cache["step results"]
-        key = tuple(
-            (id(observation(self.model, each.locals[index])), id(each.history))
-            for each in (before, self.state)
+        key = (
+            before.locals[index].role,
+            *(
+                (id(observation(self.model, each.locals[index])), id(each.history))
+                for each in (before, self.state)
+            ),
         )
         if key not in cache:
             cache[key] = violated_by_step(self.model, before, step)

@@ -103,12 +103,11 @@ def multi_paxos_lease(
         refinement=refinement,
         window=2,
     )
-    assert plain.requests
     leased = replace(
         extended(plain, protocol, lease_ticks=lease_ticks, margin=margin),
         name="multi-paxos-lease",
         requests=Requests(
-            nodes=plain.requests.nodes,
+            nodes=plain.workloads[0].nodes,
             commands=(*map(Write, values(value_count)), Read()),
             per_node=requests,
         ),

@@ -149,12 +149,18 @@ def checked(result: ResultRecord) -> Iterator[Row]:
 
 def _environment(result: ResultRecord) -> Iterator[Row]:
     model = result.model
-    yield "protocol", f"{model.protocol} on {_names(model.nodes)}"
+    for role in model.roles:
+        yield "role", f"{role.name}: {role.protocol} on {_names(role.nodes)}"
+    if not model.roles:
+        yield "protocol", f"{model.protocol} on {_names(model.nodes)}"
     yield "network", _network(model.network)
-    yield "faults", _faults(model.faults)
+    only = (
+        f"only {_names(model.fallible)}: " if model.fallible and any(model.faults.values()) else ""
+    )
+    yield "faults", only + _faults(model.faults)
     if skew := model.skew:
         yield "clocks", f"one for each node, none more than {count(skew, 'tick')} ahead of another"
-    if requests := model.requests:
+    for requests in model.requests:
         limit = requests.per_node
         each = "any number of requests" if limit is None else f"up to {count(limit, 'request')}"
         nodes = ("each of " if len(requests.nodes) > 1 else "") + _names(requests.nodes)

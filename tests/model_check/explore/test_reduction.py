@@ -44,7 +44,7 @@ class Spy:
     def watch(self, model: Model) -> Model:
         """Add a spy for each kind of property that applies to the model."""
         shown, recorded = (
-            model.observer is not observe_nothing,
+            set(model.observers) != {observe_nothing},
             not isinstance(model.monitor, NoMonitor),
         )
         subjects = {

@@ -106,16 +106,16 @@ def test_the_order_of_a_broadcast_is_irrelevant_even_if_interrupted(model: Model
     [
         (
             replace(gossip(), requests=Requests(nodes=(N1,), commands=values(2))),
-            "the budgets of the initial state",
+            "different numbers of requests. Treat them alike, or put them in different sets",
         ),
         (
             replace(gossip(), requests=Requests(nodes=node_ids(2), commands=(A,))),
-            "the clients' commands",
+            "changes the clients' commands",
         ),
     ],
 )
 def test_an_initial_state_that_renaming_changes_is_rejected(model: Model, part: str) -> None:
-    with pytest.raises(ModelError, match=rf"changes {part}\. {REMEDY}"):
+    with pytest.raises(ModelError, match=rf"{part}\. {REMEDY}"):
         Symmetry.of(model)
 
 

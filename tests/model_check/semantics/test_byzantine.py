@@ -76,7 +76,7 @@ def _byzantine_messages(
     for to in model.protocol.others(byzantine_node):
         yield from (
             Envelope(byzantine_node, to, message)
-            for message in model.adversary.byzantine_messages(byzantine_node)
+            for message in model.adversary(byzantine_node).byzantine_messages(byzantine_node)
         )
         yield from (replace(each, to=to) for each in heard)
 

@@ -127,8 +127,7 @@ def test_lifting_bounds_keeps_the_fault_assumptions() -> None:
     assert free.faults == Faults(disk_losses=1, crash_stops=2)
     assert not free.network.lossy
     assert free.bounds == ()
-    assert free.requests is not None
-    assert free.requests.per_node is None
+    assert [each.per_node for each in free.workloads] == [None]
 
 
 # --- mutants -----------------------------------------------------------------------------------

@@ -21,7 +21,6 @@ from paxiom.model_check.explore.symmetry import walk_orbit
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import MonitorEvents
 from paxiom.model_check.semantics.global_state import extend_history
-from paxiom.spec.property import Subject
 
 _NONE = int(maps.NONE)
 
@@ -69,7 +68,7 @@ class AuxiliarySlots:
             after = self.record(before, operation)
             pair = int(objects.observation_of[before]), int(objects.observation_of[after])
             flags = int(encoding.VISIBLE) if pair[0] != pair[1] else 0
-            if self._evaluations.violates(Subject.HISTORY, *pair):
+            if self._evaluations.violates(self._objects.history_slot, *pair):
                 flags |= int(encoding.VIOLATION)
             result = make_key(flags, after)
         self._log.append((make_key(before, operation), result))
@@ -121,6 +120,8 @@ class AuxiliarySlots:
         for number in range(self._checked, len(objects.locals)):
             if objects.locals[number][0] == objects.history_slot:
                 observed = int(objects.observation_of[number])
-                violated = self._evaluations.violates(Subject.HISTORY, observed, observed)
+                violated = self._evaluations.violates(
+                    self._objects.history_slot, observed, observed
+                )
                 self._native.c.idle_flags[number] = encoding.VIOLATION if violated else 0
         self._checked = len(objects.locals)

@@ -1,13 +1,14 @@
 """Memoized evaluation of properties."""
 
+from functools import partial
 from typing import Any
 
 from paxiom.model_check.explore.engine.tables.interning import Interner, Observation
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.symmetry import walk_orbit
-from paxiom.model_check.semantics.global_state import evaluate_property
+from paxiom.model_check.semantics.global_state import evaluate_property, step_group
 from paxiom.model_check.semantics.purity import UserCodeError
-from paxiom.spec.property import Kind, Subject
+from paxiom.spec.property import Kind, Role, Subject
 
 
 class Evaluations:
@@ -19,16 +20,20 @@ class Evaluations:
     """
 
     def __init__(self, objects: Interner, reduction: Reduction) -> None:
-        self._reduction = reduction
+        self._model, self._reduction = objects.model, reduction
         self._objects, self._properties = objects, objects.model.properties
         self.count = 0
         self._action_properties = [
-            (rank, prop.subject)
-            for rank, prop in enumerate(self._properties)
-            if prop.kind is Kind.STEP
+            (rank, prop) for rank, prop in enumerate(self._properties) if prop.kind is Kind.STEP
         ]
-        slots = range(objects.history_slot)
-        self._sources = [sorted(slots, key=to.__getitem__) for to in objects.slot_images]
+        # For each role and generator, where each item of a renamed tuple of nodes comes from.
+        self._sources = dict[Role, list[list[int]]]()
+        for role in (None, *(prop.role for prop in self._properties)):
+            slots = sorted(map(objects.slot_of.__getitem__, self._model.select(role)))
+            self._sources[role] = [
+                [slots.index(at) for at in sorted(slots, key=to.__getitem__)]
+                for to in objects.slot_images
+            ]
         self._cache: list[dict[tuple[Any, ...], bool]] = [{} for _ in self._properties]
 
     def evaluate(self, rank: int, arguments: tuple[Any, ...]) -> bool:
@@ -41,7 +46,7 @@ class Evaluations:
             arguments,
             orbit,
             lambda arguments: self._compute(rank, arguments),
-            self.renamed,
+            partial(self.renamed, role=self._properties[rank].role),
             len(objects.generators),
         ):
             if expected != got:
@@ -58,18 +63,21 @@ class Evaluations:
 
     def _compute(self, rank: int, arguments: tuple[Any, ...]) -> bool:
         self.count += 1
-        return evaluate_property(self._properties[rank], *map(self._value, arguments))
+        return evaluate_property(self._model, self._properties[rank], *map(self._value, arguments))
 
-    def violated_by_step(self, subject: Subject, before: int, after: int) -> list[int]:
-        """Return the ranks of the action properties that a pair of observations violates."""
+    def violated_by_step(self, slot: int, before: int, after: int) -> list[int]:
+        """Return the ranks of the action properties that two observations of a slot violate."""
+        subject = Subject.HISTORY if slot == self._objects.history_slot else Subject.NODE
         return [
             rank
-            for rank, step_subject in self._action_properties
-            if step_subject is subject and not self.evaluate(rank, (before, after))
+            for rank, prop in self._action_properties
+            if prop.subject is subject
+            and step_group(self._model, prop, slot) is not None
+            and not self.evaluate(rank, (before, after))
         ]
 
-    def violates(self, subject: Subject, before: int, after: int) -> bool:
-        """Whether a step between two observations violates an action property.
+    def violates(self, slot: int, before: int, after: int) -> bool:
+        """Whether a step between two observations of a slot violates an action property.
 
         If an invisible step violates an action property, partial-order reduction is unsound, and
         the search must restart without reduction.
@@ -77,7 +85,7 @@ class Evaluations:
         if self._objects.observations[after] is Observation.UNDEFINED:
             return True
         try:
-            ranks = self.violated_by_step(subject, before, after)
+            ranks = self.violated_by_step(slot, before, after)
             violated_name = repr(self._properties[ranks[0]].name) if ranks else ""
         except UserCodeError:  # the error is raised again if the search ever takes this step
             violated_name = "an action property that raises"
@@ -92,9 +100,12 @@ class Evaluations:
             return tuple([None if each is None else observations[each] for each in part])
         return None if part is None else observations[part]
 
-    def renamed(self, generator: int, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
-        """Return the image of a property's arguments under a generator."""
-        images, sources = self._objects.observation_images[generator], self._sources[generator]
+    def renamed(
+        self, generator: int, arguments: tuple[Any, ...], role: Role = None
+    ) -> tuple[Any, ...]:
+        """Return the image under a generator of the arguments of a property of ``role``."""
+        images = self._objects.observation_images[generator]
+        sources = self._sources[role][generator]
         return tuple(
             [
                 tuple([images[part[at]] for at in sources])

@@ -107,9 +107,7 @@ class OutcomeEncoder:
             shows_messages = Subject.NETWORK in self._subjects or (self._subjects and sent)
             is_visible = fills_own_inbox or shows_messages or pair[0] != pair[1]
             flags |= int(encoding.VISIBLE) if is_visible else 0
-            flags |= (
-                int(encoding.VIOLATION) if self._evaluations.violates(Subject.NODE, *pair) else 0
-            )
+            flags |= int(encoding.VIOLATION) if self._evaluations.violates(slot, *pair) else 0
         return [target, make_info(action, flags, len(operations)), *operations]
 
     def _action(self, slot: int, event: Event, outcome: Outcome) -> int:

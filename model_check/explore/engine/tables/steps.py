@@ -42,7 +42,6 @@ from paxiom.model_check.semantics.global_state import (
     booted,
     observation,
 )
-from paxiom.spec.property import Subject
 
 _NONE = int(maps.NONE)
 MAX_NODES = 14  # a slot has four bits in an operation word, and two slots are auxiliary
@@ -327,7 +326,7 @@ class Tables:
             int(self.objects.observation_of[next_history]),
         )
         violated = self.evaluations.violated_by_step
-        return violated(Subject.NODE, *node_pair) + violated(Subject.HISTORY, *history_pair)
+        return violated(slot, *node_pair) + violated(self.history_slot, *history_pair)
 
     @property
     def memory(self) -> int:

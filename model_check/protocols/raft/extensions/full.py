@@ -125,11 +125,11 @@ def raft_full(
         network=network,
         faults=faults,
     )
-    commands = base_model.requests.commands if base_model.requests else ()
+    commands = base_model.commands
     if base_model.requests:
         base_model = replace(
             base_model,
-            requests=replace(base_model.requests, commands=(*commands, TransferLeadership())),
+            requests=replace(base_model.workloads[0], commands=(*commands, TransferLeadership())),
         )
     server = extended(
         base_model,

@@ -76,10 +76,9 @@ def raft_leases(
         network=network,
         faults=faults,
     )
-    assert model.requests
     cls: type = protocol
     candidates, has_transfer = model.nodes[:2], issubclass(cls, TransferRaft)
-    commands = (*model.requests.commands, *((TransferLeadership(),) if has_transfer else ()))
+    commands = (*model.commands, *((TransferLeadership(),) if has_transfer else ()))
     return replace(
         model,
         name="raft-leases",

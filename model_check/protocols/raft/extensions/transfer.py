@@ -84,7 +84,7 @@ def raft_transfer(
         refinement=refinement,
     )
     commands = (
-        *(base_model.requests.commands if base_model.requests else ()),
+        *base_model.commands,
         TransferLeadership(),
     )
     client_requests = Requests(nodes=base_model.nodes, commands=commands, per_node=requests)

@@ -38,7 +38,7 @@ def with_reads(members: int, nodes: int, **bounds: Any) -> Any:
     first, new = made.nodes[:members], frozenset(made.nodes[members:])
     change = ConfChange(add=new) if new else ConfChange(remove=frozenset(first[-1:]))
     log = replace(made.protocol.log, quorum=majority(first))
-    asked = replace(made.requests, commands=(*made.requests.commands, TransferLeadership(), change))
+    asked = replace(made.workloads[0], commands=(*made.commands, TransferLeadership(), change))
     return replace(made, protocol=replace(made.protocol, log=log), requests=asked, symmetry=())
 
 

@@ -22,8 +22,7 @@ from support.mutants import assert_holds
 
 
 def refining(model: Model, log: Any, facts: Monitor, terms: int, length: int) -> Model:
-    assert model.requests
-    commands: Any = model.requests.commands
+    commands: Any = model.commands
     return refined(model, facts, refinement(log, commands, terms + 1, length + 1))
 
 
