@@ -2,67 +2,63 @@
 
 E. W. Dijkstra, W. H. J. Feijen and A. J. M. van Gasteren, "Derivation of a termination detection
 algorithm for distributed computations", EWD 840, 1983. Its steps are those of the TLA+ module
-EWD840 in tlaplus/Examples. One step may change two nodes of the ring, so the whole ring is modelled
-as the state of a single paxiom node.
+EWD840 in tlaplus/Examples. One step may change two nodes of the ring, so it is a transition system.
 """
-# ruff: noqa: D102 - handlers are documented in Protocol
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import chain, combinations, product
-from typing import Annotated, Any
+from typing import Annotated
 
-from paxiom import Model, NodeId, Protocol, Step, Subject, Vary, always, node_ids, reachable
+from paxiom import Model, TransitionSystem, Vary, action, always, reachable
 
 
 @dataclass(frozen=True)
 class Ring:
     """Which nodes are active, which are black, and which has the token."""
 
-    active: frozenset[int] = frozenset()
-    black: frozenset[int] = frozenset()
-    token: int = 0
-    token_is_black: bool = True
+    active: frozenset[int]
+    black: frozenset[int]
+    token: int
+    token_is_black: bool
 
 
 @dataclass(frozen=True)
-class Detection(Protocol[Ring, str]):
+class Detection(TransitionSystem[Ring]):
     """The token travels towards node 0, and turns black if activity may have been missed."""
 
     size: int
-    nodes: tuple[NodeId, ...] = node_ids(1)
 
-    def start(self, node: NodeId) -> Step[Ring]:
-        return Step(Ring())
+    def everyone(self) -> range:
+        """Return the nodes of the ring."""
+        return range(self.size)
 
-    def receive(self, state: Ring, source: NodeId, message: str) -> None:
-        return None
+    def initial(self) -> Iterator[Ring]:
+        """The token is black; everything else is arbitrary."""
+        nodes = self.everyone()
+        for active, black, token in product(subsets(nodes), subsets(nodes), nodes):
+            yield Ring(active, black, token, token_is_black=True)
 
-    def timers(self, state: Ring) -> Iterator[tuple[Hashable, ...]]:
-        everyone = range(self.size)
-        if state == Ring():  # additional initial states
-            for active, black, token in product(subsets(everyone), subsets(everyone), everyone):
-                yield "begin", Ring(active, black, token)
-        for node in state.active:
-            yield "finish", node
-            yield from (("activate", node, other) for other in everyone if other != node)
-        tainted = state.token_is_black or state.token in state.black
-        if tainted or (state.token and state.token not in state.active):
-            yield "pass", tainted and state.token > 0
+    @action(node=everyone)
+    def finish(self, ring: Ring, node: int) -> Iterator[Ring]:
+        """An active node becomes passive."""
+        if node in ring.active:
+            yield replace(ring, active=ring.active - {node})
 
-    def fire(self, state: Ring, timer: Any) -> Step[Ring]:
-        match timer:
-            case "begin", ring:
-                return Step(ring)
-            case "finish", node:
-                return Step(replace(state, active=state.active - {node}))
-            case "activate", node, other:
-                black = state.black | {node} if other > node else state.black
-                return Step(replace(state, active=state.active | {other}, black=black))
-            case _:
-                _, tainted = timer
-                black, token = state.black - {state.token}, (state.token - 1) % self.size
-                return Step(Ring(state.active, black, token, tainted))
+    @action(node=everyone, other=everyone)
+    def activate(self, ring: Ring, node: int, other: int) -> Iterator[Ring]:
+        """An active node activates another, and turns black if the token may have passed that."""
+        if node in ring.active and other != node:
+            black = ring.black | {node} if other > node else ring.black
+            yield replace(ring, active=ring.active | {other}, black=black)
+
+    @action
+    def pass_token(self, ring: Ring) -> Iterator[Ring]:
+        """The token moves on. Node 0 starts a new probe, with a white token, if the last failed."""
+        tainted = ring.token_is_black or ring.token in ring.black
+        if tainted or (ring.token and ring.token not in ring.active):
+            black, token = ring.black - {ring.token}, (ring.token - 1) % self.size
+            yield Ring(ring.active, black, token, tainted and ring.token > 0)
 
 
 def subsets(numbers: range) -> list[frozenset[int]]:
@@ -76,13 +72,13 @@ def detected(ring: Ring) -> bool:
     return ring.token == 0 and not ring.token_is_black and 0 not in ring.active | ring.black
 
 
-@always(Subject.NODE)
+@always
 def detection(ring: Ring) -> bool:
     """If node 0 detects termination, no node is active."""
     return not detected(ring) or not ring.active
 
 
-@reachable(Subject.NODE)
+@reachable
 def termination(ring: Ring) -> bool:
     """Node 0 detects termination."""
     return detected(ring)
@@ -90,9 +86,4 @@ def termination(ring: Ring) -> bool:
 
 def model(*, size: Annotated[int, Vary(3, 2, 4)] = 3) -> Model:
     """Check a ring of ``size`` nodes."""
-    return Model(
-        name="EWD 840",
-        protocol=Detection(size),
-        properties=(detection, termination),
-        observe=lambda ring: ring,
-    )
+    return Model(name="EWD 840", protocol=Detection(size), properties=(detection, termination))

@@ -6,10 +6,11 @@ history variable that a monitor maintains.
 """
 
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import wraps
 from enum import Enum
 from itertools import combinations, islice, product
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Concatenate, Final, ParamSpec, Protocol, overload
 
 Role = str | tuple[str, ...] | None  # the name of a role, several names, or None for all nodes
 
@@ -226,6 +227,8 @@ class Property:
         predicate: A pure function that returns a bool.
         explain: Describes a violation: see :class:`Explanation`.
         after: The premise of :func:`leads_to`.
+        has_subject: False if the decorator was given no subject, as in ``@always``. The predicate
+            then receives the state of a :class:`~paxiom.TransitionSystem`.
 
     Raises:
         TypeError: If ``kind`` or ``subject`` has the wrong type.
@@ -246,6 +249,7 @@ class Property:
     explain: Callable[..., Explanation] | None = None
     after: Callable[..., bool] | None = None
     role: Role = None
+    has_subject: bool = True
 
     def __post_init__(self) -> None:
         """Validate the kind and the subject."""
@@ -344,6 +348,40 @@ def _decorator(
     return decorate
 
 
+Options = ParamSpec("Options")
+Decorator = Callable[[Callable[..., bool]], Property]
+
+
+class PropertyDecorator(Protocol[Options]):
+    """The type of :func:`always` and its siblings, which may be used with or without a subject."""
+
+    @overload
+    def __call__(self, predicate: Callable[..., bool], /) -> Property: ...
+    @overload
+    def __call__(
+        self, subject: Subject = ..., /, *args: Options.args, **kwargs: Options.kwargs
+    ) -> Decorator: ...
+
+
+def _subject_optional(
+    declare: Callable[Concatenate[Subject, Options], Decorator],
+) -> PropertyDecorator[Options]:
+    """Let a decorator be used without a subject, for the state of a transition system."""
+
+    @wraps(declare)
+    def wrapper(subject: Any = None, *args: Any, **kwargs: Any) -> Any:
+        if subject is not None and not callable(subject):
+            return declare(subject, *args, **kwargs)
+
+        def decorate(predicate: Callable[..., bool]) -> Property:
+            return replace(declare(Subject.NODE, *args, **kwargs)(predicate), has_subject=False)
+
+        return decorate(subject) if subject else decorate
+
+    return wrapper
+
+
+@_subject_optional
 def always(
     subject: Subject, *, role: Role = None, explain: Explain = None
 ) -> Callable[[Callable[..., bool]], Property]:
@@ -374,6 +412,7 @@ def always(
     return _decorator(Kind.ALWAYS, subject, role, explain)
 
 
+@_subject_optional
 def step(
     subject: Subject, *, role: Role = None, explain: Explain = None
 ) -> Callable[[Callable[..., bool]], Property]:
@@ -407,6 +446,7 @@ def step(
     return _decorator(Kind.STEP, subject, role, explain)
 
 
+@_subject_optional
 def reachable(subject: Subject, *, role: Role = None) -> Callable[[Callable[..., bool]], Property]:
     """Declare that some reachable state satisfies the predicate, as a guard against vacuity.
 
@@ -439,6 +479,7 @@ def reachable(subject: Subject, *, role: Role = None) -> Callable[[Callable[...,
 # --- temporal properties -----------------------------------------------------------------------
 
 
+@_subject_optional
 def eventually(subject: Subject, *, role: Role = None) -> Callable[[Callable[..., bool]], Property]:
     """Declare ``<>P``: the predicate holds at least once in every fair behaviour.
 
@@ -466,6 +507,7 @@ def eventually(subject: Subject, *, role: Role = None) -> Callable[[Callable[...
     return _decorator(Kind.EVENTUALLY, subject, role)
 
 
+@_subject_optional
 def always_eventually(
     subject: Subject, *, role: Role = None
 ) -> Callable[[Callable[..., bool]], Property]:
@@ -495,6 +537,7 @@ def always_eventually(
     return _decorator(Kind.ALWAYS_EVENTUALLY, subject, role)
 
 
+@_subject_optional
 def eventually_always(
     subject: Subject, *, role: Role = None
 ) -> Callable[[Callable[..., bool]], Property]:
@@ -524,6 +567,7 @@ def eventually_always(
     return _decorator(Kind.EVENTUALLY_ALWAYS, subject, role)
 
 
+@_subject_optional
 def leads_to(
     subject: Subject, *, role: Role = None, after: Callable[..., bool]
 ) -> Callable[[Callable[..., bool]], Property]:
@@ -554,6 +598,7 @@ def leads_to(
     return _decorator(Kind.LEADS_TO, subject, role, after=after)
 
 
+@_subject_optional
 def stays_reachable(
     subject: Subject, *, role: Role = None
 ) -> Callable[[Callable[..., bool]], Property]:
@@ -586,6 +631,7 @@ def stays_reachable(
     return _decorator(Kind.STAYS_REACHABLE, subject, role)
 
 
+@_subject_optional
 def at_terminal_states(
     subject: Subject, *, role: Role = None
 ) -> Callable[[Callable[..., bool]], Property]:

@@ -8,7 +8,7 @@ import psutil
 
 from paxiom.model_check.explore import result
 from paxiom.model_check.explore.liveness.check import check_liveness
-from paxiom.model_check.explore.result import Result, Violation
+from paxiom.model_check.explore.result import LivenessResult, Result, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics import global_state
@@ -16,11 +16,15 @@ from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
 
+# The default limit, as a fraction of physical memory, stops a search before the OOM killer does.
+MAX_MEMORY_FRACTION = 0.9
 MEASURE_EVERY = 1_000  # the number of new states between two measurements of memory use
 
 
 class BreadthFirstSearch:
     """A search from the states ``starts``, with its visited set, frontier and violations."""
+
+    explorer = "reference"
 
     def __init__(self, model: Model, starts: Iterable[GlobalState]) -> None:
         self.model, self.states = model, States(model)
@@ -122,21 +126,30 @@ class BreadthFirstSearch:
         prop = self.model.properties[index] if index >= 0 else None
         return Violation.of(prop, self.trace_to(state, last))
 
+    def check_liveness(self) -> tuple[LivenessResult | None, Violation | None]:
+        """Check the temporal properties, given all states within the bounds."""
+        return check_liveness(self.states, self.parents)
+
+    def is_reached(self, goal: Property) -> bool:
+        """Whether a visited state satisfies a ``@reachable`` property."""
+        return any(global_state.satisfied(self.model, each, goal) for each in self.parents)
+
+    def max_multiplicity(self) -> int:
+        """Return the highest multiplicity of a message in any visited state."""
+        return max((global_state.max_multiplicity(each.flight) for each in self.parents), default=0)
+
     def result(self, *, deadlock: bool) -> Result:
         """Check the temporal properties if the search is complete, and return the result."""
         violation, liveness = self.violation(), None
         stopped = None if violation else self.stopped or None
         if not (violation or stopped):
-            liveness, violation = check_liveness(self.states, self.parents)
+            liveness, violation = self.check_liveness()
         goals = [prop for prop in self.model.properties if prop.kind is Kind.REACHABLE]
-        examples = {
-            prop.name: any(global_state.satisfied(self.model, each, prop) for each in self.parents)
-            for prop in goals
-        }
+        examples = {prop.name: self.is_reached(prop) for prop in goals}
         deadlocks = self.deadlocks if not (violation or stopped) else []
         return Result(
             model=self.model.name,
-            explorer="reference",
+            explorer=self.explorer,
             verdict=result.verdict_of(violation, stopped, examples, liveness),
             states=len(self.parents),
             transitions=self.transitions,
@@ -149,8 +162,6 @@ class BreadthFirstSearch:
             pruned=dict(self.pruned),
             deadlocks=len(deadlocks),
             deadlock=self.trace_to(deadlocks[0]) if deadlocks and deadlock else None,
-            max_multiplicity=max(
-                (global_state.max_multiplicity(each.flight) for each in self.parents), default=0
-            ),
+            max_multiplicity=self.max_multiplicity(),
             seconds=time.monotonic() - self.start_time,
         )

@@ -6,6 +6,8 @@ from numbers import Real
 from pathlib import Path
 from typing import Any
 
+from paxiom.model_check.explore import direct
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore import reference as reference_explorer
 from paxiom.model_check.explore.distributed.loading import require_ray
 from paxiom.model_check.explore.progress import SearchProgress
@@ -35,8 +37,9 @@ def check(
     """Check the properties of ``model`` in every reachable state, by breadth-first search.
 
     A model with :class:`~paxiom.UnboundedRounds` is always checked by the reference explorer, which
-    is single-threaded and applies no reduction. By default, all other models use the compiled
-    engine.
+    is single-threaded and applies no reduction. A :class:`~paxiom.TransitionSystem` is searched
+    by calling its actions directly, on one thread, unless the check uses symmetry, checkpoints or
+    Ray. By default, all other models use the compiled engine.
 
     Args:
         model: The model to check. For a sweep, a model function whose parameters have ranges: see
@@ -109,6 +112,10 @@ def check(
         if on_progress:
             on_progress(SearchProgress("reference"))
         return reference_explorer.explore(model, **options)
+    needs_engine = checkpoint or resume or ray is not None
+    is_symmetric = symmetry and model.symmetry and not model.temporal_properties
+    if isinstance(model.protocol, TransitionSystem) and not (needs_engine or is_symmetric):
+        return direct.explore(model, on_progress=on_progress, **options)
     options |= {
         "symmetry": symmetry,
         "reduce": reduce,

@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import wraps
 from typing import Any, Concatenate, ParamSpec, get_args, get_origin
 
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
@@ -185,6 +186,10 @@ class _Coverage:
 
     def unused(self, result: Result) -> Iterator[str]:
         """Yield a warning, with a remedy, for each part of the protocol that had no effect."""
+        if isinstance(self.model.protocol, TransitionSystem):  # most calls were not recorded
+            never = (name for name in self.model.protocol.actions if name not in result.actions)
+            yield from (f"action {name} is never taken: check its guard" for name in never)
+            return
         for (handler, kind), had_effect in sorted(self.events.items()):
             if not had_effect:
                 yield NO_EFFECT[handler].format(kind)

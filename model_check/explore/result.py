@@ -10,6 +10,7 @@ from paxiom.spec.property import Property
 
 RAISED = "no handler raises"  # the implicit property of every model
 MANIFEST = "manifest.json"  # when a checkpoint is saved, this file is written last
+DIRECT = "direct"  # the explorer of transition systems, which checks purity only on a sample
 INTERRUPTED = "interrupted"  # the value of ``Result.stopped`` after Ctrl-C
 
 

@@ -12,6 +12,7 @@ from enum import Enum
 from functools import cached_property
 from typing import Any, TypeGuard, cast
 
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import Label, NodeId
@@ -528,7 +529,8 @@ class Model:
 
     Attributes:
         name: The name that results print; by default, that of the protocol's class.
-        protocol: The protocol instance, or :class:`Roles` if nodes run different protocols.
+        protocol: The protocol instance, :class:`Roles` if nodes run different protocols, or a
+            :class:`TransitionSystem`.
         properties: The properties to check. An exception in a handler is always a violation too.
         network: The network; by default unordered, without loss or duplication.
         faults: The fault budget; by default no faults.
@@ -1024,9 +1026,44 @@ def _lacking(model: Model, nodes: Iterable[NodeId], handler: str) -> list[str]:
     return [each.__name__ for each in kinds if getattr(each, handler) is getattr(Protocol, handler)]
 
 
+def _system_errors(model: Model) -> list[str]:
+    """List the arguments that do not fit a transition system, or that fit nothing else."""
+    if any(isinstance(each, TransitionSystem) for each in model.roles.values()):
+        return ["a TransitionSystem cannot be a role: make it a Protocol, or the only protocol"]
+    if not isinstance(model.protocol, TransitionSystem):
+        return [
+            f"property {prop.name!r}: specify the subject, for example "
+            f"@{prop.kind.name.lower()}(Subject.NODES)"
+            for prop in model.all_properties
+            if not prop.has_subject
+        ]
+    unsupported = {
+        "network=": model.network != Network(),
+        "faults=": model.faults != Faults(),
+        "requests=": model.requests,
+        "monitor= or a refinement mapping": model.has_monitor,
+        "skew=": model.skew is not None,
+        "after_gst()": model.after_gst or model.synchrony,
+    }
+    errors = [
+        f"a TransitionSystem does not support {name}: model that with variables and actions"
+        for name, is_given in unsupported.items()
+        if is_given
+    ]
+    if model.rounds:
+        errors.append("a TransitionSystem does not support rounds=: limit them with bounds=")
+    if not model.protocol.actions:
+        errors.append(f"{type(model.protocol).__name__} has no action: declare one with @action")
+    return errors + [
+        f"property {prop.name!r} reads the state of a TransitionSystem: remove its subject"
+        for prop in model.properties
+        if prop.subject is not Subject.NODE
+    ]
+
+
 def _errors(model: Model) -> list[str]:
     """List the errors in ``model``, most basic first."""
-    protocol, errors = model.protocol, []
+    protocol, errors = model.protocol, _system_errors(model)
     kind = type(protocol).__name__
     if not protocol.nodes or len(set(protocol.nodes)) < len(protocol.nodes):
         errors.append(f"{kind}.nodes must name at least one node, each once: {protocol.nodes}")

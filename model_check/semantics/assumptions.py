@@ -1,7 +1,10 @@
 """The assumptions on which a verdict rests, other than the model's network, faults and bounds."""
 
 from collections.abc import Iterator
+from typing import Any
 
+from paxiom.impl.protocol import Fairness
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.model import Delivery, Ignored, Model
 from paxiom.model_check.semantics.environment import kind_name
 from paxiom.spec.property import Kind, Subject
@@ -9,6 +12,8 @@ from paxiom.spec.property import Kind, Subject
 
 def assumptions(model: Model) -> dict[str, str]:
     """Return the assumptions of ``model`` by topic, as printed in results and reports."""
+    if isinstance(model.protocol, TransitionSystem):
+        return _of_system(model, model.protocol)
     topics = {
         "fairness": _fairness(model),
         "deadlock": _deadlock(model),
@@ -52,6 +57,20 @@ def _fairness(model: Model) -> Iterator[str]:
                 yield f"all {timer.__name__} timers count as one action"
         if unfair:
             yield f"no fairness for {', '.join(unfair)}"
+
+
+def _of_system(model: Model, system: TransitionSystem[Any]) -> dict[str, str]:
+    """Describe the fairness of each action, if a property depends on it."""
+    if not any(prop.kind.is_liveness for prop in model.properties):
+        return {}
+    parts = [
+        f"{'no' if strength is Fairness.NONE else strength.value} fairness for {names}"
+        for strength in Fairness
+        if (names := ", ".join(n for n, each in system.actions.items() if each.fairness is strength))
+    ]
+    if any(each.domains for each in system.actions.values()):
+        parts.append("each value of an action's parameters counts separately")
+    return {"fairness": "; ".join(parts)}
 
 
 def _deadlock(model: Model) -> Iterator[str]:

@@ -14,6 +14,7 @@ from functools import partial, update_wrapper
 from itertools import chain, groupby, product, zip_longest
 from typing import Any, NamedTuple, TypeVar, TypeVarTuple
 
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Persist, Restore, Send, Step
 from paxiom.model_check.model.json_values import sort_key, to_json
@@ -412,7 +413,8 @@ def handler_call_for(
                 f"fire {kind_name(timer)}", protocol.tick, (state,), budget_ops=(ClockTick(node),)
             )
         case Fire(timer):
-            action = f"fire {kind_name(timer)}"
+            verb = "" if isinstance(protocol, TransitionSystem) else "fire "
+            action = verb + kind_name(timer)
             return HandlerCall(action, protocol.fire, (state, timer), may_ignore=True)
         case ClientRequest(command) if requests and command in requests.commands:
             cause: MonitorEvent = Requested(node, command)

@@ -79,6 +79,7 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
     roles: list[RoleSummary] = []
     fallible: list[str] | None = None  # the nodes that may fail, if the faults are confined
     empty_at_gst: bool = False
+    transition_system: bool = False  # if true, the only node holds the whole state
     assumptions: dict[str, str] = {}  # keyed by topic, such as fairness or GST
 
 

@@ -13,6 +13,7 @@ from typing import Any, Literal, NamedTuple
 import msgspec
 from msgspec import UNSET
 
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
 from paxiom.impl.quorum import QuorumSystem
@@ -174,6 +175,7 @@ def summary_of(model: Model) -> ModelSummary:
         bounds=list(model.bound_names),
         symmetry=to_json(model.symmetry_sets),
         empty_at_gst=model.empty_at_gst,
+        transition_system=isinstance(model.protocol, TransitionSystem),
         assumptions=assumptions(model),
     )
 

@@ -22,6 +22,7 @@ from .impl.protocol import (
     broadcast as broadcast,
 )
 from .impl.roles import Roles as Roles
+from .impl.transition_system import TransitionSystem as TransitionSystem, action as action
 from .impl.log_protocol import LogProtocol as LogProtocol
 from .impl.byzantine.protocol import ByzantineProtocol as ByzantineProtocol
 

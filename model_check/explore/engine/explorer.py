@@ -14,6 +14,7 @@ import numpy as np
 import psutil
 from numpy.typing import NDArray
 
+from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION
 from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
@@ -33,9 +34,6 @@ from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Subject
-
-# The default limit, as a fraction of physical memory, stops a search before the OOM killer does.
-MAX_MEMORY_FRACTION = 0.9
 
 
 @with_coverage

@@ -193,21 +193,26 @@ def check_groups(
             label(tuple(nodes[at] for at in group), global_state.history)
             for nodes, global_state in zip(observations, global_states, strict=True)
         ]
-        goal = {state for state, each in enumerate(labels) if each.goal}
-        start = {state for state, each in enumerate(labels) if each.start}
-        down = {state for state, each in enumerate(labels) if each.down}
-        match prop.kind:
-            case Kind.EVENTUALLY:
-                results[group] = graphs.leads_to(graph, graph.starts, goal, down)
-            case Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
-                results[group] = graphs.leads_to(graph, start, goal, down)
-            case Kind.EVENTUALLY_ALWAYS:
-                results[group] = graphs.eventually_always(graph, goal | down)
-            case Kind.STAYS_REACHABLE:
-                results[group] = graphs.stays_reachable(graph, goal, down)
-            case _:
-                results[group] = graphs.at_terminal_states(graph, goal | down)
+        results[group] = check_labels(graph, prop, labels)
     return results
+
+
+def check_labels(graph: Graph, prop: Property, labels: Sequence["Labels"]) -> GraphResult:
+    """Check ``prop``, given the truth values of its predicates in each state."""
+    goal = {state for state, each in enumerate(labels) if each.goal}
+    start = {state for state, each in enumerate(labels) if each.start}
+    down = {state for state, each in enumerate(labels) if each.down}
+    match prop.kind:
+        case Kind.EVENTUALLY:
+            return graphs.leads_to(graph, graph.starts, goal, down)
+        case Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
+            return graphs.leads_to(graph, start, goal, down)
+        case Kind.EVENTUALLY_ALWAYS:
+            return graphs.eventually_always(graph, goal | down)
+        case Kind.STAYS_REACHABLE:
+            return graphs.stays_reachable(graph, goal, down)
+        case _:
+            return graphs.at_terminal_states(graph, goal | down)
 
 
 def worst(results: Iterable[GraphResult]) -> GraphResult:

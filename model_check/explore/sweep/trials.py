@@ -20,7 +20,8 @@ from types import SimpleNamespace
 import psutil
 
 from paxiom.model_check.explore.distributed.loading import pickled, require_ray
-from paxiom.model_check.explore.engine.explorer import MAX_MEMORY_FRACTION, interruptible
+from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION
+from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
 from paxiom.model_check.explore.rerun import ScheduledStep, start_of, steps_of

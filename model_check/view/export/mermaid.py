@@ -85,6 +85,8 @@ def _label(step: StepRecord) -> str:
             return f"lost: {short(step.message)}"
         case {"$": "ClientRequest", "command": command}:
             return f"request {short(command)}"
+        case {"$": "Fire", "timer": {"$": name} as instance} if step.action == name:
+            return short(instance)  # an action of a transition system
         case {"$": "Fire", "timer": timer}:
             return f"timer {short(timer)}"
         case {"$": "Recover"}:

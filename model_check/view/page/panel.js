@@ -13,6 +13,7 @@ const STEPS_MAX = 3; // steps listed for each property
 export function panelOf(trace, step, { other, extra }) {
   const quorums = trace.quorums(step);
   const { flight, history } = trace.at(step);
+  const isSystem = trace.document.model.transition_system;
   const copies = flight.reduce((sum, each) => sum + each.copies, 0);
   return [
     stepHead(trace, step),
@@ -22,11 +23,11 @@ export function panelOf(trace, step, { other, extra }) {
     trace.nodes.some((node) => logOf(observationOf(trace, node, step))) &&
       section("log", "Logs", logTable(trace, step)),
     quorums.length > 0 && section("quorum", "Quorums found so far", quorumTable(trace, quorums)),
-    section("nodes", "Nodes", cards(trace, step)),
+    section("nodes", isSystem ? "Variables" : "Nodes", cards(trace, step)),
     trace.document.properties.length > 0 &&
       section("props", "Properties", propertyTable(trace.properties(step))),
     trace.document.cycle && section("fair", "Fairness constraints", fairnessTable(trace)),
-    section("flight", `In flight: ${copies}`, flightList(flight)),
+    !isSystem && section("flight", `In flight: ${copies}`, flightList(flight)),
     history !== null && section("history", "History variable", valueOf(history)),
   ];
 }
@@ -88,7 +89,7 @@ function comparison(trace, other, step) {
     .filter((node) => otherLocals.has(node))
     .map((node) => [node, differences(locals.get(node).state, otherLocals.get(node).state)])
     .filter(([, changes]) => changes.length);
-  if (!differing.length) return h("p", { class: "hint" }, "all nodes are in the same state");
+  if (!differing.length) return h("p", { class: "hint" }, "the states are the same");
   return [
     h("p", { class: "hint" }, "this trace → the other"),
     differing.map(([node, changes]) => [
@@ -200,7 +201,7 @@ function propertyTable(properties) {
 /** The fairness constraints of a lasso, and how each is satisfied. */
 function fairnessTable({ constraints }) {
   if (!constraints.length)
-    return h("p", { class: "hint" }, "no message can arrive, and no timer can fire");
+    return h("p", { class: "hint" }, "no step has to be taken");
   return table(
     "constraints",
     [],

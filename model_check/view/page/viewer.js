@@ -6,6 +6,9 @@ import { panelOf } from "./panel.js";
 import { Trace } from "./trace.js";
 import { isObject, plain, short } from "./values.js";
 
+// The other settings of a model do not apply to a transition system.
+const SYSTEM_SETTINGS = ["name", "scope", "bounds", "symmetry", "assumptions"];
+
 const KEYS = {
   ArrowRight: (viewer) => viewer.move(1),
   ArrowDown: (viewer) => viewer.move(1),
@@ -52,7 +55,10 @@ export class Viewer {
     const { document: traceDocument } = this.traces[0];
     document.title = titleOf(traceDocument);
     $("title").textContent = document.title;
-    $("matters").parentElement.hidden = !traceDocument.property || Boolean(this.traces[0].ending);
+    const isSystem = Boolean(traceDocument.model.transition_system);
+    $("symbols").hidden = isSystem;
+    $("matters").parentElement.hidden =
+      isSystem || !traceDocument.property || Boolean(this.traces[0].ending);
     put($("why"), summary(traceDocument), reasons(data));
     this.#layOut();
   }
@@ -164,7 +170,10 @@ function titleOf({ property, steps, model, shortest, verdict }) {
 function summary({ property, origin, model }) {
   const bug = origin?.bug;
   const text = (value) => plain(String(value).replace(/\s+/g, " "));
-  const settings = Object.entries(model).map(([name, value]) => [
+  const isShown = ([name]) =>
+    model.transition_system ? SYSTEM_SETTINGS.includes(name) : name !== "transition_system";
+  const shownSettings = Object.entries(model).filter(isShown);
+  const settings = shownSettings.map(([name, value]) => [
     h("dt", {}, plain(name)),
     h(
       "dd",

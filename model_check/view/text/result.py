@@ -9,11 +9,11 @@ from collections.abc import Iterator
 from rich.text import Text
 
 from paxiom.model_check.analyses.record import ResultRecord, Walks
-from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.explore.result import DIRECT, Verdict
 from paxiom.model_check.model.json_values import Json, plain, short
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Delivery
 from paxiom.model_check.traces.causal_analysis import ending
-from paxiom.model_check.traces.format import NetworkSummary
+from paxiom.model_check.traces.format import ModelSummary, NetworkSummary
 from paxiom.model_check.view.text.layout import (
     BAD,
     DIM,
@@ -145,10 +145,11 @@ def checked(result: ResultRecord) -> Iterator[Row]:
     if not model.scope or len(model.nodes) > 1:
         yield from _environment(result)
     yield from model.assumptions.items()
+    if result.explorer == DIRECT:
+        yield "purity", "checked in a sample of states and along traces; --reference checks all"
 
 
-def _environment(result: ResultRecord) -> Iterator[Row]:
-    model = result.model
+def _nodes(model: ModelSummary) -> Iterator[Row]:
     for role in model.roles:
         yield "role", f"{role.name}: {role.protocol} on {_names(role.nodes)}"
     if not model.roles:
@@ -158,6 +159,14 @@ def _environment(result: ResultRecord) -> Iterator[Row]:
         f"only {_names(model.fallible)}: " if model.fallible and any(model.faults.values()) else ""
     )
     yield "faults", only + _faults(model.faults)
+
+
+def _environment(result: ResultRecord) -> Iterator[Row]:
+    model = result.model
+    if model.transition_system:
+        yield "system", model.protocol
+    else:
+        yield from _nodes(model)
     if skew := model.skew:
         yield "clocks", f"one for each node, none more than {count(skew, 'tick')} ahead of another"
     for requests in model.requests:

@@ -67,7 +67,8 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
     yield Text()
     analysis = analyse_trace(document)
     lanes = Lanes(document, width, view.glyphs)
-    if view.detail is Detail.DETAILS or not lanes.fits or not analysis.causal_steps:
+    has_lanes = lanes.fits and analysis.causal_steps and not document.model.transition_system
+    if view.detail is Detail.DETAILS or not has_lanes:
         yield from _initial_state(document, width)
         yield from _steps(document, _notes(document, analysis), width)
     else:
@@ -81,7 +82,7 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
         and document.property.kind is not Kind.AT_TERMINAL_STATES
     ):
         yield Text()
-        yield from _constraints(document.cycle, width)
+        yield from _constraints(document, document.cycle, width)
     if view.rule and document.origin and (bug := document.origin.bug):
         yield Text()
         yield Text(f"Without {plain(bug.rule)}, as in {plain(bug.number)}: {plain(bug.place)}")
@@ -271,6 +272,8 @@ def event_text(step: EventRecord) -> Text:
         case {"$": "Lose"}:
             route = f" from {short(step.source)} to {plain(step.node)}"
             return Text.assemble("the network loses ", message, route)
+        case {"$": "Fire", "timer": {"$": name} as instance} if step.action == name:
+            return Text.assemble((short(instance), "bold"))  # an action of a transition system
         case {"$": "Fire", "timer": {"$": _} as record}:  # a structured timer names its own action
             return Text.assemble(node, ": ", (short(record), "bold"))
         case {"$": "Fire", "timer": timer}:
@@ -412,10 +415,12 @@ def _violation_heading(document: TraceDocument, prop: ViolatedProperty) -> str:
             return f"Violation, {where}"
 
 
-def _constraints(cycle: CycleRecord, width: int) -> Iterator[Text]:
+def _constraints(document: TraceDocument, cycle: CycleRecord, width: int) -> Iterator[Text]:
     """Show that a lasso is fair: each constrained action is taken in the cycle, or disabled."""
     yield from hang("", "This behaviour satisfies every fairness constraint", width)
-    if not cycle.constraints:
+    if not cycle.constraints and document.model.transition_system:
+        yield Text("  No action is enabled.")
+    elif not cycle.constraints:
         yield Text("  No message has to arrive, and no timer can fire.")
     yield from rows([(why_fair(each), event_text(each)) for each in cycle.constraints], width)
 

@@ -374,7 +374,9 @@ def test_a_contradictory_model_is_rejected(settings: dict[str, Any], complaint: 
 def test_a_property_needs_a_subject() -> None:
     complaint = r"specify the subject, for example @always\(Subject.NODES\)"
     with pytest.raises(TypeError, match=complaint):
-        always(len)  # type: ignore[arg-type]
+        always("nodes")  # type: ignore[call-overload]
+    with pytest.raises(ModelError, match=complaint):
+        Model(protocol=Ticking(Step), properties=(always(callable),))
 
 
 class Write(NamedTuple):

@@ -1,0 +1,187 @@
+"""Algorithms over shared variables: initial states and guarded actions, as in TLA+.
+
+To the rest of paxiom, a transition system is a protocol with a single node. The node holds the whole
+state, and has one timer for each action instance. An *instance* is an action together with a value
+for each of its parameters.
+"""
+
+from abc import abstractmethod
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, make_dataclass, replace
+from inspect import isgeneratorfunction, signature, unwrap
+from itertools import product
+from types import MappingProxyType
+from typing import Any, ClassVar, Never, TypeVar, overload
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Fairness, Protocol, State, Step
+
+Method = TypeVar("Method", bound=Callable[..., Iterator[Any]])
+Domain = Iterable[Hashable] | Callable[[Any], Iterable[Hashable]]
+
+RESERVED = ("initial", "nodes", "start", "timers", "fire", "fairness", "actions")
+
+
+@dataclass(frozen=True, slots=True)
+class Action:
+    """What :func:`action` declares about a method."""
+
+    method: Callable[..., Iterator[Any]]
+    domains: tuple[Domain, ...]  # in the order of the method's parameters
+    fairness: Fairness
+    instance: type  # a record that is named after the action, with a field for each parameter
+
+
+@overload
+def action(method: Method, /) -> Method: ...
+@overload
+def action(*, fairness: Fairness = ..., **domains: Domain) -> Callable[[Method], Method]: ...
+def action(method: Any = None, /, *, fairness: Fairness = Fairness.WEAK, **domains: Domain) -> Any:
+    """Declare a method of a :class:`TransitionSystem` as an action.
+
+    The method takes a state and the action's parameters, and yields each successor. The action is
+    disabled in the states in which it yields nothing.
+
+    Args:
+        method: The method, if the decorator is used without arguments.
+        fairness: The fairness of the action, for each value of its parameters separately. It never
+            forces a particular successor.
+        domains: For each parameter, its values, or a function from the system to its values. To
+            choose among values that depend on the state, loop over them in the method.
+
+    Raises:
+        TypeError: If the method is not a generator, or the domains do not match its parameters.
+
+    Example:
+        >>> from paxiom import Fairness, TransitionSystem, action
+        >>> class Lock(TransitionSystem):
+        ...     def initial(self):
+        ...         yield "free"
+        ...     @action(process=("p", "q"), fairness=Fairness.STRONG)
+        ...     def acquire(self, owner, process):
+        ...         if owner == "free":
+        ...             yield process
+        >>> list(Lock().acquire("free", "p")), list(Lock().acquire("q", "p"))
+        (['p'], [])
+
+    """
+
+    def declare(method: Any) -> Any:
+        _require_generator(method)
+        name, parameters = method.__name__, [*signature(method).parameters][2:]
+        if set(parameters) != set(domains) or len(signature(method).parameters) <= 1:
+            raise TypeError(
+                f"action {name} must take self, the state, and one parameter for each keyword of "
+                f"@action, as in @action(i=range(3)) def {name}(self, state, i)"
+            )
+        if not isinstance(fairness, Fairness):
+            raise TypeError(f"action {name}: fairness= takes a Fairness, not {fairness!r}")
+        ordered = tuple(_reusable(domains[each]) for each in parameters)
+        instance = make_dataclass(name, parameters, frozen=True, slots=True)
+        method.action = Action(method, ordered, fairness, instance)
+        return method
+
+    return declare if method is None else declare(method)
+
+
+def _reusable(domain: Domain) -> Domain:
+    """Copy a collection or iterator. An enum is a collection, although it is also callable."""
+    if isinstance(domain, Iterable) and not isinstance(domain, str):
+        return frozenset(domain) if isinstance(domain, set | frozenset) else tuple(domain)
+    if not callable(domain):
+        raise TypeError(f"@action: {domain!r} is not a collection, such as range(3) or ('a',)")
+    return domain
+
+
+def _require_generator(method: Any) -> None:
+    """Reject a method that returns a state: if that is a tuple, its items would pass for states."""
+    if not isgeneratorfunction(unwrap(method)):
+        name = getattr(method, "__name__", method)
+        raise TypeError(f"{name} must be a method that yields states: use yield or yield from")
+
+
+class TransitionSystem(Protocol[State, Never]):
+    """The base class of algorithms over shared variables. Subclass it as a frozen dataclass.
+
+    Define :meth:`initial`, and declare each action with :func:`action`. The fields of the class
+    are its constants. States must be immutable values, and methods must be pure. A property of a
+    transition system needs no :class:`~paxiom.Subject`: its predicate receives the state.
+
+    Raises:
+        TypeError: If ``initial`` is not a generator, or an action or field has a reserved name.
+
+    Example:
+        >>> from dataclasses import dataclass
+        >>> from paxiom import Model, TransitionSystem, action, always, check
+        >>> @dataclass(frozen=True)
+        ... class Counter(TransitionSystem[int]):
+        ...     limit: int
+        ...     def initial(self):
+        ...         yield 0
+        ...     @action(amount=(2, 3))
+        ...     def add(self, total, amount):
+        ...         if total + amount <= self.limit:
+        ...             yield total + amount
+        >>> @always
+        ... def never_one(total):
+        ...     "The total is never 1."
+        ...     return total != 1
+        >>> check(Model(name="counter", protocol=Counter(5), properties=(never_one,)))
+        <counter: HOLDS, 5 states>
+
+    """
+
+    nodes = (NodeId("state"),)
+    actions: ClassVar[Mapping[str, Action]] = {}
+
+    def __init_subclass__(cls) -> None:
+        """Collect the actions. A method that overrides an action inherits its declaration."""
+        super().__init_subclass__()
+        declared = {
+            name: member.action
+            for base in reversed(cls.__mro__)
+            for name, member in vars(base).items()
+            if isinstance(getattr(member, "action", None), Action)
+        }
+        for name in RESERVED:
+            if name in declared or name in cls.__annotations__:
+                raise TypeError(f"{cls.__name__}.{name}: TransitionSystem uses this name; rename it")
+        for name in (*declared, *{"initial"} & vars(cls).keys()):
+            _require_generator(getattr(cls, name))
+        cls.actions = MappingProxyType(
+            {
+                each.instance.__name__: replace(each, method=getattr(cls, name))
+                for name, each in declared.items()
+            }
+        )
+
+    @abstractmethod
+    def initial(self) -> Iterator[State]:
+        """Yield each initial state."""
+
+    def start(self, node: NodeId) -> Iterator[Step[State]]:
+        """Yield a step to each initial state."""
+        for state in self.initial():
+            yield Step(state)
+
+    def timers(self, state: State) -> Iterator[Hashable]:
+        """Yield every action instance. Those that are disabled have no successor."""
+        for each in self.actions.values():
+            domains = (domain(self) if callable(domain) else domain for domain in each.domains)
+            for values in product(*domains):
+                yield each.instance(*values)
+
+    def fire(self, state: State, timer: Hashable) -> Iterator[Step[State]]:
+        """Yield a step to each successor of ``state`` under an action instance."""
+        method = self.actions[type(timer).__name__].method
+        for successor in method(self, state, *arguments_of(timer)):
+            yield Step(successor)
+
+    def fairness(self, timer: Hashable) -> Fairness:
+        """Return the fairness that an instance's action declares."""
+        return self.actions[type(timer).__name__].fairness
+
+
+def arguments_of(instance: Any) -> tuple[Hashable, ...]:
+    """Return the parameter values of an action instance."""
+    return tuple(getattr(instance, name) for name in instance.__match_args__)

@@ -1,0 +1,362 @@
+"""Search a transition system by calling its actions directly.
+
+The engine and the reference explorer cache each call to the model's code and check its purity. That
+pays off when many global states share a local state. A transition system has one state, so no
+cached result is ever used twice. This module therefore runs the reference explorer's search and
+liveness check on the system's own states, with one plain call for each action and predicate.
+
+The reference semantics *audits* a sample of the states: it repeats the calls with all its checks,
+and must find the same successors and truth values. It also audits each state in which a call
+raises or returns something unusual, and each state of a trace. So a counterexample is checked in
+full, whereas HOLDS assumes that the model is also pure in the states that were not audited.
+"""
+
+from collections import Counter, deque
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from functools import partial
+from itertools import islice
+from typing import Any, cast
+
+import psutil
+
+from paxiom.impl.protocol import Fairness
+from paxiom.impl.transition_system import TransitionSystem, arguments_of
+from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION, BreadthFirstSearch
+from paxiom.model_check.explore.coverage import with_coverage
+from paxiom.model_check.explore.liveness.check import Labels, check_labels, combine_results
+from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, fair_sccs
+from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
+from paxiom.model_check.explore.result import DIRECT, LivenessResult, Result, Violation
+from paxiom.model_check.model.json_values import sort_key, to_json
+from paxiom.model_check.model.model import Bound, Model, ModelError, Status
+from paxiom.model_check.semantics.budgets import initial_budgets
+from paxiom.model_check.semantics.environment import (
+    MAX_ALTERNATIVES,
+    Fire,
+    LocalState,
+    Outcome,
+    kind_name,
+    local_events,
+)
+from paxiom.model_check.semantics.fairness import fairness, is_progress
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    observation,
+    successors,
+)
+from paxiom.model_check.semantics.purity import call_pure, call_user_code, evaluate, intern
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind, Property, truth
+
+AUDIT_FIRST, AUDIT_EVERY = 16, 4096  # the first states are all audited, and then one in so many
+LIVENESS_BYTES = 700  # what the liveness check needs for each state and each transition, roughly
+RAISES = object()  # the successor of a step whose action raises an exception
+
+Move = tuple[int, Any]  # the number of an action instance, and a successor
+
+
+@with_coverage
+def explore(
+    model: Model,
+    *,
+    max_states: int | None = None,
+    max_seconds: float | None = None,
+    max_memory: int | None = None,
+    deadlock: bool = False,
+    on_progress: ProgressCallback | None = None,
+) -> Result:
+    """Visit every reachable state of a transition system, until a level has a violation."""
+    max_memory = max_memory or int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
+
+    def run(*, ordered: bool) -> Result:
+        search = DirectSearch(model, on_progress, ordered=ordered)
+        search.visit_all(max_states, max_seconds, max_memory)
+        if model.temporal_properties:
+            search.require_memory_for_graph(max_memory)
+        return search.result(deadlock=deadlock)
+
+    result = run(ordered=False)
+    if result.violation or result.deadlock or (result.liveness and result.liveness.exit):
+        # If an action loops over a set, the hash seed decides which trace is found. Sorting the
+        # successors prevents that, but is slow, so only a second search does it.
+        again = run(ordered=True)
+        if again.verdict is result.verdict:
+            return replace(again, seconds=result.seconds + again.seconds)
+    return result
+
+
+class DirectSearch(BreadthFirstSearch):
+    """A breadth-first search on the states of a transition system, instead of global states."""
+
+    explorer = DIRECT
+    parents: dict[Any, Any]  # the predecessor of each state; an initial state is its own
+
+    def __init__(self, model: Model, on_progress: ProgressCallback | None, *, ordered: bool) -> None:
+        """Prepare the search; with ``ordered``, it visits the states in a canonical order."""
+        system = model.protocol
+        assert isinstance(system, TransitionSystem)
+        self.system, self.on_progress, self.ordered = system, on_progress, ordered
+        self.initial = _initial(model, system)
+        if ordered:
+            self.initial.sort(key=_order)
+        super().__init__(model, self.initial)
+        local = self.global_state(self.initial[0]).locals[0]
+        self.events = [each for each in local_events(model, local) if isinstance(each, Fire)]
+        self.calls = [
+            (number, system.actions[kind_name(each.timer)].method, arguments_of(each.timer))
+            for number, each in enumerate(self.events)
+        ]
+        self.invariants, self.action_properties = (
+            [prop for prop in model.properties if prop.kind is kind]
+            for kind in (Kind.ALWAYS, Kind.STEP)
+        )
+        self.taken = [0] * len(self.events)  # how often each action instance was taken
+        self.expanded = 0
+
+    # --- plain calls ---------------------------------------------------------------------------
+
+    def moves(self, state: Any) -> list[Move]:
+        """Return the steps from ``state``, whether or not a bound prunes them."""
+        system, moves = self.system, []
+        try:
+            for number, method, arguments in self.calls:
+                for after in method(system, state, *arguments):
+                    moves.append((number, after))
+                    if len(moves) > MAX_ALTERNATIVES:
+                        return self._checked_moves(state)
+        except ModelError:
+            raise
+        except (Exception, SystemExit):  # noqa: BLE001 - the checked calls raise it again
+            return self._checked_moves(state)
+        return sorted(moves, key=_order) if self.ordered and len(moves) > 1 else moves
+
+    def holds(self, prop: Property, predicate: Callable[..., bool], *states: Any) -> bool:
+        """Evaluate the predicate or the premise of a property."""
+        try:
+            value: object = predicate(*map(self.model.observe, states))
+        except (Exception, SystemExit):  # noqa: BLE001 - the checked call raises it again
+            value = None
+        return value if type(value) is bool else self._checked_holds(prop, predicate, *states)
+
+    def exceeded_bound(self, state: Any) -> str | None:
+        """Return the name of the first bound that ``state`` exceeds, if any."""
+        for bound in self.model.bounds:
+            if not call_user_code(lambda: f"a bound on {state!r}", _is_within, bound, state):
+                return bound.name
+        return None
+
+    # --- checked calls -------------------------------------------------------------------------
+
+    def global_state(self, state: Any) -> GlobalState:
+        """Return the global state whose only node is in ``state``."""
+        intern(self.model._cache["state"], lambda: "the state", state)
+        local = LocalState(Status.UP, state)
+        return GlobalState((local,), frozenset(), None, initial_budgets(self.model))
+
+    def _transitions(self, state: Any) -> dict[Move, Transition]:
+        numbers = {event: number for number, event in enumerate(self.events)}
+        return {
+            (numbers[step.event], RAISES if step.outcome.error else step.outcome.local.state): step
+            for step in successors(self.model, self.global_state(state))
+            if isinstance(step.event, Fire)
+        }
+
+    def _checked_moves(self, state: Any) -> list[Move]:
+        moves = [*self._transitions(state)]
+        self.violations += [(-1, state, cast("Any", each)) for each in moves if each[1] is RAISES]
+        return [each for each in moves if each[1] is not RAISES]
+
+    def _checked_holds(self, prop: Property, predicate: Callable[..., bool], *states: Any) -> bool:
+        observed = (observation(self.model, self.global_state(each).locals[0]) for each in states)
+        return evaluate(lambda: f"property {prop.name!r}", predicate, *observed)
+
+    def audit(self, state: Any) -> None:
+        """Repeat the calls for ``state`` with all checks; raise ModelError if a result differs."""
+        checked = [each for each in self._transitions(state) if each[1] is not RAISES]
+        calls: list[tuple[Any, ...]] = []
+        for prop in self.model.properties:
+            if prop.kind is Kind.STEP:
+                within = (after for _, after in checked if not self.exceeded_bound(after))
+                calls += [(prop, prop.predicate, state, after) for after in within]
+            else:
+                calls += [(prop, each, state) for each in (prop.predicate, prop.after) if each]
+        if set(checked) != set(self.moves(state)) or any(
+            self.holds(*call) != self._checked_holds(*call) for call in calls
+        ):
+            raise self._impure(state)
+
+    def _impure(self, state: Any) -> ModelError:
+        return ModelError(
+            f"{self.model.name}: the same input gave two outputs in state {state!r}. Actions and "
+            "properties must be pure functions of their arguments; --reference checks every call"
+        )
+
+    def replay(self, start: Any, moves: Iterable[tuple[int | None, Any]]) -> Trace:
+        """Return a trace, and audit its states. In ``moves``, None stands for any action."""
+        state, steps = start, []
+        self.audit(start)
+        for number, after in moves:
+            enabled = self._transitions(state).items()
+            step = next((s for (n, to), s in enabled if to == after and number in (n, None)), None)
+            if step is None:
+                raise self._impure(state)
+            if step.pruned_by:
+                step = replace(step, target=self.global_state(after))
+            elif step.target:
+                self.audit(after)
+            state = after
+            steps.append(step)
+        return Trace(self.global_state(start), tuple(steps))
+
+    # --- the search ----------------------------------------------------------------------------
+
+    def _add_initial(self, start: Any) -> None:
+        if self.model.bounds and (bound := self.exceeded_bound(start)):
+            raise ModelError(f"an initial state is outside the bound {bound!r}: {start!r}")
+        self._add(start, start, self.frontier)
+
+    def _add(self, state: Any, parent: Any, level: deque[Any]) -> None:
+        self.parents[state] = parent
+        level.append(state)
+        for prop in self.invariants:
+            if not self.holds(prop, prop.predicate, state):
+                self._record_violations([prop], state, None)
+
+    def visit_next(self) -> None:
+        """Expand the next state of the frontier. Audit it if it takes an action for the first time."""
+        state, parents, taken = self.frontier.popleft(), self.parents, self.taken
+        self.expanded += 1
+        if self.expanded <= AUDIT_FIRST or not self.expanded % AUDIT_EVERY:
+            self.audit(state)
+            self._report("exploring")
+        is_deadlock, has_new_action = True, False
+        for move in self.moves(state):
+            number, after = move
+            try:
+                is_new = after not in parents
+            except Exception:
+                self.audit(state)  # explains that the successor is not an immutable value
+                raise
+            is_deadlock = is_deadlock and not is_new and after == state
+            if is_new:
+                if self.model.bounds and (bound := self.exceeded_bound(after)):
+                    self.pruned[bound] += 1
+                    continue
+                self._add(after, state, self.next_level)
+            if not taken[number]:
+                has_new_action = True
+            taken[number] += 1
+            for prop in self.action_properties:
+                if not self.holds(prop, prop.predicate, state, after):
+                    self._record_violations([prop], state, cast("Any", move))
+        if is_deadlock:
+            self.deadlocks.append(state)
+        if has_new_action:
+            self.audit(state)
+
+    def _report(self, phase: str) -> None:
+        if self.on_progress:
+            states, frontier = len(self.parents), len(self.frontier)
+            memory = psutil.Process().memory_info().rss
+            self.on_progress(SearchProgress(phase, states, self.depth, frontier, memory=memory))
+
+    def trace_to(self, state: Any, last: Any = None) -> Trace:
+        """Return a shortest trace to a state, followed by the move ``last`` if given."""
+        moves = [last] if last else []
+        while self.parents[state] != state:
+            moves.append((None, state))
+            state = self.parents[state]
+        return self.replay(state, moves[::-1])
+
+    def is_reached(self, goal: Property) -> bool:
+        """Whether a visited state satisfies a ``@reachable`` property."""
+        return any(self.holds(goal, goal.predicate, each) for each in self.parents)
+
+    def max_multiplicity(self) -> int:
+        """Return 0: there are no messages."""
+        return 0
+
+    def result(self, *, deadlock: bool) -> Result:
+        """Check the temporal properties if the search is complete, and return the result."""
+        self.transitions = sum(self.taken)
+        for event, count in zip(self.events, self.taken, strict=True):
+            self.actions += Counter({kind_name(event.timer): count})
+        return super().result(deadlock=deadlock)
+
+    # --- temporal properties -------------------------------------------------------------------
+
+    def require_memory_for_graph(self, max_memory: int) -> None:
+        """Stop the search unless the state graph is likely to fit into ``max_memory`` bytes."""
+        size = LIVENESS_BYTES * (len(self.parents) + sum(self.taken))
+        if not self.stopped and psutil.Process().memory_info().rss + size > max_memory:
+            self.stopped = f"the liveness check would exceed {max_memory / 1e9:.2f} GB of memory"
+
+    def check_liveness(self) -> tuple[LivenessResult | None, Violation | None]:
+        """Check the temporal properties, given all states within the bounds."""
+        if not self.model.temporal_properties:
+            return None, None
+        self._report("liveness")
+        graph, states = self._graph()
+
+        def labels(prop: Property, state: Any) -> Labels:
+            start = self.holds(prop, prop.after, state) if prop.after else True
+            return Labels(goal=self.holds(prop, prop.predicate, state), start=start, down=False)
+
+        def trace(behaviour: Behaviour) -> Trace:
+            path = (*behaviour.stem, *(behaviour.cycle or ()))
+            start, *targets = (states[each] for each in (*(at for at, _ in path), behaviour.end))
+            numbers = (cast("int", action) for _, action in path)
+            replayed = self.replay(start, zip(numbers, targets, strict=True))
+            is_lasso = behaviour.cycle is not None
+            return replace(replayed, cycle_start=len(behaviour.stem) if is_lasso else None)
+
+        results = [
+            (prop, check_labels(graph, prop, [labels(prop, each) for each in states]))
+            for prop in self.model.temporal_properties
+        ]
+        # Without a bound, every finite behaviour can be extended to a fair one.
+        is_fair = not graph.beyond or any(fair_sccs(graph, graph.reached.keys()))
+        return combine_results(results, trace, has_fair_behaviour=is_fair)
+
+    def _graph(self) -> tuple[Graph, list[Any]]:
+        """Return the state graph and its states, followed by those just outside the bounds."""
+        numbers = {state: number for number, state in enumerate(self.parents)}
+        steps = [
+            [(numbers.setdefault(after, len(numbers)), action) for action, after in self.moves(each)]
+            for each in self.parents
+        ]
+        beyond = frozenset(range(len(steps), len(numbers)))
+        strengths = (self.system.fairness(event.timer) for event in self.events)
+        fair: dict[Action, Fairness] = {number: each for number, each in enumerate(strengths) if each is not Fairness.NONE}
+        initial = tuple(range(len(self.initial)))
+        graph = Graph([*steps, *[()] * len(beyond)], fair, beyond, initial)
+        return graph, [*numbers]
+
+
+def _initial(model: Model, system: TransitionSystem[Any]) -> list[Any]:
+    """Return the distinct initial states."""
+
+    def where() -> str:
+        return f"{type(system).__name__}.initial()"
+
+    def collect(states: Iterable[Any]) -> tuple[Any, ...]:
+        return tuple(islice(states, MAX_ALTERNATIVES + 1))
+
+    pure = partial(call_pure, convert=collect, unordered=set)
+    states = call_user_code(where, pure, where, system.initial)
+    if not 0 < len(states) <= MAX_ALTERNATIVES:
+        raise ModelError(f"{where()} must yield 1 to {MAX_ALTERNATIVES:,} states")
+    known: dict[Any, Any] = {}
+    for each in states:
+        intern(known, lambda: f"{where()}: the state", each)
+    return [*known]
+
+
+def _is_within(bound: Bound, state: Any) -> bool:
+    return truth(bound.within(state))
+
+
+def _order(value: object) -> tuple[Any, ...]:
+    return sort_key(to_json(value))

@@ -1,0 +1,325 @@
+"""Transition systems: the direct search against the other explorers, and with the other tools."""
+
+import json
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from itertools import count
+from pathlib import Path
+from typing import Annotated, Any
+
+import pytest
+
+from paxiom import (
+    Bound,
+    ConsensusMonitor,
+    Fairness,
+    Faults,
+    Model,
+    ModelError,
+    Network,
+    Requests,
+    Result,
+    Subject,
+    TransitionSystem,
+    UnboundedRounds,
+    Vary,
+    Verdict,
+    action,
+    after_gst,
+    always,
+    check,
+    leads_to,
+    node_ids,
+    simulate,
+)
+from paxiom.model_check.explore import direct, engine
+from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
+from paxiom.model_check.explore.rerun import shrink_violation
+from paxiom.model_check.explore.result import RAISED
+from paxiom.model_check.view.explorer.find import find
+from paxiom.model_check.view.explorer.session import Session
+from paxiom.spec.property import Kind
+from paxiom.testing import machine
+from support.checkout import SOURCE
+from support.command import Run, spawn
+from support.partitions import explore_partitioned
+from support.random.systems import random_system
+
+RING = str(SOURCE / "examples" / "token_ring.py")
+DISTRIBUTED_TERMS = re.compile(r"\b(nodes?|timers?|fires?|network|messages?|faults?)\b", re.I)
+
+
+def summary(result: Result) -> tuple[object, ...]:
+    counts = result.states, result.transitions, result.depth, result.actions, result.pruned
+    temporal = result.liveness and (result.liveness.properties, result.liveness.has_fair_behaviour)
+    is_safety = result.violation and not result.liveness
+    length = len(result.violation.trace) if result.violation and is_safety else None
+    return result.verdict, counts, result.deadlocks, result.examples, temporal, length
+
+
+# --- against the other explorers ----------------------------------------------------------------
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize("kind", Kind)
+def test_random_systems_have_the_result_of_the_reference_explorer(
+    kind: Kind, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(direct, "AUDIT_FIRST", 0)
+    verdicts = set()
+    for seed in range(15):
+        model = random_system(seed, kind)
+        result = check(model)
+        verdicts.add(result.verdict)
+        assert result.explorer == "direct"
+        assert summary(result) == summary(check(model, reference=True)), seed
+        if result.violation and kind.is_liveness:
+            trace = result.violation.trace
+            assert closes(model, trace)
+            assert not any(each.is_starved for each in fairness_constraints(model, trace))
+            assert verdict_on(model, trace, model.properties[0]) is Verdict.VIOLATED
+    assert len(verdicts) > 1
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("kind", [Kind.ALWAYS, Kind.LEADS_TO])
+def test_neither_the_engine_nor_the_order_of_successors_changes_a_result(kind: Kind) -> None:
+    def states(result: Result) -> list[object]:
+        trace = result.violation and result.violation.trace
+        return [trace.initial, *(step.target for step in trace.steps)] if trace else []
+
+    for seed in range(6):
+        result = check(model := random_system(seed, kind))
+        reverse = check(random_system(seed, kind, reverse=True))
+        assert (summary(reverse), states(reverse)) == (summary(result), states(result))
+        assert engine.explore(model, workers=1).verdict is result.verdict
+
+
+# --- a lock -------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class Lock(TransitionSystem[frozenset[str]]):
+    """A test-and-set lock. The state is the set of processes that hold it."""
+
+    processes: tuple[str, ...] = node_ids(3)
+    admits: int = 1
+
+    def initial(self) -> Iterator[frozenset[str]]:
+        yield frozenset()
+
+    @action(process=lambda self: self.processes)
+    def acquire(self, holders: frozenset[str], process: str) -> Iterator[frozenset[str]]:
+        if process not in holders and len(holders) < self.admits:
+            yield holders | {process}
+
+    @action
+    def release(self, holders: frozenset[str]) -> Iterator[frozenset[str]]:
+        for process in holders:
+            yield holders - {process}
+
+
+class StrongLock(Lock):
+    @action(process=lambda self: self.processes, fairness=Fairness.STRONG)
+    def acquire(self, holders: frozenset[str], process: str) -> Iterator[frozenset[str]]:
+        yield from super().acquire(holders, process)
+
+
+class StuckLock(Lock):
+    def release(self, holders: frozenset[str]) -> Iterator[frozenset[str]]:
+        yield from ()
+
+
+@always
+def mutual_exclusion(holders: frozenset[str]) -> bool:
+    return len(holders) <= 1
+
+
+@leads_to(after=lambda holders: not holders)
+def n1_enters(holders: frozenset[str]) -> bool:
+    return "n1" in holders
+
+
+def lock(*, admits: Annotated[int, Vary(1, 2)] = 1) -> Model:
+    return Model(protocol=Lock(admits=admits), properties=(mutual_exclusion,))
+
+
+def test_fairness_applies_to_each_parameter_value_and_is_printed() -> None:
+    weak, strong = (Model(protocol=each(), properties=(n1_enters,)) for each in (Lock, StrongLock))
+    assert check(weak).verdict is Verdict.VIOLATED
+    assert (result := check(strong))
+    assert "weak fairness for release; strong fairness for acquire" in " ".join(str(result).split())
+
+
+def test_an_override_replaces_an_action_and_a_disabled_action_gives_a_warning() -> None:
+    result = check(replace(lock(), protocol=StuckLock()), deadlock=True)
+    assert result.warnings == ("action release is never taken: check its guard",)
+    assert (result.deadlocks, len(result.deadlock or ())) == (3, 1)
+
+
+def test_a_result_says_whether_purity_was_sampled() -> None:
+    assert "sample" in str(check(lock()))
+    assert "sample" not in str(check(lock(), reference=True))
+
+
+@pytest.mark.thorough
+def test_symmetry_checkpoints_and_partitions_use_the_engine(tmp_path: Path) -> None:
+    """The lock is free, or one of three processes holds it."""
+    symmetric = replace(lock(), symmetry=(node_ids(3),))
+    assert (check(symmetric).states, check(symmetric, symmetry=False).states) == (2, 4)
+    assert check(lock(), checkpoint=tmp_path, max_states=1).verdict is Verdict.INCOMPLETE
+    assert check(lock(), resume=tmp_path).states == 4
+    assert [each.states for each in explore_partitioned(lock(), 2)] == [4, 4]
+
+
+@pytest.mark.thorough
+def test_random_walks_sweeps_hypothesis_and_the_explorer_find_a_violation() -> None:
+    broken = lock(admits=2)
+    violation = simulate(broken, walks=10, workers=1).violation
+    assert violation
+    assert len(shrink_violation(broken, violation).trace) == 2
+    assert check(lock, sweep=True, workers=1).verdict is Verdict.VIOLATED
+    assert find(Session(broken), "mutual exclusion", [])[0] == "found"
+    with pytest.raises(AssertionError, match=r"acquire\(n\d\)"):
+        machine(broken, runs=20, directory=None).TestCase().runTest()
+
+
+# --- limits and wrong models --------------------------------------------------------------------
+
+
+def counter(successors: Callable[[int], Any], starts: Callable[[], Any] = lambda: [0]) -> Model:
+    class Counter(TransitionSystem[Any]):
+        def initial(self) -> Iterator[Any]:
+            yield from starts()
+
+        @action
+        def add(self, number: int) -> Iterator[Any]:
+            yield from successors(number)
+
+    return Model(protocol=Counter(), properties=())
+
+
+LATE = direct.AUDIT_FIRST + 1  # a state of the counter that is not in the sample
+
+
+def late(successors: Callable[[], Any]) -> Model:
+    return counter(lambda number: [number + 1] if number < LATE else successors())
+
+
+def test_an_exception_outside_the_sample_is_a_violation() -> None:
+    violation = check(late(lambda: [LATE // 0])).violation
+    assert violation
+    assert (violation.name, len(violation.trace)) == (RAISED, LATE + 1)
+
+
+def test_a_counterexample_is_checked_for_purity_outside_the_sample() -> None:
+    model = late(lambda: [next(iter({-1, -2}))])
+    assert check(model)
+    with pytest.raises(ModelError, match="depends on the order of a set"):
+        check(replace(model, properties=(always(lambda number: number >= 0),)))
+
+
+def test_hidden_state_in_an_action_is_rejected() -> None:
+    seen: list[int] = []
+
+    def successors(number: int) -> list[int]:
+        seen.append(number)
+        return [len(seen) % 2]
+
+    with pytest.raises(ModelError, match="keeps state|two outputs"):
+        check(counter(successors))
+
+
+@pytest.mark.parametrize(
+    ("model", "complaint"),
+    [
+        (counter(lambda _: (), starts=list), "initial"),
+        (counter(lambda _: (), starts=lambda: [[0]]), "not an immutable value"),
+        (late(lambda: [[0]]), "not an immutable value"),
+        (counter(lambda _: [1, True]), "equals a different value"),
+        (replace(late(list), bounds=(Bound("positive", lambda n: n > 0),)), "outside the bound"),
+        (replace(late(list), properties=(always(lambda n: n < LATE or n),)), "neither true nor"),
+        pytest.param(counter(lambda _: (), starts=count), "initial", marks=pytest.mark.thorough),
+        pytest.param(late(count), "add", marks=pytest.mark.thorough),
+    ],
+)
+def test_a_wrong_system_is_rejected(model: Model, complaint: str) -> None:
+    with pytest.raises(ModelError, match=complaint):
+        check(model)
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"network": Network(lossy=True)},
+        {"faults": Faults(crash_stops=1)},
+        {"requests": Requests(nodes=node_ids(1), commands=(1,))},
+        {"monitor": ConsensusMonitor()},
+        {"skew": 1},
+        {"rounds": UnboundedRounds(current=len)},
+        {"properties": (always(Subject.PAIR)(lambda *_: False),)},
+    ],
+    ids=lambda changes: next(iter(changes)),
+)
+def test_the_environment_of_a_distributed_protocol_is_rejected(changes: dict[str, Any]) -> None:
+    with pytest.raises(ModelError, match="TransitionSystem"):
+        replace(lock(), **changes)
+
+
+def test_wrong_declarations_are_rejected() -> None:
+    def start(self: object, state: int, i: int) -> Iterator[int]:
+        yield i
+
+    with pytest.raises(ModelError, match="does not support after_gst"):
+        after_gst(lock(), n1_enters)
+    with pytest.raises(TypeError, match="yields states"):
+        action(lambda _, state: state)
+    with pytest.raises(TypeError, match="one parameter for each keyword"):
+        action(j=range(2))(start)
+    with pytest.raises(TypeError, match="rename it"):
+        type("Clash", (Lock,), {"start": action(i=range(2))(start)})
+
+
+def test_limits_stop_the_search_and_the_liveness_check() -> None:
+    assert check(counter(lambda n: [n + 1]), max_states=30).stopped == "reached 30 states"
+    result = check(replace(lock(), properties=(n1_enters,)), max_memory=1)
+    assert result.verdict is Verdict.INCOMPLETE
+
+
+# --- the command line ---------------------------------------------------------------------------
+
+
+@pytest.mark.thorough
+def test_the_token_ring_stabilizes_from_every_state(paxiom: Run) -> None:
+    """tlaplus/Examples records 46,656 states for TokenRing: all 6 ** 6 assignments."""
+    ran = paxiom("check", RING, "--machines=6", "--values=6", "--max-memory=2GB", "--json")
+    assert (ran.code, json.loads(ran.out)["states"]) == (0, 6**6)
+
+
+@pytest.mark.thorough
+def test_a_lasso_is_shown_replayed_and_exported_without_distributed_terms(paxiom: Run) -> None:
+    target = RING, "--machines=4", "--values=2"
+    found = paxiom("check", *target, "--trace", "found.json")
+    replayed = paxiom("trace", "replay", "found.json", *target)
+    exported = paxiom("trace", "export", "found.json", "--format", "mermaid")
+    assert (found.code, replayed.code, exported.code) == (1, 1, 0)
+    for ran in (found, replayed, exported):
+        assert "move(0)" in ran.out
+        assert not DISTRIBUTED_TERMS.search(ran.out)
+
+
+@pytest.mark.thorough
+def test_a_counterexample_does_not_depend_on_the_hash_seed(tmp_path: Path) -> None:
+    (tmp_path / "pick.py").write_text(
+        "from paxiom import Model, TransitionSystem, action, always\n"
+        "class Pick(TransitionSystem):\n"
+        "    def initial(self): yield from set('abcdef')\n"
+        "    @action(i={'x', 'y', 'z'})\n"
+        "    def pick(self, text, i): yield from (text + each for each in set('abcdef'))\n"
+        "model = Model(protocol=Pick(), properties=(always(lambda text: len(text) < 2),))\n"
+    )
+    first, second = (
+        spawn("check", "pick.py", "--json", cwd=tmp_path, PYTHONHASHSEED=seed) for seed in "12"
+    )
+    assert json.loads(first.out)["trace"] == json.loads(second.out)["trace"] is not None

@@ -1,0 +1,58 @@
+"""Random transition systems on a few integers, with random fairness, bounds and properties."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from itertools import count
+from random import Random
+
+from paxiom import Bound, Fairness, Model, Property, Subject, TransitionSystem, action
+from paxiom.spec.property import Kind
+
+SIZE = 6  # the number of states
+Table = tuple[tuple[int, ...], ...]  # the successors of each state
+
+
+@dataclass(frozen=True)
+class Tabled(TransitionSystem[int]):
+    """Four action instances, each with a table of successors."""
+
+    starts: tuple[int, ...]
+    tables: tuple[Table, ...]
+
+    def initial(self) -> Iterator[int]:
+        yield from self.starts
+
+    @action(i=range(2))
+    def weak(self, state: int, i: int) -> Iterator[int]:
+        yield from self.tables[i][state]
+
+    @action(fairness=Fairness.STRONG)
+    def strong(self, state: int) -> Iterator[int]:
+        yield from self.tables[2][state]
+
+    @action(fairness=Fairness.NONE)
+    def unfair(self, state: int) -> Iterator[int]:
+        yield from self.tables[3][state]
+
+
+def random_system(seed: int, kind: Kind, *, reverse: bool = False) -> Model:
+    """Return a model with one property. ``reverse`` yields the same states in the other order."""
+    rng, direction = Random(seed), -1 if reverse else 1
+
+    def some(*sizes: int) -> tuple[int, ...]:
+        return tuple(rng.choices(range(SIZE), k=rng.choice(sizes)))[::direction]
+
+    starts = some(1, 2)
+    tables = tuple(tuple(some(0, 0, 0, 1, 1, 2) for _ in range(SIZE)) for _ in range(4))
+    chosen, premise = frozenset(some(1, 2, 4)), frozenset(some(2, 3))
+    forbidden = rng.randrange(SIZE), rng.randrange(SIZE)
+    prop = Property("p", "", kind, Subject.NODE, lambda state: state in chosen)
+    if kind is Kind.ALWAYS:
+        prop = replace(prop, predicate=lambda state: state != forbidden[0])
+    elif kind is Kind.STEP:
+        prop = replace(prop, predicate=lambda *step: step != forbidden)
+    elif kind is Kind.LEADS_TO:
+        prop = replace(prop, after=lambda state: state in premise)
+    outside = next(each for each in count() if each not in starts)
+    bounds = (Bound("inside", lambda state: state != outside),) * (seed % 3 == 0)
+    return Model(protocol=Tabled(starts, tables), properties=(prop,), bounds=bounds)
