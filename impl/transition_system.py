@@ -1,8 +1,8 @@
 """Algorithms over shared variables: initial states and guarded actions, as in TLA+.
 
-To the rest of paxiom, a transition system is a protocol with a single node. The node holds the whole
-state, and has one timer for each action instance. An *instance* is an action together with a value
-for each of its parameters.
+To the rest of paxiom, a transition system is a protocol with a single node. The node holds the
+whole state, and has one timer for each action instance. An *instance* is an action together with a
+value for each of its parameters.
 """
 
 from abc import abstractmethod
@@ -145,7 +145,9 @@ class TransitionSystem(Protocol[State, Never]):
         }
         for name in RESERVED:
             if name in declared or name in cls.__annotations__:
-                raise TypeError(f"{cls.__name__}.{name}: TransitionSystem uses this name; rename it")
+                raise TypeError(
+                    f"{cls.__name__}.{name}: TransitionSystem uses this name; rename it"
+                )
         for name in (*declared, *{"initial"} & vars(cls).keys()):
             _require_generator(getattr(cls, name))
         cls.actions = MappingProxyType(

@@ -7,8 +7,8 @@ history variable that a monitor maintains.
 
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import wraps
 from enum import Enum
+from functools import wraps
 from itertools import combinations, islice, product
 from typing import Any, ClassVar, Concatenate, Final, ParamSpec, Protocol, overload
 

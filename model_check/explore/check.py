@@ -6,8 +6,8 @@ from numbers import Real
 from pathlib import Path
 from typing import Any
 
-from paxiom.model_check.explore import direct
 from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.explore import direct
 from paxiom.model_check.explore import reference as reference_explorer
 from paxiom.model_check.explore.distributed.loading import require_ray
 from paxiom.model_check.explore.progress import SearchProgress

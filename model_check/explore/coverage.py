@@ -10,8 +10,8 @@ from dataclasses import replace
 from functools import wraps
 from typing import Any, Concatenate, ParamSpec, get_args, get_origin
 
-from paxiom.impl.transition_system import TransitionSystem
 from paxiom.impl.protocol import Protocol, Step
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import short, to_json

@@ -32,21 +32,25 @@ from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import Bound, Model, ModelError, Status
 from paxiom.model_check.semantics.budgets import initial_budgets
 from paxiom.model_check.semantics.environment import (
-    MAX_ALTERNATIVES,
     Fire,
     LocalState,
-    Outcome,
     kind_name,
     local_events,
 )
-from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
     observation,
     successors,
+    violated_by_state,
 )
-from paxiom.model_check.semantics.purity import call_pure, call_user_code, evaluate, intern
+from paxiom.model_check.semantics.purity import (
+    MAX_ALTERNATIVES,
+    call_pure,
+    call_user_code,
+    evaluate,
+    intern,
+)
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, truth
 
@@ -93,12 +97,14 @@ class DirectSearch(BreadthFirstSearch):
     explorer = DIRECT
     parents: dict[Any, Any]  # the predecessor of each state; an initial state is its own
 
-    def __init__(self, model: Model, on_progress: ProgressCallback | None, *, ordered: bool) -> None:
+    def __init__(
+        self, model: Model, on_progress: ProgressCallback | None, *, ordered: bool
+    ) -> None:
         """Prepare the search; with ``ordered``, it visits the states in a canonical order."""
         system = model.protocol
         assert isinstance(system, TransitionSystem)
         self.system, self.on_progress, self.ordered = system, on_progress, ordered
-        self.initial = _initial(model, system)
+        self.initial = _initial(system)
         if ordered:
             self.initial.sort(key=_order)
         super().__init__(model, self.initial)
@@ -120,17 +126,21 @@ class DirectSearch(BreadthFirstSearch):
     def moves(self, state: Any) -> list[Move]:
         """Return the steps from ``state``, whether or not a bound prunes them."""
         system, moves = self.system, []
+        previous, has_choice = -1, False
         try:
             for number, method, arguments in self.calls:
                 for after in method(system, state, *arguments):
                     moves.append((number, after))
-                    if len(moves) > MAX_ALTERNATIVES:
-                        return self._checked_moves(state)
-        except ModelError:
-            raise
+                    if number == previous:
+                        has_choice = True
+                        if len(moves) > MAX_ALTERNATIVES:
+                            raise OverflowError  # noqa: TRY301 - the generator may be endless
+                    previous = number
+            if has_choice:
+                return sorted({*moves}, key=_order) if self.ordered else [*dict.fromkeys(moves)]
         except (Exception, SystemExit):  # noqa: BLE001 - the checked calls raise it again
             return self._checked_moves(state)
-        return sorted(moves, key=_order) if self.ordered and len(moves) > 1 else moves
+        return moves
 
     def holds(self, prop: Property, predicate: Callable[..., bool], *states: Any) -> bool:
         """Evaluate the predicate or the premise of a property."""
@@ -174,13 +184,18 @@ class DirectSearch(BreadthFirstSearch):
 
     def audit(self, state: Any) -> None:
         """Repeat the calls for ``state`` with all checks; raise ModelError if a result differs."""
+        broken = [prop for prop in self.invariants if not self.holds(prop, prop.predicate, state)]
+        if broken != violated_by_state(self.model, self.global_state(state)):
+            raise self._impure(state)
+        if broken:  # the search never expands such a state
+            return
         checked = [each for each in self._transitions(state) if each[1] is not RAISES]
         calls: list[tuple[Any, ...]] = []
         for prop in self.model.properties:
             if prop.kind is Kind.STEP:
                 within = (after for _, after in checked if not self.exceeded_bound(after))
                 calls += [(prop, prop.predicate, state, after) for after in within]
-            else:
+            elif prop.kind is not Kind.ALWAYS:
                 calls += [(prop, each, state) for each in (prop.predicate, prop.after) if each]
         if set(checked) != set(self.moves(state)) or any(
             self.holds(*call) != self._checked_holds(*call) for call in calls
@@ -225,7 +240,7 @@ class DirectSearch(BreadthFirstSearch):
                 self._record_violations([prop], state, None)
 
     def visit_next(self) -> None:
-        """Expand the next state of the frontier. Audit it if it takes an action for the first time."""
+        """Expand the next state; audit it if it is sampled, or the first to take an action."""
         state, parents, taken = self.frontier.popleft(), self.parents, self.taken
         self.expanded += 1
         if self.expanded <= AUDIT_FIRST or not self.expanded % AUDIT_EVERY:
@@ -324,18 +339,23 @@ class DirectSearch(BreadthFirstSearch):
         """Return the state graph and its states, followed by those just outside the bounds."""
         numbers = {state: number for number, state in enumerate(self.parents)}
         steps = [
-            [(numbers.setdefault(after, len(numbers)), action) for action, after in self.moves(each)]
+            [
+                (numbers.setdefault(after, len(numbers)), action)
+                for action, after in self.moves(each)
+            ]
             for each in self.parents
         ]
         beyond = frozenset(range(len(steps), len(numbers)))
         strengths = (self.system.fairness(event.timer) for event in self.events)
-        fair: dict[Action, Fairness] = {number: each for number, each in enumerate(strengths) if each is not Fairness.NONE}
+        fair: dict[Action, Fairness] = {
+            number: each for number, each in enumerate(strengths) if each is not Fairness.NONE
+        }
         initial = tuple(range(len(self.initial)))
         graph = Graph([*steps, *[()] * len(beyond)], fair, beyond, initial)
         return graph, [*numbers]
 
 
-def _initial(model: Model, system: TransitionSystem[Any]) -> list[Any]:
+def _initial(system: TransitionSystem[Any]) -> list[Any]:
     """Return the distinct initial states."""
 
     def where() -> str:

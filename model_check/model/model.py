@@ -12,12 +12,12 @@ from enum import Enum
 from functools import cached_property
 from typing import Any, TypeGuard, cast
 
-from paxiom.impl.transition_system import TransitionSystem
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import Label, NodeId
 from paxiom.impl.protocol import Effect, Protocol
 from paxiom.impl.roles import Roles
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.properties.replicated_log import applied_in_order
 from paxiom.spec.property import Kind, Property, Subject

@@ -12,10 +12,10 @@ from pathlib import Path
 from types import FunctionType
 from typing import Any, NamedTuple
 
-from paxiom.impl.transition_system import TransitionSystem
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.roles import Roles
 from paxiom.impl.service import Service
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.model import INTERFACES
 
 # The attribute that holds the underlying function of each descriptor type.
@@ -55,7 +55,9 @@ def overrides(kind: type) -> Iterator[Override]:
 
     Overrides within :mod:`paxiom.impl` are omitted.
     """
-    classes = [each for each in kind.__mro__ if each not in {*INTERFACES, *TransitionSystem.__mro__}]
+    classes = [
+        each for each in kind.__mro__ if each not in {*INTERFACES, *TransitionSystem.__mro__}
+    ]
     external = [each for each in classes if not each.__module__.startswith("paxiom.impl.")]
     for name in dict.fromkeys(name for each in external for name in vars(each)):
         owners = [each for each in classes if name in vars(each)]

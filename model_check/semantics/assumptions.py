@@ -66,7 +66,9 @@ def _of_system(model: Model, system: TransitionSystem[Any]) -> dict[str, str]:
     parts = [
         f"{'no' if strength is Fairness.NONE else strength.value} fairness for {names}"
         for strength in Fairness
-        if (names := ", ".join(n for n, each in system.actions.items() if each.fairness is strength))
+        if (
+            names := ", ".join(n for n, each in system.actions.items() if each.fairness is strength)
+        )
     ]
     if any(each.domains for each in system.actions.values()):
         parts.append("each value of an action's parameters counts separately")

@@ -14,9 +14,9 @@ from functools import partial, update_wrapper
 from itertools import chain, groupby, product, zip_longest
 from typing import Any, NamedTuple, TypeVar, TypeVarTuple
 
-from paxiom.impl.transition_system import TransitionSystem
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Persist, Restore, Send, Step
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import (
     BYZANTINE,
@@ -515,7 +515,8 @@ def _run(
     """Call a handler, and yield the outcomes of each step that it offers."""
 
     def describe_call() -> str:
-        return f"{call.action} at {node} in state {local.state!r}"
+        where = "" if isinstance(model.protocol, TransitionSystem) else f" at {node}"
+        return f"{call.action}{where} in state {local.state!r}"
 
     # Messages are normally sorted into a canonical order. They keep the handler's order only if the
     # handler is user-defined and the monitor watches them. Even then they are sorted if the order

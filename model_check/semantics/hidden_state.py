@@ -4,6 +4,7 @@ import random
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.model import Model, ModelError, Observe
 from paxiom.model_check.semantics.dependencies import (
     RANDOM,
@@ -16,7 +17,7 @@ from paxiom.model_check.semantics.dependencies import (
     runs_user_code,
 )
 from paxiom.model_check.semantics.purity import CallLog, Invocation, Listener, differ, logging_to
-from paxiom.model_check.semantics.user_code import always_returns_none, module_of
+from paxiom.model_check.semantics.user_code import always_returns_none, module_of, returns_value
 from paxiom.spec.property import Subject
 
 MAX_WRITERS, MAX_READERS = 32, 2000  # the most calls that _behave_as_caches combines
@@ -68,6 +69,12 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
     before, log = Dependencies(_roots(model)), CallLog(listener)
     if before.sources:
         raise ModelError(before.sources[0])
+    if isinstance(system := model.protocol, TransitionSystem):
+        methods = system.initial, *(each.method for each in system.actions.values())
+        for method in filter(returns_value, methods):
+            raise ModelError(
+                f"{describe(method)} returns a value, which would be ignored: yield it"
+            )
     for observe in filter(always_returns_none, model.observers):
         reject_empty_observations(model, observe)
     try:

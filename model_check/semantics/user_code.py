@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cache, lru_cache
 from types import CodeType, FunctionType, ModuleType
+from typing import Any
 
 Definition = ast.FunctionDef | ast.Lambda
 Path = tuple[str, ...]  # a dotted name, split at the dots: ("time", "monotonic")
@@ -90,6 +91,18 @@ def always_returns_none(function: object) -> bool:
     if not isinstance(node, ast.FunctionDef) or isinstance(node.body[-1], ast.Raise):
         return False
     return not any(isinstance(each, ast.Return) and each.value for each in ast.walk(node))
+
+
+def returns_value(function: Any) -> bool:
+    """Whether a function's source has a ``return`` with a value, outside any nested function."""
+    node = definition(function.__code__)
+    pending = list(ast.iter_child_nodes(node)) if node else []
+    for each in pending:
+        if isinstance(each, ast.Return) and each.value and ast.unparse(each.value) != "None":
+            return True
+        if not isinstance(each, Definition):
+            pending += ast.iter_child_nodes(each)
+    return False
 
 
 @dataclass

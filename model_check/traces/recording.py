@@ -13,11 +13,11 @@ from typing import Any, Literal, NamedTuple
 import msgspec
 from msgspec import UNSET
 
-from paxiom.impl.transition_system import TransitionSystem
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.impl.roles import Roles
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
 from paxiom.model_check.explore.result import RAISED, Violation
 from paxiom.model_check.model.json_values import Json, changes, sort_key, to_json

@@ -19,8 +19,8 @@ from types import SimpleNamespace
 
 import psutil
 
-from paxiom.model_check.explore.distributed.loading import pickled, require_ray
 from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION
+from paxiom.model_check.explore.distributed.loading import pickled, require_ray
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress

@@ -89,7 +89,7 @@ function comparison(trace, other, step) {
     .filter((node) => otherLocals.has(node))
     .map((node) => [node, differences(locals.get(node).state, otherLocals.get(node).state)])
     .filter(([, changes]) => changes.length);
-  if (!differing.length) return h("p", { class: "hint" }, "the states are the same");
+  if (!differing.length) return h("p", { class: "hint" }, "both traces are in the same state");
   return [
     h("p", { class: "hint" }, "this trace → the other"),
     differing.map(([node, changes]) => [

@@ -47,7 +47,9 @@ from support.partitions import explore_partitioned
 from support.random.systems import random_system
 
 RING = str(SOURCE / "examples" / "token_ring.py")
-DISTRIBUTED_TERMS = re.compile(r"\b(nodes?|timers?|fires?|network|messages?|faults?)\b", re.I)
+DISTRIBUTED_TERMS = re.compile(
+    r"\b(nodes?|timers?|fires?|network|messages?|faults?)\b", re.IGNORECASE
+)
 
 
 def summary(result: Result) -> tuple[object, ...]:
@@ -121,12 +123,16 @@ class Lock(TransitionSystem[frozenset[str]]):
 
 
 class StrongLock(Lock):
+    """A process that finds the lock free infinitely often gets it."""
+
     @action(process=lambda self: self.processes, fairness=Fairness.STRONG)
     def acquire(self, holders: frozenset[str], process: str) -> Iterator[frozenset[str]]:
         yield from super().acquire(holders, process)
 
 
 class StuckLock(Lock):
+    """Nobody releases the lock."""
+
     def release(self, holders: frozenset[str]) -> Iterator[frozenset[str]]:
         yield from ()
 
@@ -227,7 +233,7 @@ def test_hidden_state_in_an_action_is_rejected() -> None:
         seen.append(number)
         return [len(seen) % 2]
 
-    with pytest.raises(ModelError, match="keeps state|two outputs"):
+    with pytest.raises(ModelError, match=r"keeps state|two outputs"):
         check(counter(successors))
 
 
@@ -268,7 +274,7 @@ def test_the_environment_of_a_distributed_protocol_is_rejected(changes: dict[str
 
 
 def test_wrong_declarations_are_rejected() -> None:
-    def start(self: object, state: int, i: int) -> Iterator[int]:
+    def start(_self: object, _state: int, i: int) -> Iterator[int]:
         yield i
 
     with pytest.raises(ModelError, match="does not support after_gst"):
@@ -279,6 +285,16 @@ def test_wrong_declarations_are_rejected() -> None:
         action(j=range(2))(start)
     with pytest.raises(TypeError, match="rename it"):
         type("Clash", (Lock,), {"start": action(i=range(2))(start)})
+
+
+def test_an_action_that_returns_a_state_is_rejected() -> None:
+    class Returning(Lock):
+        def release(self, holders: frozenset[str]) -> Any:
+            yield holders
+            return frozenset()
+
+    with pytest.raises(ModelError, match=r"release .* returns a value"):
+        check(replace(lock(), protocol=Returning()))
 
 
 def test_limits_stop_the_search_and_the_liveness_check() -> None:

@@ -37,7 +37,7 @@ class Tabled(TransitionSystem[int]):
 
 def random_system(seed: int, kind: Kind, *, reverse: bool = False) -> Model:
     """Return a model with one property. ``reverse`` yields the same states in the other order."""
-    rng, direction = Random(seed), -1 if reverse else 1
+    rng, direction = Random(seed), -1 if reverse else 1  # noqa: S311 - reproducible
 
     def some(*sizes: int) -> tuple[int, ...]:
         return tuple(rng.choices(range(SIZE), k=rng.choice(sizes)))[::direction]
