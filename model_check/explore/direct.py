@@ -104,6 +104,7 @@ class DirectSearch(BreadthFirstSearch):
         system = model.protocol
         assert isinstance(system, TransitionSystem)
         self.system, self.on_progress, self.ordered = system, on_progress, ordered
+        (self.observe,) = model.observers
         self.initial = _initial(system)
         if ordered:
             self.initial.sort(key=_order)
@@ -145,7 +146,7 @@ class DirectSearch(BreadthFirstSearch):
     def holds(self, prop: Property, predicate: Callable[..., bool], *states: Any) -> bool:
         """Evaluate the predicate or the premise of a property."""
         try:
-            value: object = predicate(*map(self.model.observe, states))
+            value: object = predicate(*map(self.observe, states))
         except (Exception, SystemExit):  # noqa: BLE001 - the checked call raises it again
             value = None
         return value if type(value) is bool else self._checked_holds(prop, predicate, *states)

@@ -608,7 +608,9 @@ class Model:
         if not self.name:
             kind = self.protocol if isinstance(self.protocol, type) else type(self.protocol)
             object.__setattr__(self, "name", kind.__name__)
-        for error in _type_errors(self) or _role_errors(self) or _errors(self):
+        for error in (
+            _type_errors(self) or _system_errors(self) or _role_errors(self) or _errors(self)
+        ):
             raise ModelError(f"model {self.name!r}: {error}")
 
     @cached_property
@@ -1063,7 +1065,7 @@ def _system_errors(model: Model) -> list[str]:
 
 def _errors(model: Model) -> list[str]:
     """List the errors in ``model``, most basic first."""
-    protocol, errors = model.protocol, _system_errors(model)
+    protocol, errors = model.protocol, []
     kind = type(protocol).__name__
     if not protocol.nodes or len(set(protocol.nodes)) < len(protocol.nodes):
         errors.append(f"{kind}.nodes must name at least one node, each once: {protocol.nodes}")
