@@ -87,5 +87,4 @@ def model(*, stubborn: bool = False, losses: int = 0) -> Model:
             no_deadlock,
         ),
         network=Network(lossy=losses > 0, drops=losses or None),
-        observe=lambda side: side,
     )

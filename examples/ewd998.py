@@ -124,6 +124,5 @@ def model(
         properties=(detection, termination),
         network=Network(senders=senders),
         monitor=TokenMonitor(),
-        observe=lambda node: node,
         bounds=(Bound(f"balances <= {surplus}", lambda node: node.balance <= surplus),),
     )

@@ -10,8 +10,10 @@ dataclasses, enums, tuples, frozensets, frozendicts. No field may hold a list, a
 
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum
+from inspect import get_annotations, isfunction
 from typing import Final, Generic, TypeVar
 
 from paxiom.impl.names import NodeId, Round
@@ -222,6 +224,9 @@ class Protocol(ABC, Generic[State, Message]):
         nodes: The names of all nodes. Plain strings suffice, unless symmetry reduction is to
             permute them: that requires :class:`~paxiom.NodeId`.
 
+    Raises:
+        TypeError: If a subclass declares a field with the name of an inherited method.
+
     Example:
         >>> from dataclasses import dataclass
         >>> from paxiom import NodeId, Protocol, Step, broadcast, node_ids
@@ -238,6 +243,18 @@ class Protocol(ABC, Generic[State, Message]):
     """
 
     nodes: tuple[NodeId, ...]
+
+    def __init_subclass__(cls) -> None:
+        """Reject a field that has the name of an inherited method."""
+        super().__init_subclass__()
+        with suppress(NameError):  # a forward reference, from Python 3.14 on
+            for name in get_annotations(cls):
+                for base in cls.__mro__[1:]:
+                    if base.__module__.startswith("paxiom.") and isfunction(vars(base).get(name)):
+                        raise TypeError(
+                            f"the field {cls.__name__}.{name} collides with the method "
+                            f"{base.__name__}.{name}(): rename the field"
+                        )
 
     @abstractmethod
     def start(self, node: NodeId) -> Step[State]:

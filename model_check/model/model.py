@@ -1131,7 +1131,7 @@ def _property_errors(model: Model) -> list[str]:
     ]
     if not model.has_monitor:
         errors += [
-            f"property {prop.name!r} reads the history, but there is no monitor"
+            f"property {prop.name!r} reads the history, but there is no monitor: pass monitor="
             for prop in model.properties
             if prop.subject.reads_history
         ]

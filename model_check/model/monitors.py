@@ -130,24 +130,37 @@ class LoggedCallMonitor(Monitor):
 
 
 class CallMonitor(Monitor):
-    """Records the invocations and responses of a register, for :func:`~paxiom.linearizable`.
+    """Records invocations and responses, for :func:`~paxiom.linearizable`.
 
-    The commands must be ``Read()`` or ``Write(value)`` from :mod:`paxiom.impl.requests`. A
-    :class:`~paxiom.Reply` completes the node's latest pending call. Each client has at most one
-    pending call, so if a node accepts a call while another is pending, for example after a crash,
-    the new call is attributed to a different client.
+    Each request that a node accepts is an invocation, whatever its command, and the node's next
+    :class:`~paxiom.Reply` is the response. A node must therefore ignore requests while its call is
+    pending. The search fails with a ModelError if it does not, or if it replies twice.
+
+    Args:
+        observe_command: Maps a command to the operation to record; by default, the command itself.
+        overlap: Allow a node to accept a request while a call is pending, for example after a crash
+            or a timeout. Each reply must then belong to the node's latest pending call.
 
     Example:
         >>> from paxiom import CallMonitor, Emitted, NodeId, Reply, Requested, linearizable
-        >>> from paxiom.impl.requests import Read
-        >>> from paxiom.spec.properties.linearizability import Register
+        >>> class Counter:
+        ...     initial = 0
+        ...     def apply(self, count, command):
+        ...         return count + 1, count + 1
         >>> monitor, node = CallMonitor(), NodeId("n1")
-        >>> history = monitor.record(monitor.initial(), Requested(node, Read()))
-        >>> history = monitor.record(history, Emitted(node, Reply("never written")))
-        >>> linearizable(Register())(history)
+        >>> history = monitor.record(monitor.initial(), Requested(node, "increment"))
+        >>> linearizable(Counter())(monitor.record(history, Emitted(node, Reply(2))))
         False
 
     """
+
+    def __init__(
+        self,
+        observe_command: Callable[[Any], Hashable] = lambda command: command,
+        *,
+        overlap: bool = False,
+    ) -> None:
+        self.observe_command, self.overlap = observe_command, overlap
 
     def initial(self) -> linearizability.Calls:
         return linearizability.Calls()
@@ -162,10 +175,14 @@ class CallMonitor(Monitor):
     def record(self, history: Hashable, event: MonitorEvent) -> linearizability.Calls:
         assert isinstance(history, linearizability.Calls)
         match event:
-            case Requested(node, Write(value)):
-                return history.invoke(_idle_client(history, node), linearizability.Write(value))
-            case Requested(node, Read()):
-                return history.invoke(_idle_client(history, node), linearizability.Read())
+            case Requested(node, command) if _has_pending_call(history, node) and not self.overlap:
+                raise ValueError(
+                    f"{node} accepts {command!r} before it has replied to its last request: return "
+                    "None from request() until then, or use CallMonitor(overlap=True) if a reply "
+                    "always belongs to the node's latest pending call, as after a crash"
+                )
+            case Requested(node, command):
+                return history.invoke(_idle_client(history, node), self.observe_command(command))
             case Emitted(node, Reply(value)):
                 return history.respond(_pending_client(history, node), value)
             case _:
@@ -189,6 +206,13 @@ def _idle_client(calls: linearizability.Calls, node: NodeId) -> Hashable:
 def _pending_client(calls: linearizability.Calls, node: NodeId) -> Hashable:
     pending_clients = [*takewhile(partial(_has_pending_call, calls), _clients(node))]
     return pending_clients[-1] if pending_clients else node
+
+
+def register_operation(command: Read | Write) -> Hashable:
+    """Translate a command of the built-in registers into an operation of their specification."""
+    if isinstance(command, Write):
+        return linearizability.Write(command.value)
+    return linearizability.Read()
 
 
 class RequestMonitor(Monitor):

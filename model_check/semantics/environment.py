@@ -54,6 +54,7 @@ from paxiom.model_check.semantics.purity import (
     intern,
     offered,
 )
+from paxiom.model_check.semantics.user_code import raised_at
 from paxiom.model_check.semantics.values import HashedOnce, difference
 
 Value = TypeVar("Value", bound=Hashable)
@@ -206,6 +207,7 @@ class Outcome:
     fault: Fault | None = None  # the fault that occurred after those effects
     # The exception that the handler raised, in which case no state follows.
     error: str | None = None
+    raised_at: str | None = None  # its file and line
     alternative: Alternative | None = None  # None unless the handler offers several steps
     may_stutter: bool = False  # whether one of several alternatives changes nothing
 
@@ -467,7 +469,7 @@ def boots(model: Model, node: NodeId) -> dict[LocalState, list[Outcome]]:
     call = HandlerCall("start", model.protocol_of(node).start, (node,), may_ignore=True)
     for start in _run(model, node, LocalState(Status.DOWN, None, role=model.role_of[node]), call):
         if start.error:
-            raise ModelError(f"start({node}) raised {start.error}")
+            raise ModelError(f"start({node}) raised {start.error}, at {start.raised_at}")
         if bound := violated_bound(model, start.local):
             raise ModelError(f"start({node}) is outside the bound {bound!r}: {start.local.state!r}")
         if model.faults.byzantine and start.monitor_events:
@@ -541,7 +543,8 @@ def _run(
     except (ModelError, KeyboardInterrupt):
         raise
     except BaseException as error:  # noqa: BLE001 - any exception of a handler is a violation
-        yield Outcome(call.action, local, budget_ops=call.budget_ops, error=describe_error(error))
+        text, where = describe_error(error), raised_at(error)
+        yield Outcome(call.action, local, budget_ops=call.budget_ops, error=text, raised_at=where)
         return
     if result is None and call.may_ignore:
         return

@@ -2,9 +2,12 @@
 
 import ast
 import linecache
+import os
+import pathlib
 import site
 import sys
 import sysconfig
+import traceback
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cache, lru_cache
@@ -54,6 +57,18 @@ def _is_user_package(name: str) -> bool:
         if each.partition(".")[0] == name and name not in sys.stdlib_module_names
         for value in getattr(module, "__dict__", {}).values()
     )
+
+
+def raised_at(error: BaseException) -> str:
+    """Return "file:line" for the innermost user code in a traceback, or else its innermost code."""
+    lines, own_lines = [], []
+    for frame, line in traceback.walk_tb(error.__traceback__):
+        file, module = frame.f_code.co_filename, str(frame.f_globals.get("__name__"))
+        if file != "<string>":  # the generated methods of a dataclass
+            lines.append(f"{file}:{line}")
+            if _is_user_package(module.partition(".")[0]):
+                own_lines.append(lines[-1])
+    return (own_lines or lines)[-1].removeprefix(f"{pathlib.Path.cwd()}{os.sep}")
 
 
 def definitions_in(filename: str) -> list[Definition]:

@@ -188,6 +188,7 @@ class StepRecord(EventRecord, frozen=True, kw_only=True):
     effects: list[dict[str, Json]]
     fault: str | None
     error: str | None
+    raised_at: str | None = None
     changes: list[Change]
     after: LocalRecord | None
     flight: list[InFlightRecord]

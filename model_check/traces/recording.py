@@ -230,6 +230,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
                 effects=to_json(outcome.executed_effects),
                 fault=outcome.fault.phrase if outcome.fault else None,
                 error=outcome.error,
+                raised_at=outcome.raised_at,
                 alternative=outcome.alternative,
                 changes=changes(to_json(local.state), to_json(outcome.local.state))
                 if both_up

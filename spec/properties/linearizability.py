@@ -108,7 +108,11 @@ class Register:
 
     def apply(self, state: Hashable, operation: Hashable) -> tuple[Hashable, Hashable]:
         """Execute a Write or a Read, and return the next state and the result."""
-        return (operation.value, None) if isinstance(operation, Write) else (state, state)
+        if isinstance(operation, Write):
+            return operation.value, None
+        if isinstance(operation, Read):
+            return state, state
+        raise TypeError(f"Register takes the Read and Write of {__name__}, not {operation!r}")
 
 
 def linearization(calls: Calls, specification: SequentialObject) -> tuple[ClientCall, ...] | None:
@@ -185,10 +189,14 @@ def linearizable(specification: SequentialObject) -> Property:
 
     Args:
         specification: The sequential specification: an object with an ``initial`` state and a
-            method ``apply(state, operation)`` that returns the next state and the result.
+            method ``apply(state, operation)`` that returns the next state and the result. States
+            must be immutable, and ``apply`` pure.
 
     Returns:
         A property named "linearizability".
+
+    Raises:
+        TypeError: If ``specification`` is a class, or lacks ``initial`` or ``apply``.
 
     Example:
         >>> from paxiom import linearizable
@@ -198,6 +206,12 @@ def linearizable(specification: SequentialObject) -> Property:
         >>> linearizable(Register())(written), linearizable(Register())(stale)
         (True, False)
     """
+    given: object = specification
+    if isinstance(given, type) or not (hasattr(given, "initial") and hasattr(given, "apply")):
+        raise TypeError(
+            "linearizable() takes an object with an attribute initial and a method "
+            f"apply(state, operation), not {given!r}"
+        )
 
     @always(Subject.HISTORY, explain=_not_linearizable)
     def linearizability(calls: Calls) -> bool:

@@ -19,6 +19,7 @@ WALKTHROUGHS = (
     "docs/tutorial/first-model.md",
     "docs/tutorial/counterexample.md",
     "docs/tutorial/first-proof.md",
+    "docs/how-to/linearizability.md",
     "docs/how-to/refinement.md",
     "docs/how-to/rules.md",
     "docs/how-to/shared-variables.md",

@@ -142,7 +142,6 @@ def _with_decision_property(compared: ComparedProtocol, model: Model) -> Model:
     """Return a model whose only property is that the running nodes can decide."""
     return replace(
         model,
-        observe=lambda state: state,
         monitor=NoMonitor(),
         properties=(_can_decide(compared, model.nodes),),
     )

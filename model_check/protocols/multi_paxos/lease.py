@@ -15,7 +15,7 @@ from paxiom.model_check.model.model import (
     extended,
     require_counts,
 )
-from paxiom.model_check.model.monitors import CallMonitor, LoggedCallMonitor
+from paxiom.model_check.model.monitors import CallMonitor, LoggedCallMonitor, register_operation
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
 from paxiom.model_check.protocols.ranges import (
@@ -126,5 +126,5 @@ def multi_paxos_lease(
             linearizability.some_value_is_read,
             linearizability.some_read_sees_another_client,
         ),
-        monitor=LoggedCallMonitor(CallMonitor()),
+        monitor=LoggedCallMonitor(CallMonitor(register_operation, overlap=True)),
     )

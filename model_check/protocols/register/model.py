@@ -7,7 +7,7 @@ from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.register import QuorumRegister
 from paxiom.impl.requests import Read, Write
 from paxiom.model_check.model.model import Faults, Model, Network, Requests, require_counts
-from paxiom.model_check.model.monitors import CallMonitor
+from paxiom.model_check.model.monitors import CallMonitor, register_operation
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.protocols.ranges import (
@@ -84,6 +84,6 @@ def register(
         network=network,
         faults=Faults(crash_stops=crash_stops),
         requests=Requests(nodes=names[:clients], commands=commands, per_node=requests),
-        monitor=CallMonitor(),
+        monitor=CallMonitor(register_operation),
         symmetry=(values(value_count), *([names[clients:]] if clients and not grid_rows else [])),
     )

@@ -47,6 +47,7 @@ function stepHead(trace, step) {
       h("p", { class: "witnessed" }, `✓ first state that satisfies ${plain(name)}`),
     ),
     error && h("p", { class: "violated" }, plain(error)),
+    stepRecord.raised_at && h("p", {}, `at ${plain(stepRecord.raised_at)}`),
     changes.length > 0 && h("ul", { class: "tree" }, changes.map(renderChange)),
     h("ul", { class: "tree" }, effectsOf(stepRecord)),
     (quorums ?? []).map(({ field, members }) =>

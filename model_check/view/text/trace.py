@@ -342,6 +342,8 @@ def _outcome(step: StepRecord) -> Iterator[Text]:
     """Describe the node after an exception, a fault or a restart."""
     if step.error is not None:
         yield Text(plain(step.error), BAD)
+        if step.raised_at:
+            yield Text(f"at {plain(step.raised_at)}")
     elif step.after is None:
         return
     elif step.after.status is Status.DOWN:

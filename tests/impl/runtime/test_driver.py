@@ -59,13 +59,15 @@ class Scripted(LogProtocol[int, tuple[Effect, ...]]):
         return N2
 
 
-def driver_in(world: FakeWorld, **options: Any) -> Driver[int]:
+def driver_in(
+    world: FakeWorld, protocol: LogProtocol[int, Any] = Scripted(), **options: Any
+) -> Driver[int]:
     timing = Timing(
         regular=frozenset({"beat"}), cumulative=(str,), election_timeout=(1, 2), **options
     )
     random = Random(1)  # noqa: S311 - it shall not be random
     return Driver(
-        Scripted(),
+        protocol,
         N1,
         timing,
         clock=world,
@@ -229,3 +231,32 @@ def test_after_a_pause_all_ticks_come_before_anything_else(world: FakeWorld) -> 
     world.time += 0.03  # in which nothing is done
     driver.run_batch()
     assert world.take_outputs() == [*[Reply("tick")] * 3, Reply("read")]
+
+
+class Terse(LogProtocol[int, Any]):
+    """Has no receive(), and returns a list of effects and None wherever it may."""
+
+    nodes = (N1, N2)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0)
+
+    def request(self, state: int, command: Hashable) -> Step[int]:
+        return Step(state + 1)
+
+    def timers(self, state: int) -> Iterable[Hashable] | None:
+        return ["beat"] if state < 2 else None
+
+    def fire(self, state: int, timer: Hashable) -> Step[int] | None:
+        return Step(2, [Reply(timer)]) if state == 1 else None
+
+
+def test_the_driver_accepts_the_same_forms_as_the_checker(world: FakeWorld) -> None:
+    driver = driver_in(world, Terse())
+    driver.add(Receive(N2, "ignored"))
+    world.advance(5)
+    assert (driver.state, world.take_outputs()) == (0, [])
+    driver.add(ClientCommand("enable the timer"))
+    world.advance(5)
+    assert (driver.state, world.take_outputs()) == (2, [Reply("beat")])
+    assert not driver.deadlines

@@ -290,7 +290,9 @@ def test_a_snapshot_leaves_few_large_entries_in_the_log() -> None:
         one.server.request(Request(STRANGER, number, Open()), "line", 1 << 20)
         one.advance()
     driver = one.server.driver
-    log = driver.protocol.fire(driver.state, SNAPSHOT).state.server.log
+    compacted = driver.protocol.fire(driver.state, SNAPSHOT)
+    assert compacted is not None
+    log = compacted.state.server.log
     assert len(log) - log.last_included_index == 4
 
 

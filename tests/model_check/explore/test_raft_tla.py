@@ -217,7 +217,8 @@ def test_every_step_of_five_servers_is_one_of_the_reference() -> None:
 
 def compared(bounds: Bounds, walks: int) -> set[str]:
     """Compare every step from every state of some random walks; return the landmarks passed."""
-    protocol, chance = raft_tla(bounds).protocol, random.Random(2)  # noqa: S311
+    protocol: Any = raft_tla(bounds).protocol
+    chance = random.Random(2)  # noqa: S311
     seen = set[str]()
     for _ in range(walks):
         state = protocol.start(protocol.nodes[0]).state

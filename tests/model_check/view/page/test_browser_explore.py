@@ -1,6 +1,7 @@
 """``paxiom explore`` in Chromium, as a user operates it."""
 
 import json
+import re
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -176,6 +177,7 @@ def test_a_handler_that_raises_is_shown(tab: "Page") -> None:
     now(tab, 2, "its handler raises")
 
     assert "ValueError: <b>bang</b>" in tab.locator("#panel .step").inner_text()
+    assert re.search(r"at \S+\.py:\d+", tab.locator("#panel .step").inner_text())
     assert "✗ no handler raises" in tab.locator("#step-1-2").inner_text()
     tab.locator(".section.next", has_text="none: the trace ends here").wait_for()
 
