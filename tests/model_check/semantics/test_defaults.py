@@ -118,7 +118,7 @@ def test_the_state_is_observed_only_if_a_property_reads_it() -> None:
     model = Model(protocol=Greeter(), properties=(agreement,), monitor=ConsensusMonitor())
     reading = replace(model, properties=(always(Subject.NODE)(lambda state: state == 0),))
 
-    assert (model.observer(7), reading.observer(7)) == (None, 7)
+    assert (model.observers[0](7), reading.observers[0](7)) == (None, 7)
 
 
 class Sleeper(Protocol[str, str]):
