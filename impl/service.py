@@ -21,7 +21,7 @@ from typing import Protocol as Interface
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import SNAPSHOT, Apply, Effect, Reply, Restore, Step
+from paxiom.impl.protocol import SNAPSHOT, Apply, Effect, Fairness, Reply, Restore, Step
 from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 
 MAX_REASON = 1_000  # characters
@@ -184,6 +184,10 @@ class Replicated(LogProtocol[Replica, Any]):
     def timers(self, state: Replica) -> Iterable[Hashable]:
         """Return the timers of the log."""
         return self.log.timers(state.server) or ()
+
+    def fairness(self, timer: Hashable) -> Fairness:
+        """Return the fairness that the log declares for its timer."""
+        return self.log.fairness(timer)
 
     def fire(self, state: Replica, timer: Hashable) -> Step[Replica] | None:
         """Handle a timer of the log protocol, or compact its log."""

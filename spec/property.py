@@ -604,8 +604,8 @@ def stays_reachable(
 ) -> Callable[[Callable[..., bool]], Property]:
     """Declare ``AG EF P``: a state that satisfies the predicate is reachable from every state.
 
-    The path to that state may use only fair steps and client requests. It may not use faults,
-    message loss, duplicate deliveries or steps of Byzantine nodes.
+    The path to that state may use only timers, client requests and fair steps. It may not use
+    faults, message loss, duplicate deliveries or steps of Byzantine nodes.
 
     Args:
         subject: What the predicate receives.
@@ -637,9 +637,9 @@ def at_terminal_states(
 ) -> Callable[[Callable[..., bool]], Property]:
     """Declare the valid terminal states, like Spin's valid end states.
 
-    A terminal state in which the predicate is false is a deadlock. A state is terminal if no fair
-    step and no client request changes it. Faults, message loss and steps of Byzantine nodes are not
-    subject to fairness, so they do not count.
+    A terminal state in which the predicate is false is a deadlock. A state is terminal if no
+    timer, client request or fair step changes it. A timer counts whatever its fairness. Faults,
+    message loss and steps of Byzantine nodes do not count.
 
     Args:
         subject: What the predicate receives.

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from msgspec import Struct, convert, field
+from msgspec import Struct, convert, field, structs
 
 from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult
@@ -91,14 +91,16 @@ def record_of(model: Model, result: Result) -> ResultRecord:
         if isinstance(result, RandomWalkResult)
         else None
     )
+    summary = summary_of(model, result.liveness.timers if result.liveness else None)
+    trace = _trace(model, result)
     return ResultRecord(
         **counts,
-        model=summary_of(model),
+        model=summary,
         verdict=result.verdict,
         stopped=result.stopped,
         warnings=warnings(model, result),
         properties=_properties(model, result),
-        trace=_trace(model, result),
+        trace=trace and structs.replace(trace, model=summary),
         simulation=walks,
         sweep=result.sweep if isinstance(result, SweepResult) else None,
     )

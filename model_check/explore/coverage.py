@@ -43,6 +43,7 @@ HANDLERS = (
     *NO_EFFECT,
     "start",
     "timers",
+    "fairness",
     "tick",
     "recover",
     "byzantine_messages",
@@ -213,7 +214,7 @@ class _Coverage:
             name, original = f"{rule.owner.__name__}.{rule.name}", rule.original.__name__
             if differed is False:
                 yield f"{name} never differed from {original}.{rule.name}: raise the bounds{bounds}"
-            elif differed is None and rule.name not in unused_handlers:
+            elif differed is None and rule.name not in (*unused_handlers, "fairness"):
                 yield f"{name} was never called: raise the bounds{bounds}"
 
 

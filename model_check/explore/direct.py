@@ -334,7 +334,7 @@ class DirectSearch(BreadthFirstSearch):
         ]
         # Without a bound, every finite behaviour can be extended to a fair one.
         is_fair = not graph.beyond or any(fair_sccs(graph, graph.reached.keys()))
-        return combine_results(results, trace, has_fair_behaviour=is_fair)
+        return combine_results(self.model, results, trace, has_fair_behaviour=is_fair)
 
     def _graph(self) -> tuple[Graph, list[Any]]:
         """Return the state graph and its states, followed by those just outside the bounds."""

@@ -59,8 +59,12 @@ def search_after_gst(
     if liveness and liveness.exit:
         liveness = replace(liveness, exit=with_prefix(liveness.exit))
     if liveness and before.liveness:
-        merged = before.liveness.properties | liveness.properties
-        liveness = replace(liveness, properties=merged, exit=before.liveness.exit or liveness.exit)
+        liveness = replace(
+            liveness,
+            properties=before.liveness.properties | liveness.properties,
+            exit=before.liveness.exit or liveness.exit,
+            timers=before.liveness.timers | liveness.timers,
+        )
     return replace(
         before,
         verdict=min(before.verdict, after.verdict, key=WORST_FIRST.index),

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Protocol
 
+from paxiom.impl.protocol import Fairness
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property
 
@@ -85,6 +86,7 @@ class LivenessResult:
     properties: dict[str, TemporalResult]  # by property name
     exit: Trace | None  # a trace that leaves the bounds while a property is pending
     has_fair_behaviour: bool  # whether any fair behaviour stays within the bounds
+    timers: dict[str, Fairness]  # the timers that are not weakly fair, by name
 
 
 def verdict_of(

@@ -1,21 +1,24 @@
 """The assumptions on which a verdict rests, other than the model's network, faults and bounds."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
-from paxiom.impl.protocol import Fairness
+from paxiom.impl.protocol import Fairness, Protocol
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.model import Delivery, Ignored, Model
 from paxiom.model_check.semantics.environment import kind_name
 from paxiom.spec.property import Kind, Subject
 
 
-def assumptions(model: Model) -> dict[str, str]:
-    """Return the assumptions of ``model`` by topic, as printed in results and reports."""
+def assumptions(model: Model, timers: Mapping[str, Fairness] | None = None) -> dict[str, str]:
+    """Return the assumptions of ``model`` by topic, as printed in results and reports.
+
+    ``timers`` names the timers that are not weakly fair, if a search has found them.
+    """
     if isinstance(model.protocol, TransitionSystem):
         return _of_system(model, model.protocol)
     topics = {
-        "fairness": _fairness(model),
+        "fairness": _fairness(model, timers),
         "deadlock": _deadlock(model),
         "reachability": _reachability(model),
         "duplicates": _duplicates(model),
@@ -27,7 +30,7 @@ def assumptions(model: Model) -> dict[str, str]:
     return {topic: text for topic, parts in topics.items() if (text := "; ".join(parts))}
 
 
-def _fairness(model: Model) -> Iterator[str]:
+def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[str]:
     """Describe the assumptions of :func:`~paxiom.model_check.semantics.fairness.fairness`."""
     for phase, prefix in ((model, ""), (model.after_gst, "after GST: ")):
         if not phase or not any(
@@ -36,6 +39,8 @@ def _fairness(model: Model) -> Iterator[str]:
         ):
             continue
         weak, unfair = ["each message delivery"], list[str]()
+        if phase.skew:
+            weak.append("clock ticks")
         if model.faults.allow_recovery:
             (weak if phase.fair_restarts else unfair).append("restarts")
         for each in phase.workloads:
@@ -50,13 +55,26 @@ def _fairness(model: Model) -> Iterator[str]:
         }
         unfair += [name for name, occurs in optional.items() if occurs]
         yield f"{prefix}weak fairness for {', '.join(weak)}"
-        yield "strong fairness for each timer (if it is enabled infinitely often, it fires)"
+        yield from _timer_fairness(phase, timers)
+        if phase.synchrony:
+            yield "a timer that is set but has to wait for its turn does not count as disabled"
         if phase.rounds:
             yield "timers or messages that differ only in their round numbers count as one action"
             for timer in phase.rounds.choices:
                 yield f"all {timer.__name__} timers count as one action"
         if unfair:
             yield f"no fairness for {', '.join(unfair)}"
+
+
+def _timer_fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[str]:
+    is_declared = any(type(each).fairness is not Protocol.fairness for each in model.protocols)
+    if timers is None and is_declared:
+        yield "each timer has the fairness that the protocol declares"
+        return
+    for strength, word in ((Fairness.STRONG, "strong"), (Fairness.NONE, "no")):
+        if names := sorted(name for name, each in (timers or {}).items() if each is strength):
+            yield f"{word} fairness for the timer{'s' * (len(names) > 1)} {', '.join(names)}"
+    yield f"weak fairness for each {'other ' if timers else ''}timer"
 
 
 def _of_system(model: Model, system: TransitionSystem[Any]) -> dict[str, str]:
@@ -77,12 +95,12 @@ def _of_system(model: Model, system: TransitionSystem[Any]) -> dict[str, str]:
 
 def _deadlock(model: Model) -> Iterator[str]:
     if any(prop.kind is Kind.AT_TERMINAL_STATES for prop in model.all_properties):
-        yield "a state is terminal if no fair step and no client request changes it"
+        yield "a state is terminal if no timer, client request or fair step changes it"
 
 
 def _reachability(model: Model) -> Iterator[str]:
     if any(prop.kind is Kind.STAYS_REACHABLE for prop in model.all_properties):
-        yield "the goal must be reachable using only fair steps and client requests"
+        yield "the goal must be reachable using only timers, client requests and fair steps"
 
 
 def _duplicates(model: Model) -> Iterator[str]:

@@ -1,55 +1,132 @@
 """Fairness: which enabled steps must eventually be taken.
 
-Deliveries are weakly fair: a continuously enabled delivery eventually occurs. Timers are strongly
-fair: a timer that is enabled infinitely often eventually fires. No fairness is assumed for faults
-or message losses. Client requests are fair only after GST, and only if clients retry without limit.
+Deliveries are weakly fair: a continuously enabled delivery eventually occurs. Each timer has the
+fairness that :meth:`~paxiom.Protocol.fairness` declares. No fairness is assumed for faults or
+message losses. Client requests are fair only after GST, and only if clients retry without limit.
 A duplicate need not arrive, and a Byzantine node may withhold any message that it signs or replays.
 
-Timers need strong fairness because, after GST, a timer can fire only while the network is idle. It
-is therefore not continuously enabled, and weak fairness would let it starve. Deliveries must not be
-strongly fair: a message that is resent forever would then eventually arrive before a timeout. That
-would hide livelocks such as dueling proposers.
+Deliveries must not be strongly fair: a message that is resent forever would then eventually arrive
+before a timeout. That would hide livelocks such as dueling proposers.
+
+After GST, a timer is *postponed* while messages are delivered or other timers are due. Any periodic
+message would starve a weakly fair timer if that counted as disabling it. So after GST, a weakly
+fair timer must fire if it is enabled infinitely often, and is postponed whenever it is not enabled.
 """
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.model.model import Model, Status
+from paxiom.model_check.model.model import Model, ModelError, Status
 from paxiom.model_check.semantics.budgets import SenderGuard
+from paxiom.model_check.semantics.dependencies import describe
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
     ClockTimer,
     Deliver,
-    Event,
     Fire,
     OptionalEnvelope,
-    Outcome,
     Recover,
+    cached_outcomes,
+    kind_name,
+    local_events,
 )
+from paxiom.model_check.semantics.global_state import GlobalState, Transition, events_at
+from paxiom.model_check.semantics.purity import call_pure, call_user_code
+from paxiom.model_check.semantics.rounds import without_rounds
 
 
-def fairness(model: Model, event: Event, outcome: Outcome) -> Fairness | None:
-    """Return the fairness of an event with this outcome, or None if it need never occur."""
-    if outcome.fault or (
-        outcome.local.status is Status.BYZANTINE and event != Fire(ClockTimer.TICK)
-    ):
-        return None
+def fairness(model: Model, step: Transition) -> Fairness:
+    """Return the fairness of a step, whose target is not examined."""
+    event, outcome = step.event, step.outcome
+    if outcome.fault:
+        return Fairness.NONE
     match event:
+        case Fire(ClockTimer.TICK):
+            is_fair = True
+        case Fire(timer):
+            return _timer_fairness(model, step.node, timer)
         case Deliver(envelope):
-            withheld = SenderGuard(envelope.source, byzantine=True) in outcome.budget_ops
-            return None if withheld or isinstance(envelope, OptionalEnvelope) else Fairness.WEAK
-        case Fire():
-            return Fairness.STRONG
-        case Recover() if model.fair_restarts:
-            return Fairness.WEAK
-        case ClientRequest() if model.synchrony is not None and not any(
-            isinstance(op, NodeId) for op in outcome.budget_ops
-        ):
-            return Fairness.WEAK
-    return None
+            is_fair = not (
+                outcome.local.status is Status.BYZANTINE
+                or SenderGuard(envelope.source, byzantine=True) in outcome.budget_ops
+                or isinstance(envelope, OptionalEnvelope)
+            )
+        case Recover():
+            is_fair = model.fair_restarts
+        case ClientRequest():
+            is_limited = any(isinstance(op, NodeId) for op in outcome.budget_ops)
+            is_fair = model.synchrony is not None and not is_limited
+        case _:
+            is_fair = False
+    return Fairness.WEAK if is_fair else Fairness.NONE
 
 
-def is_progress(model: Model, event: Event, outcome: Outcome) -> bool:
-    """Whether this step rules out a deadlock: fairness applies to it, or it is a client request."""
-    return bool(fairness(model, event, outcome)) or (
-        isinstance(event, ClientRequest) and not outcome.fault
-    )
+def _timer_fairness(model: Model, node: NodeId, timer: Hashable) -> Fairness:
+    """Ask the protocol for the fairness of a timer; raise ModelError if the answer is invalid."""
+    declared: dict[tuple[NodeId, Hashable], Fairness] = model._cache["fairness"]
+    if (node, timer) in declared:
+        return declared[node, timer]
+    method = model.protocol_of(node).fairness
+
+    def where() -> str:
+        return f"{describe(method)} for the timer {timer!r}"
+
+    strength = call_user_code(where, call_pure, where, method, timer)
+    if not isinstance(strength, Fairness):
+        raise ModelError(
+            f"{where()} returned {strength!r}: return Fairness.WEAK, Fairness.STRONG or "
+            "Fairness.NONE"
+        )
+    if model.rounds:
+        key = node, without_rounds(timer)
+        other, expected = model._cache["round-free fairness"].setdefault(key, (timer, strength))
+        if strength is not expected:
+            raise ModelError(
+                f"{where()} returned {strength}, but {expected} for {other!r}: with rounds=, "
+                "fairness must not depend on a round number"
+            )
+    declared[node, timer] = strength
+    return strength
+
+
+def declared_fairness(model: Model) -> dict[str, Fairness]:
+    """Name the timers that the search of ``model`` has found not to be weakly fair.
+
+    Timers share the name of their action if they all have the same fairness.
+    """
+    declared, strengths = model._cache["fairness"], defaultdict[str, set[Fairness]](set)
+    names = {
+        (node, timer): (kind_name(timer), repr(timer), f"{timer!r} at {node}")
+        for node, timer in declared
+    }
+    for key, strength in declared.items():
+        for name in names[key]:
+            strengths[name].add(strength)
+    return {
+        next((name for name in names[key] if len(strengths[name]) == 1), names[key][-1]): strength
+        for key, strength in declared.items()
+        if strength is not Fairness.WEAK
+    }
+
+
+def postponed_steps(model: Model, state: GlobalState) -> Iterator[Transition]:
+    """Yield a step, without a target, for each way that a postponed timer would change a state."""
+    for position, local in enumerate(state.locals) if model.synchrony else ():
+        node, enabled = model.nodes[position], set(events_at(model, state, position))
+        for event in local_events(model, local):
+            if isinstance(event, Fire) and event not in enabled:
+                for each in cached_outcomes(model, node, local, event):
+                    if each.local != local or each.sent or each.monitor_events or each.budget_ops:
+                        yield Transition(node, event, each, None)
+
+
+def is_progress(model: Model, step: Transition) -> bool:
+    """Whether a step rules out a deadlock: it is fair, or it is a timer or a client request.
+
+    As in TLC, deadlock does not depend on the fairness that a protocol declares.
+    """
+    if isinstance(step.event, Fire | ClientRequest):
+        return not step.outcome.fault
+    return fairness(model, step) is not Fairness.NONE

@@ -205,11 +205,11 @@ class FairnessRecord(EventRecord, frozen=True, kw_only=True):
     """A fairness constraint on the cycle of a lasso.
 
     The cycle satisfies the constraint either because it takes the action at step ``taken``, or
-    because the action is disabled after step ``disabled``. If ``fairness`` is null, the action need
-    never be taken.
+    because the action is disabled after step ``disabled``. If ``fairness`` is "none", the action
+    need never be taken.
     """
 
-    fairness: Fairness | None
+    fairness: Fairness
     taken: int | None
     disabled: int | None
 

@@ -5,7 +5,7 @@ each step violates or first satisfies, and the quorums that each handler found.
 """
 
 import copy
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, NamedTuple
@@ -14,7 +14,7 @@ import msgspec
 from msgspec import UNSET
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Send
+from paxiom.impl.protocol import Fairness, Send
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.impl.roles import Roles
 from paxiom.impl.transition_system import TransitionSystem
@@ -143,8 +143,8 @@ def _property(
     )
 
 
-def summary_of(model: Model) -> ModelSummary:
-    """Summarize a model and its bounds."""
+def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> ModelSummary:
+    """Summarize a model and its bounds; see :func:`assumptions` for ``timers``."""
     network = msgspec.convert(
         replace(model.network, partitioned=()), NetworkSummary, from_attributes=True
     )
@@ -176,7 +176,7 @@ def summary_of(model: Model) -> ModelSummary:
         symmetry=to_json(model.symmetry_sets),
         empty_at_gst=model.empty_at_gst,
         transition_system=isinstance(model.protocol, TransitionSystem),
-        assumptions=assumptions(model),
+        assumptions=assumptions(model, timers),
     )
 
 

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from paxiom import (
     Bound,
     Delivery,
+    Fairness,
     Faults,
     Model,
     Network,
@@ -23,7 +24,7 @@ from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.property import Kind, Property
 from support.automata import verdict
 from support.random.properties import PHASES
-from support.random.protocols import protocols
+from support.random.protocols import TableProtocol, protocols, timer_fairness
 from support.random.rounds import counting_models
 from support.scripted import N1, N2, model_of
 
@@ -54,6 +55,7 @@ def _properties(phase: int) -> list[Property]:
 def models(draw: st.DrawFn) -> Model:
     """Draw two nodes without faults, with many properties: one search checks them all."""
     protocol = draw(protocols(nodes=(N1, N2), alike=False, values_alike=True))
+    protocol = replace(protocol, fair=draw(timer_fairness()))
     return model_of(
         replace(protocol, tireless=draw(st.booleans()), steps=draw(st.integers(1, 2))),
         *_properties(draw(st.integers(0, PHASES - 1))),
@@ -113,6 +115,22 @@ def test_implications_between_operators(model: Model, faults: Faults) -> None:
 
 def with_gst(model: Model) -> Model:
     return after_gst(replace(model, properties=()), *model.properties)
+
+
+@given(models(), st.booleans(), st.booleans())
+def test_weaker_fairness_keeps_every_violation(model: Model, pokes: bool, gst: bool) -> None:  # noqa: FBT001
+    protocol = model.protocol
+    assert isinstance(protocol, TableProtocol)
+    tick, poke = protocol.fair
+    variants = (
+        replace(model, protocol=replace(protocol, fair=(tick, each) if pokes else (each, poke)))
+        for each in (Fairness.STRONG, Fairness.WEAK, Fairness.NONE)
+    )
+    strong, weak, none = (violated(with_gst(each) if gst else each) for each in variants)
+
+    assert strong <= weak <= none
+    unaffected = Kind.AT_TERMINAL_STATES.value, Kind.STAYS_REACHABLE.value
+    assert not any(name.startswith(unaffected) for name in none - strong)
 
 
 @given(models(), st.sampled_from([Delivery.ONCE, Delivery.FIFO]))

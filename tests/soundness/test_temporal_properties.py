@@ -138,7 +138,7 @@ def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -
 
     assert "fair behaviour" in headline
     assert phrase in record.model.assumptions["fairness"]
-    assert any(phrase in line and "strong fairness for each timer" in line for line in lines)
+    assert any(phrase in line and "weak fairness for each timer" in line for line in lines)
 
 
 @pytest.mark.parametrize("bounds", [(), (Bound("not done", lambda state: state != "done"),)])

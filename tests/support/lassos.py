@@ -6,7 +6,8 @@ sends its request only once waits forever if the response is lost.
 
 FOR_EVER = '''
 from dataclasses import dataclass
-from paxiom import Bound, Model, Network, Protocol, Send, Step, Subject, always_eventually, node_ids
+from paxiom import Bound, Fairness, Model, Network, Protocol, Send, Step, Subject
+from paxiom import always_eventually, node_ids
 
 A, B = NODES = node_ids(2)
 
@@ -75,6 +76,9 @@ class Moody(Protocol):
 
     def timers(self, state):
         return ("leave",) if state == "angry" and not self.patient else ()
+
+    def fairness(self, timer):
+        return Fairness.STRONG
 
     def fire(self, state, timer):
         return Step("gone")

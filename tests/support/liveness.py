@@ -16,6 +16,7 @@ from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.liveness.graph import Action, Graph
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.environment import Fire
 from paxiom.model_check.semantics.fairness import fairness
 from paxiom.model_check.semantics.global_state import satisfied, successors
 from paxiom.spec.property import Kind
@@ -119,7 +120,7 @@ def is_fair_violation(model: Model, violation: Violation) -> bool:
         {
             (step.node, step.event): how
             for step in successors(model, here)
-            if step.target != here and (how := fairness(model, step.event, step.outcome))
+            if step.target != here and (how := fairness(model, step)) is not Fairness.NONE
         }
         for here in loop
     ]
@@ -129,7 +130,9 @@ def is_fair_violation(model: Model, violation: Violation) -> bool:
         if event not in events and (any(times) if how is Fairness.STRONG else all(times)):
             return False
     if prop.kind is Kind.AT_TERMINAL_STATES:
-        return not any(possible) and not satisfied(model, global_states[-1], prop)
+        timers = (s for s in successors(model, loop[0]) if isinstance(s.event, Fire))
+        can_fire = any(s.target != loop[0] and not s.outcome.fault for s in timers)
+        return not (can_fire or any(possible)) and not satisfied(model, global_states[-1], prop)
     if prop.kind is Kind.EVENTUALLY_ALWAYS:
         return loop[0] == loop[-1] and not all(satisfied(model, each, prop) for each in loop)
     return loop[0] == loop[-1]

@@ -62,7 +62,9 @@ def check_liveness(
     if search.stopped:
         for prop, result in results.items():
             results[prop] = result if result.verdict is Verdict.VIOLATED else incomplete
-    return combine_results(results.items(), checker.trace, has_fair_behaviour=has_fair_behaviour)
+    return combine_results(
+        search.model, results.items(), checker.trace, has_fair_behaviour=has_fair_behaviour
+    )
 
 
 class _LivenessChecker:

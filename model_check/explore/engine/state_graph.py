@@ -34,7 +34,7 @@ GOAL, START, PRUNED_TO_GOAL, PRUNED_TO_NON_GOAL, PRUNED_TO_START = map(
 EXEMPT = 2 * int(scc.REQUEUED)
 OUTSIDE, DONE = int(scc.OUTSIDE), int(scc.DONE)
 TO_GOAL, TO_PRUNED, FAIR = map(int, (scc.TO_GOAL, scc.TO_PRUNED, scc.FAIR))
-STRENGTH = {None: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRONG)}
+STRENGTH = {Fairness.NONE: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRONG)}
 
 Flags = NDArray[np.bool_]  # indexed by state, as are StateLabels and Marks
 StateLabels = NDArray[np.uint8]  # bit sets of GOAL, START, EXEMPT and PRUNED_TO_*
@@ -80,7 +80,7 @@ class StateGraph:
         self.steps = self._allocate_successors([numbers[kind] for kind in kinds])
         count = len(self.names)
         self.kinds = scc.Kinds(
-            fair=np.array([STRENGTH[fairness.get(kind)] for kind in self.names], np.uint8),
+            fair=np.array([STRENGTH[fairness.get(k, Fairness.NONE)] for k in self.names], np.uint8),
             enabled=np.zeros(count, np.uint32),
             last=np.zeros(count, np.uint32),
             taken=np.zeros(count, np.uint8),

@@ -19,7 +19,12 @@ from paxiom.model_check.explore.result import LivenessResult, TemporalResult, Ve
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import BYZANTINE, Model
 from paxiom.model_check.semantics.environment import Deliver, Fire
-from paxiom.model_check.semantics.fairness import fairness, is_progress
+from paxiom.model_check.semantics.fairness import (
+    declared_fairness,
+    fairness,
+    is_progress,
+    postponed_steps,
+)
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -55,6 +60,7 @@ def check_liveness(
     has_fair_behaviour = any(True for _ in fair_sccs(graph, graph.reached.keys()))
     state = global_states.__getitem__
     return combine_results(
+        model,
         results,
         lambda behaviour: trace_of(states, state, behaviour),
         has_fair_behaviour=has_fair_behaviour,
@@ -62,6 +68,7 @@ def check_liveness(
 
 
 def combine_results(
+    model: Model,
     results: Iterable[tuple[Property, GraphResult]],
     trace: Callable[[Behaviour], Trace],
     *,
@@ -77,7 +84,9 @@ def combine_results(
         if result.behaviour is not None and result.verdict not in traces:
             traces[result.verdict] = prop, trace(result.behaviour)
     violated, inconclusive = traces.get(Verdict.VIOLATED), traces.get(Verdict.INCONCLUSIVE)
-    liveness = LivenessResult(properties, inconclusive and inconclusive[1], has_fair_behaviour)
+    liveness = LivenessResult(
+        properties, inconclusive and inconclusive[1], has_fair_behaviour, declared_fairness(model)
+    )
     return liveness, violated and Violation.of(*violated)
 
 
@@ -101,9 +110,9 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
             steps[-1].append((numbers[successor], action))
             if successor == state != after:
                 round_increases.add((number, action))
-            if strength := fairness(states.model, step.event, step.outcome):
+            if (strength := fairness(states.model, step)) is not Fairness.NONE:
                 fairness_of[action] = strength
-            elif not is_progress(states.model, step.event, step.outcome):
+            elif not is_progress(states.model, step):
                 passive.add(action)
     initial = tuple(numbers[start] for start in states.starts)
     return Graph(
@@ -114,7 +123,13 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
         round_increases,
         passive,
         corruptions(states.model),
+        cache(lambda number: postponed_actions(states.model, global_states[number])),
     )
+
+
+def postponed_actions(model: Model, state: GlobalState) -> set[Action]:
+    """Return the actions of the timers that are set in ``state``, but have to wait after GST."""
+    return {fairness_action(model, step) for step in postponed_steps(model, state)}
 
 
 def corruptions(model: Model) -> set[Action]:
@@ -146,7 +161,7 @@ def fairness_action(model: Model, step: Transition) -> Action:
         return step.node, Fire(type(timer) if is_choice else without_rounds(timer))
     if model.rounds and isinstance(step.event, Deliver):
         return round_free_key(step.event.envelope)
-    return step.node, step.event, step.outcome.fault, fairness(model, step.event, step.outcome)
+    return step.node, step.event, step.outcome.fault, fairness(model, step)
 
 
 def trace_of(

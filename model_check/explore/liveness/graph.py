@@ -6,7 +6,16 @@ there.
 """
 
 from collections import deque
-from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import (
+    Callable,
+    Collection,
+    Container,
+    Hashable,
+    Iterable,
+    Iterator,
+    Mapping,
+    Sequence,
+)
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -26,15 +35,18 @@ class Graph:
     The states in ``beyond`` lie outside the bounds, so their successors are unknown.
     ``round_increases`` holds the edges (state, action) that only increase rounds. Renumbering the
     rounds turns these edges into self-loops, but they are not stuttering steps.
+    ``postponed`` returns the actions that are not enabled in a state only because they have to wait
+    after GST. Weak fairness does not count them as disabled there.
     """
 
     steps: Sequence[Sequence[tuple[int, Action]]]  # per state: (successor, action)
-    fairness: Mapping[Action, Fairness]
+    fairness: Mapping[Action, Fairness]  # of the weakly and the strongly fair actions
     beyond: frozenset[int] = frozenset()
     initial: tuple[int, ...] = (0,)
     round_increases: AbstractSet[tuple[int, Action]] = frozenset()
     passive: AbstractSet[Action] = frozenset()  # actions, such as faults, that are not progress
     setup: AbstractSet[Action] = frozenset()  # actions that choose the Byzantine nodes at the start
+    postponed: Callable[[int], Container[Action]] = lambda _: ()
 
     def non_stuttering_steps(self, state: int) -> Iterator[tuple[int, Action]]:
         """Yield the non-stuttering steps from ``state``."""
@@ -47,6 +59,14 @@ class Graph:
     def enabled(self, state: int) -> set[Action]:
         """Return the fair actions that are enabled in ``state``."""
         return {action for _, action in self.non_stuttering_steps(state) if action in self.fairness}
+
+    def excuses(self, state: int, action: Action) -> bool:
+        """Whether a cycle through ``state`` need not take ``action``, even if it enables it."""
+        return (
+            self.fairness[action] is Fairness.WEAK
+            and action not in self.enabled(state)
+            and action not in self.postponed(state)
+        )
 
     @cached_property
     def reached(self) -> "Paths":
@@ -145,8 +165,8 @@ def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
     """Yield the SCCs within ``region`` that a fair behaviour can stay in forever.
 
     If a fair action is enabled throughout an SCC but never taken inside it, no subset of the SCC is
-    fair. If a strongly fair action is enabled somewhere in the SCC but never taken inside it, the
-    states that enable the action are removed and the remainder is decomposed again.
+    fair. If an action is starved although only some of the states enable it, those states are
+    removed and the remainder is decomposed again.
     """
     regions = [set(region) - graph.beyond]
     while regions:
@@ -157,12 +177,7 @@ def fair_sccs(graph: Graph, region: AbstractSet[int]) -> Iterator[set[int]]:
             }
             if set.intersection(*enabled.values()) - taken:
                 continue
-            starved = {
-                action
-                for action in set.union(*enabled.values()) - taken
-                if graph.fairness[action] is Fairness.STRONG
-            }
-            if starved:
+            if starved := _starved(graph, scc, taken):
                 regions.append({s for s in scc if not enabled[s] & starved})
             else:
                 yield scc
@@ -351,20 +366,15 @@ def fair_cycle(graph: Graph, scc: Container[int], start: int) -> tuple[tuple[int
             return steps
         walk.extend(
             lambda action, to, starved=starved: (  # type: ignore[misc]
-                action in starved
-                or any(
-                    graph.fairness[each] is Fairness.WEAK and each not in graph.enabled(to)
-                    for each in starved
-                )
+                action in starved or any(graph.excuses(to, each) for each in starved)
             )
         )
 
 
-def _starved(graph: Graph, states: Sequence[int], taken: AbstractSet[Action]) -> set[Action]:
+def _starved(graph: Graph, states: Collection[int], taken: AbstractSet[Action]) -> set[Action]:
     """Return the actions that a fair cycle through ``states`` must take but ``taken`` lacks."""
-    enabled = [graph.enabled(state) for state in states]
     return {
         action
-        for action in set.union(*enabled) - taken
-        if graph.fairness[action] is Fairness.STRONG or all(action in each for each in enabled)
+        for action in set[Action]().union(*map(graph.enabled, states)) - taken
+        if not any(graph.excuses(state, action) for state in states)
     }

@@ -9,6 +9,7 @@ from paxiom.model_check.explore.liveness.check import (
     Group,
     check_groups,
     fairness_action,
+    postponed_actions,
     steps_from,
     worst,
 )
@@ -16,8 +17,8 @@ from paxiom.model_check.explore.liveness.graph import Action, Graph, GraphResult
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.model import BYZANTINE, Model
-from paxiom.model_check.semantics.environment import ClientRequest, Fire, Recover
-from paxiom.model_check.semantics.fairness import fairness
+from paxiom.model_check.semantics.environment import Fire, Recover
+from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property
@@ -33,14 +34,14 @@ class FairnessConstraint:
     """
 
     step: Transition
-    fairness: Fairness | None  # None if no fairness assumption applies to the action
+    fairness: Fairness
     taken: int | None = None
     disabled: int | None = None
 
     @property
     def is_starved(self) -> bool:
         """Whether the cycle starves this action, and is therefore unfair."""
-        return self.fairness is not None and self.taken is None and self.disabled is None
+        return self.fairness is not Fairness.NONE and self.taken is None and self.disabled is None
 
 
 def closes(model: Model, trace: Trace) -> bool:
@@ -79,6 +80,7 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
     states, global_states, first = States(model), _global_states(trace), trace.cycle_start
     cycle_states = global_states[first:-1] or global_states[-1:]
     enabled = [_enabled(states, state) for state in cycle_states]
+    postponed = [postponed_actions(model, state) for state in cycle_states]
     taken = {
         fairness_action(model, step): (number, step)
         for number, step in enumerate(trace.steps[first:], start=first + 1)
@@ -93,19 +95,19 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
         **stem_timers,
         **{k: s for each in enabled for k, s in each.items()},
     }.items():
-        strength = fairness(model, step.event, step.outcome)
-        if strength is None and not isinstance(step.event, ClientRequest | Recover):
+        strength = fairness(model, step)
+        if step.outcome.fault or not (is_progress(model, step) or isinstance(step.event, Recover)):
             continue  # faults and losses are never required to occur
         if action in taken:
             number, step = taken[action]  # noqa: PLW2901 - report the cycle's own step
             yield FairnessConstraint(step, strength, taken=number)
             continue
         disabled_at = [at for at, each in enumerate(enabled) if action not in each]
-        min_disabled = len(enabled) if strength is Fairness.STRONG else 1
+        if len(disabled_at) < len(enabled):  # only weak fairness can still excuse the action
+            is_strong = strength is Fairness.STRONG
+            disabled_at = [at for at in disabled_at if not (is_strong or action in postponed[at])]
         disabled_after = (
-            first + (disabled_at[0] or len(global_states) - 1 - first)
-            if len(disabled_at) >= min_disabled
-            else None
+            first + (disabled_at[0] or len(global_states) - 1 - first) if disabled_at else None
         )
         yield FairnessConstraint(step, strength, disabled=disabled_after)
 

@@ -13,6 +13,7 @@ from paxiom.model_check.explore.sweep.result import Searched, SweepResult, Sweep
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.model.ranges import Point, Space, with_index
+from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.spec.property import Kind, Property
 
 MAX_LISTED = 5  # maximum number of configurations to list as not reached
@@ -186,7 +187,7 @@ class Tally:
                 result.states,
                 result.transitions,
                 [*_property_names(self.models[point])],
-                _claim(self.models[point]),
+                _claim(self.models[point], result),
                 [name for name, is_reached in result.examples.items() if is_reached],
                 maximal=not any(other != point and includes(other, point) for other in results),
             )
@@ -222,11 +223,13 @@ def _property_names(model: Model) -> tuple[str, ...]:
     return tuple(each.name for each in model.all_properties)
 
 
-def _claim(model: Model) -> str:
-    """Return a digest of the environment, the bounds and the property names of a model."""
+def _claim(model: Model, result: Result) -> str:
+    """Return a digest of the environment, bounds, fairness and property names of a search."""
     environment = model.nodes, model.network, model.faults, model.requests, model.skew
     names = model.name, model.bound_names, _property_names(model)
-    text = json.dumps(to_json((environment, names, model.assumptions, model.symmetry)))
+    timers = result.liveness.timers if result.liveness else None
+    assumed = *model.assumptions, *assumptions(model, timers).values()
+    text = json.dumps(to_json((environment, names, assumed, model.symmetry)))
     return sha256(text.encode()).hexdigest()[:8]
 
 

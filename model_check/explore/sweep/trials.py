@@ -106,8 +106,9 @@ class Runner:
         """Run a trial, and return its outcome."""
         start = time.monotonic()
         result = self.result(trial, on_progress)
+        liveness = result.liveness and replace(result.liveness, exit=None)
         return TrialOutcome(
-            replace(result, violation=None, liveness=None),
+            replace(result, violation=None, liveness=liveness),
             time.monotonic() - start - result.compile_seconds,
             result.violation.name if result.violation else None,
             steps_of(result.violation.trace) if result.violation else [],

@@ -431,11 +431,11 @@ def why_fair(constraint: FairnessRecord) -> str:
     """Return the reason why a lasso satisfies a fairness constraint."""
     if constraint.taken:
         return f"step {constraint.taken}"
-    if constraint.fairness is None:
+    if constraint.fairness is Fairness.NONE:
         return "no fairness assumed"
     if constraint.fairness is Fairness.STRONG:
-        return "never enabled in the cycle"
-    return f"disabled after step {constraint.disabled}"
+        return "strongly fair, never enabled in the cycle"
+    return f"weakly fair, disabled after step {constraint.disabled}"
 
 
 def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:

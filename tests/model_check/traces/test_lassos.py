@@ -141,7 +141,7 @@ def test_an_unfair_cycle_is_rejected(models: dict[str, Any]) -> None:
 
 
 def test_a_timer_that_is_enabled_infinitely_often_must_fire(models: dict[str, Any]) -> None:
-    """Deliveries are only weakly fair, but timers are strongly fair."""
+    """Deliveries are only weakly fair, but this timer is strongly fair."""
     document = shown(models["moody"])
 
     assert document.cycle is not None

@@ -20,7 +20,7 @@ from hypothesis import strategies as st
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import Label, NodeId, Value, node_ids, values
-from paxiom.impl.protocol import Decide, Effect, Persist, Send, Step
+from paxiom.impl.protocol import Decide, Effect, Fairness, Persist, Send, Step
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import (
@@ -139,6 +139,7 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
     steps: int
     partial: bool  # whether the first value is special, not the stored one
     tireless: bool = False  # whether steps without effects are free, which allows cycles
+    fair: tuple[Fairness, Fairness] = (Fairness.WEAK, Fairness.WEAK)  # of the tick and the pokes
 
     def start(self, node: NodeId) -> Step[Node]:
         """Start in the given phase, with the given effects."""
@@ -175,6 +176,10 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
         step = self._react(event, state, timer.peer if poked else state.id, state.kept)  # type: ignore[attr-defined]
         assert step is not None, "only what has a reaction is offered"
         return step
+
+    def fairness(self, timer: Hashable) -> Fairness:
+        """Look up the fairness of a timer."""
+        return self.fair[isinstance(timer, Poke)]
 
     def byzantine_messages(self, node: NodeId) -> Iterable[Note]:
         """A Byzantine node can send any note."""
@@ -329,6 +334,11 @@ def faults() -> st.SearchStrategy[Faults]:
     )
 
 
+def timer_fairness() -> st.SearchStrategy[tuple[Fairness, Fairness]]:
+    """Draw the fairness of the tick and of the pokes."""
+    return st.tuples(st.sampled_from(Fairness), st.sampled_from(Fairness))
+
+
 def bounds() -> st.SearchStrategy[tuple[Bound, ...]]:
     """Draw a bound on the phase, or none."""
     bound = Bound("phase < 2", lambda state: bool(state.phase < 2))
@@ -340,7 +350,7 @@ def models_with_cycles(draw: st.DrawFn) -> Model:
     """Draw a model with temporal properties and possibly infinite behaviours."""
     model = draw(random_models(small=False))
     assert isinstance(model.protocol, TableProtocol)
-    protocol = replace(model.protocol, tireless=True)
+    protocol = replace(model.protocol, tireless=True, fair=draw(timer_fairness()))
     shown, history = model.observe is not observe_nothing, not isinstance(model.monitor, NoMonitor)
     assume(shown or history)
     capacity = None if model.faults.byzantine else draw(st.sampled_from([None, None, 1, 2]))

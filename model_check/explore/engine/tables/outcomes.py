@@ -120,9 +120,9 @@ class OutcomeEncoder:
         )
         number = outcome.alternative.number if outcome.alternative and may_be_pruned else 0
         action = self._objects.action(outcome.action, fairness_action(self.model, step), number)
-        if strength := fairness(self.model, event, outcome):
+        if (strength := fairness(self.model, step)) is not Fairness.NONE:
             self.fairness[action] = strength
-        if is_progress(self.model, event, outcome):
+        if is_progress(self.model, step):
             self.progress.add(action)
         return action
 

@@ -1,0 +1,282 @@
+"""The fairness that a protocol declares for its timers. Verdicts follow from WF and SF of TLA+."""
+
+import random
+from collections.abc import Callable, Hashable, Mapping
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Annotated, Any, NamedTuple
+
+import pytest
+
+from paxiom import (
+    Fairness,
+    Model,
+    ModelError,
+    NodeId,
+    Protocol,
+    Round,
+    Send,
+    Step,
+    UnboundedRounds,
+    Vary,
+    after_gst,
+    check,
+)
+from paxiom.impl.raft import Raft, Timer
+from paxiom.impl.service import Replicated
+from paxiom.model_check.analyses.record import record_of
+from paxiom.model_check.analyses.replay import replay
+from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.view.reports import baseline
+from paxiom.model_check.view.text.result import result_lines
+from paxiom.protocols import raft
+from paxiom.spec.property import Kind
+from support.automata import temporal, verdict
+from support.scripted import N1, N2, default_explorers, model_of
+
+WEAK, STRONG, NONE = Fairness.WEAK, Fairness.STRONG, Fairness.NONE
+DONE = temporal(Kind.EVENTUALLY)
+Table = Mapping[str, Mapping[Hashable, str]]  # state -> timer or message -> next state
+LOCK: dict[str, dict[Hashable, str]] = {
+    "free": {"take": "taken", "finish": "done"},
+    "taken": {"release": "free"},
+}
+
+
+@dataclass(frozen=True)
+class Machine(Protocol[str, str]):
+    """Starts in "free". The timer "beat" also sends "echo" to the node itself."""
+
+    table: Table
+    declared: Callable[[Any], Any]
+    nodes: tuple[NodeId, ...] = (N1,)
+
+    def start(self, node: NodeId) -> Step[str]:
+        return Step("free")
+
+    def timers(self, state: str) -> list[Hashable]:
+        return [each for each in self.table.get(state, ()) if each != "echo"]
+
+    def fire(self, state: str, timer: Hashable) -> Step[str]:
+        return Step(self.table[state][timer], (Send(N1, "echo"),) if timer == "beat" else ())
+
+    def receive(self, state: str, source: NodeId, message: str) -> Step[str]:
+        return Step(self.table[state][message])
+
+    def fairness(self, timer: Hashable) -> Any:
+        return self.declared(timer)
+
+
+def machine(table: Table, finish: Fairness, kind: Kind = Kind.EVENTUALLY) -> Model:
+    """Make a model in which every timer but "finish" is weakly fair."""
+    protocol = Machine(table, lambda timer: finish if timer == "finish" else WEAK)
+    return model_of(protocol, temporal(kind))
+
+
+def with_gst(model: Model) -> Model:
+    """Let GST occur at any time, and require the model's properties from then on."""
+    return after_gst(replace(model, properties=()), *model.properties)
+
+
+@pytest.mark.parametrize(
+    ("table", "sufficient"),
+    [
+        ({"free": {"finish": "done"}}, {WEAK, STRONG}),
+        (LOCK, {STRONG}),
+        (LOCK | {"taken": {"release": "free", "finish": "done"}}, {WEAK, STRONG}),
+        # A step that changes nothing is neither enabled nor taken.
+        (LOCK | {"taken": {"release": "free", "finish": "taken"}}, {STRONG}),
+    ],
+    ids=["alone", "test-and-set", "continuously enabled", "stuttering"],
+)
+@pytest.mark.parametrize("strength", Fairness)
+def test_the_fairness_that_suffices(
+    table: Table, sufficient: set[Fairness], strength: Fairness
+) -> None:
+    assert verdict(machine(table, strength)) == ("HOLDS" if strength in sufficient else "VIOLATED")
+
+
+@pytest.mark.parametrize(
+    ("busy", "sufficient"),
+    [({"finish": "done"}, {WEAK, STRONG}), ({}, {STRONG}), ({"finish": "busy"}, {STRONG})],
+    ids=["stays set", "is cancelled", "would stutter"],
+)
+@pytest.mark.parametrize("strength", Fairness)
+def test_after_gst_a_timer_is_not_disabled_by_waiting_for_messages(
+    busy: dict[Hashable, str], sufficient: set[Fairness], strength: Fairness
+) -> None:
+    table: Table = {
+        "free": {"beat": "busy", "finish": "done"},
+        "busy": {"echo": "free", **busy},
+        "done": {"echo": "done"},
+    }
+    expected = "HOLDS" if strength in sufficient else "VIOLATED"
+
+    assert verdict(machine(table, strength)) == expected
+    assert verdict(with_gst(machine(table, strength))) == expected
+
+
+def test_replay_rejects_a_lasso_that_starves_a_postponed_timer() -> None:
+    table: Table = {"free": {"beat": "busy", "finish": "done"}, "busy": {"echo": "free"}}
+    cancelled = with_gst(machine(table, WEAK))
+    stays_set = with_gst(machine({**table, "busy": {"echo": "free", "finish": "done"}}, WEAK))
+    trace = record_of(cancelled, reference.explore(cancelled)).trace
+
+    assert trace
+    with pytest.raises(TraceMismatchError, match="not fair: 'fire finish' at n1"):
+        replay(stays_set, trace)
+
+
+@pytest.mark.parametrize("kind", [Kind.AT_TERMINAL_STATES, Kind.STAYS_REACHABLE])
+def test_a_timer_without_fairness_still_rules_out_a_deadlock(kind: Kind) -> None:
+    assert verdict(machine({"free": {"finish": "done"}}, NONE, kind)) == "HOLDS"
+
+
+@default_explorers
+@pytest.mark.parametrize(
+    ("strength", "assumption", "reason"),
+    [
+        (WEAK, "weak fairness for each timer", "weakly fair, disabled after step 1"),
+        (
+            NONE,
+            "no fairness for the timer finish; weak fairness for each other",
+            "no fairness assumed",
+        ),
+        (STRONG, "strong fairness for the timer finish; weak fairness for each other", None),
+    ],
+)
+def test_a_result_states_the_fairness_of_the_timers(
+    explore: Any, strength: Fairness, assumption: str, reason: str | None
+) -> None:
+    model = machine(LOCK, strength)
+    record = record_of(model, explore(model))
+    lines = [line.plain for line in result_lines(record, 300)]
+
+    assert assumption in record.model.assumptions["fairness"]
+    assert any(assumption in line for line in lines)
+    if reason:
+        assert record.trace
+        assert assumption in record.trace.model.assumptions["fairness"]
+        assert any(reason in line and "finish" in line for line in lines)
+
+
+def test_timers_of_one_action_are_listed_separately_if_their_fairness_differs() -> None:
+    table: Table = {"free": {("go", 1): "done", ("go", 2): "done", ("run", 1): "done"}}
+    model = model_of(Machine(table, lambda timer: STRONG if timer[1] == 1 else WEAK), DONE)
+    assumed = record_of(model, reference.explore(model)).model.assumptions["fairness"]
+
+    assert "strong fairness for the timers ('go', 1), run;" in assumed
+
+
+def test_fairness_may_distinguish_interchangeable_nodes() -> None:
+    """Symmetry is not used for temporal properties, so there is nothing to reject."""
+    table: Table = {"free": {N1: "first", N2: "second"}}
+
+    def model(fair: NodeId) -> Model:
+        protocol = Machine(table, lambda timer: WEAK if timer == fair else NONE, (N1, N2))
+        moved = temporal(Kind.EVENTUALLY, lambda state: state != "free")
+        return model_of(protocol, moved, symmetry=((N1, N2),))
+
+    assert [verdict(model(each)) for each in (N1, N2, NodeId("n3"))] == [
+        "HOLDS",
+        "HOLDS",
+        "VIOLATED",
+    ]
+
+
+@default_explorers
+@pytest.mark.parametrize(
+    ("declared", "message"),
+    [
+        (
+            lambda _: None,
+            r"Machine.fairness \(test_fairness.py, line \d+\) .* 'take' returned None",
+        ),
+        (lambda _: "strong", "returned 'strong': return Fairness.WEAK"),
+        (lambda timer: {"take": WEAK}[timer], "for the timer 'finish' raised KeyError"),
+        (lambda _: random.choice([WEAK, STRONG]), "draws random numbers"),  # noqa: S311
+    ],
+)
+def test_an_invalid_fairness_is_rejected(explore: Any, declared: Any, message: str) -> None:
+    with pytest.raises(ModelError, match=message):
+        explore(model_of(Machine(LOCK, declared), DONE))
+
+
+class Term(NamedTuple):
+    """A state, and also the timer that starts the next term."""
+
+    number: Round
+
+
+class Terms(Protocol[Term, str]):
+    """Starts one term after another, but has to leave only the first."""
+
+    nodes = (N1,)
+
+    def start(self, node: NodeId) -> Step[Term]:
+        return Step(Term(0))
+
+    def timers(self, state: Term) -> tuple[Term]:
+        return (state,)
+
+    def fire(self, state: Term, timer: Hashable) -> Step[Term]:
+        return Step(Term(state.number + 1))
+
+    def fairness(self, timer: Hashable) -> Fairness:
+        return WEAK if timer == Term(0) else NONE
+
+
+def test_fairness_must_not_depend_on_an_unbounded_round() -> None:
+    model = model_of(Terms(), DONE, rounds=UnboundedRounds(current=lambda term: term.number))
+
+    with pytest.raises(ModelError, match="must not depend on a round number"):
+        reference.explore(model)
+
+
+def test_a_replicated_service_has_the_fairness_of_its_log() -> None:
+    class Insistent(Raft):
+        def fairness(self, timer: Hashable) -> Fairness:
+            return STRONG if timer is Timer.ELECTION else NONE
+
+    service: Any = None
+    protocol = Replicated(log=raft(protocol=Insistent).log_protocol, service=service)
+
+    assert [protocol.fairness(each) for each in (Timer.ELECTION, Timer.HEARTBEAT)] == [STRONG, NONE]
+
+
+def test_a_baseline_notices_a_stronger_assumption(tmp_path: Path) -> None:
+    """The counts and the verdict stay the same."""
+    weak, strong = (machine({"free": {"finish": "done"}}, each) for each in (WEAK, STRONG))
+    path = tmp_path / "baseline.json"
+    baseline.compare(path, "lock", record_of(weak, reference.explore(weak)), update=True)
+    case = baseline.compare(
+        path, "lock", record_of(strong, reference.explore(strong)), update=False
+    )
+
+    assert "strong fairness for the timer finish" in case.detail
+    assert baseline.OTHER_CLAIM in case.detail
+
+
+@pytest.mark.thorough
+def test_the_digest_of_a_swept_configuration_includes_fairness() -> None:
+    def digests(strength: Fairness) -> list[str]:
+        def model(size: Annotated[int, Vary(1, 2)] = 1) -> Model:
+            return machine({"free": {"finish": "done", ("skip", size): "done"}}, strength)
+
+        return [each.claim for each in check(model, sweep=True, workers=1).sweep.exhausted]
+
+    weak = digests(WEAK)
+
+    assert weak == digests(WEAK)
+    assert weak != digests(STRONG)
+
+
+@pytest.mark.parametrize(("saved", "resumed"), [(WEAK, STRONG), (STRONG, WEAK)])
+def test_a_resumed_search_uses_the_current_fairness(
+    tmp_path: Path, saved: Fairness, resumed: Fairness
+) -> None:
+    assert engine.explore(machine(LOCK, saved), checkpoint=tmp_path, max_states=2).stopped
+    result = engine.explore(machine(LOCK, resumed), resume=tmp_path)
+
+    assert result.verdict.value == ("HOLDS" if resumed is STRONG else "VIOLATED")
