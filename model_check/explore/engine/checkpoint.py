@@ -206,7 +206,9 @@ class Checkpoint:
         if (machines := manifest["partitions"]) != search.communicator.count:
             self._reject(f"from a search on {machines} machines: resume it on as many")
         if manifest["model"] != fingerprint(search.model, symmetric=symmetric):
-            self._reject("for another model, other bounds or another symmetry")
+            self._reject(
+                "for another model, other bounds, another symmetry or other properties of messages"
+            )
         if manifest["reduced"] and not search.tables.reduction.enabled:
             self._reject("from a reduced search: resume it without --no-reduction and --deadlock")
         if not manifest["reduced"]:

@@ -155,6 +155,39 @@ def of_history_steps(limit: int) -> dict[str, Callable[..., bool]]:
     }
 
 
+def of_messages(limit: int, phase: int) -> list[tuple[Subject, str, Callable[..., bool]]]:
+    """Make predicates over the messages in flight."""
+    one: dict[str, Callable[..., bool]] = {
+        f"no message of kind 1 to phase {phase}": lambda _, receiver, note: (
+            note.kind != 1 or phase_of(receiver) != phase
+        ),
+        "no message to an earlier phase": lambda sender, receiver, _: (
+            phase_of(sender) <= phase_of(receiver)
+        ),
+    }
+    every: dict[str, Callable[..., bool]] = {
+        f"at most {limit} messages": lambda _, messages: len(messages) <= limit,
+        f"a message while a node is in phase {phase}": lambda nodes, messages: (
+            bool(messages) or phase not in map(phase_of, nodes)
+        ),
+    }
+    by_subject = (Subject.MESSAGE, one), (Subject.NETWORK, every)
+    return [(subject, *each) for subject, found in by_subject for each in found.items()]
+
+
+@st.composite
+def message_properties(draw: st.DrawFn) -> tuple[Property, ...]:
+    """Draw an invariant over messages in flight, or the goal of violating one, or both."""
+    found = of_messages(draw(st.integers(1, 4)), draw(st.integers(0, PHASES - 1)))
+    kinds = st.lists(st.sampled_from([Kind.ALWAYS, Kind.REACHABLE]), min_size=1, unique=True)
+    drawn = []
+    for kind in draw(kinds):
+        subject, description, holds = draw(st.sampled_from(found))
+        predicate = holds if kind is Kind.ALWAYS else negated(holds)
+        drawn.append(Property(f"{kind.value}: {description}", "", kind, subject, predicate))
+    return tuple(drawn)
+
+
 def negated(predicate: Callable[..., bool]) -> Callable[..., bool]:
     """Negate a predicate."""
     return lambda *seen: not predicate(*seen)

@@ -14,6 +14,7 @@ The step budget is the largest for which the reference explorer finishes quickly
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from enum import Enum
+from typing import Any
 
 from hypothesis import assume, reject
 from hypothesis import strategies as st
@@ -38,6 +39,7 @@ from support.random.properties import (
     OBSERVERS,
     PHASES,
     TallyMonitor,
+    message_properties,
     properties,
     temporal_properties,
 )
@@ -407,6 +409,25 @@ def random_models(
     if not small:
         return replace(model, protocol=replace(protocol, steps=STEPS_MAX))
     return enlarged(model, protocol, max_states)
+
+
+@st.composite
+def models_that_read_messages(draw: st.DrawFn) -> Model:
+    """Draw a model with properties of messages in flight, in which nodes take few steps."""
+    model: Any = draw(random_models(symmetric=draw(st.booleans()), small=False))
+    capacity = None if model.faults.byzantine else draw(st.sampled_from([None, None, None, 1, 2]))
+    small: Model = replace(
+        model,
+        protocol=replace(model.protocol, steps=1 if len(model.nodes) == 3 else 2),
+        properties=draw(message_properties()),
+        observe=draw(st.sampled_from(OBSERVERS)),
+        network=replace(model.network, capacity=capacity),
+    )
+    try:
+        explore(replace(small, properties=()), max_states=1)
+    except ModelError:  # the initial messages exceed the capacity
+        reject()
+    return small
 
 
 def enlarged(model: Model, protocol: TableProtocol, most: int) -> Model:

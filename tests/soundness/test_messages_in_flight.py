@@ -1,0 +1,403 @@
+"""Properties of messages in flight see what docs/reference/in-flight.md says, in every explorer."""
+
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, replace
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import pytest
+from hypothesis import assume, given, settings
+from hypothesis import strategies as st
+
+from paxiom import (
+    Delivery,
+    Emitted,
+    Envelope,
+    Explanation,
+    Faults,
+    Model,
+    ModelError,
+    Monitor,
+    Network,
+    NodeId,
+    Property,
+    Protocol,
+    Send,
+    Step,
+    Subject,
+    UnboundedRounds,
+    Verdict,
+    after_gst,
+    always,
+    check,
+    eventually,
+    reachable,
+    simulate,
+)
+from paxiom.model_check.analyses.example_trace import example_trace
+from paxiom.model_check.analyses.replay import replay
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.walks.schedule import Schedule
+from paxiom.model_check.traces.causal_analysis import analyse_trace
+from paxiom.model_check.traces.recording import trace_document
+from support.agreement import exhausted, summary
+from support.partitions import explore_partitioned
+from support.random.protocols import models_that_read_messages
+from support.reduction import preserved
+from support.resuming import explore_in_stages
+from support.scripted import N1, N2, NODES, invariant, model_of
+from support.traces import as_json, read
+
+SUBJECTS = Subject.MESSAGE, Subject.NETWORK
+MAX_STATES = 300
+
+
+@dataclass(frozen=True)
+class Mail(Protocol[int, str]):
+    """At the start, n1 sends ``letters`` to n2, which counts them and ignores "junk"."""
+
+    letters: tuple[str, ...] = ("b", "a")
+    nodes: tuple[NodeId, ...] = (N1, N2)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(-1, tuple(Send(N2, each) for each in self.letters)) if node == N1 else Step(0)
+
+    def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
+        return None if message == "junk" else Step(min(state + 1, 2))
+
+
+@dataclass(frozen=True)
+class Chatter(Protocol[tuple[NodeId, int], int]):
+    """Each node sends 0 and then 1 to itself or to the others. All messages are ignored."""
+
+    nodes: tuple[NodeId, ...] = (N1, N2)
+    to_self: bool = False
+
+    def start(self, node: NodeId) -> Step[tuple[NodeId, int]]:
+        return Step((node, 0))
+
+    def timers(self, state: tuple[NodeId, int]) -> tuple[str, ...]:
+        return ("send",) if state[1] < 2 else ()
+
+    def fire(self, state: tuple[NodeId, int], timer: Hashable) -> Step[tuple[NodeId, int]]:
+        node, count = state
+        receivers = (node,) if self.to_self else self.others(node)
+        return Step((node, count + 1), tuple(Send(to, count) for to in receivers))
+
+    def receive(self, state: tuple[NodeId, int], source: NodeId, message: int) -> None:
+        return None
+
+
+def chatter(*properties: Property, to_self: bool = False, **parts: Any) -> Model:
+    """Return a model in which no step changes an observation, and every message is dead."""
+    return model_of(Chatter(to_self=to_self), *properties, observe=lambda _: "up", **parts)
+
+
+@always(Subject.MESSAGE)
+def only_zeros(sender: str, receiver: str, message: int) -> bool:
+    return message == 0
+
+
+@always(Subject.NETWORK)
+def no_ones(nodes: tuple[str, ...], messages: tuple[Envelope, ...]) -> bool:
+    return all(each.message == 0 for each in messages)
+
+
+@reachable(Subject.MESSAGE)
+def a_one(sender: str, receiver: str, message: int) -> bool:
+    return message == 1
+
+
+Explorer = Callable[[Model], Result]
+EXPLORERS: dict[str, Explorer] = {
+    "reference": lambda model: check(model, reference=True, max_states=MAX_STATES),
+    "engine": lambda model: check(model, workers=1),
+    "walks": lambda model: simulate(model, walks=200, depth=8, fault_one_in=1, workers=1),
+}
+explorers = pytest.mark.parametrize("explore", EXPLORERS.values(), ids=EXPLORERS)
+
+
+def seen(model: Model, subject: Subject, explore: Explorer) -> set[Any]:
+    """Return the arguments that an invariant receives in some state."""
+    arguments = set[Any]()
+
+    def record(*observed: object) -> bool:
+        arguments.add(observed)
+        return True
+
+    others = model.temporal_properties
+    result = explore(replace(model, properties=(invariant(record, subject), *others)))
+    return arguments if exhausted(result) and not result.violation else {"unknown"}
+
+
+def contents(model: Model, explore: Explorer) -> set[str]:
+    networks = seen(model, Subject.NETWORK, explore)
+    return {"".join(each.message for each in messages) for _, messages in networks}
+
+
+# --- what is in flight -------------------------------------------------------------------------
+
+
+@explorers
+@pytest.mark.parametrize(
+    ("letters", "network", "expected"),
+    [
+        ("aab", Network(), {"aab", "ab", "aa", "a", "b", ""}),
+        ("bab", Network(delivery=Delivery.FIFO), {"bab", "ab", "b", ""}),
+        ("aab", Network(delivery=Delivery.DUPLICATING), {"ab"}),
+        ("aab", Network(delivery=Delivery.DUPLICATING, lossy=True, drops=1), {"ab", "a", "b"}),
+        ("ab", Network(partitioned=((N1, N2),)), {""}),
+    ],
+    ids=["bag", "fifo", "duplicating", "lossy", "partitioned"],
+)
+def test_the_contents_of_each_network(
+    explore: Explorer, letters: str, network: Network, expected: set[str]
+) -> None:
+    assert contents(model_of(Mail(tuple(letters)), network=network), explore) == expected
+
+
+@pytest.mark.parametrize("name", ["reference", "engine"])
+def test_a_temporal_property_does_not_add_duplicates(name: str) -> None:
+    anything = eventually(Subject.NODE)(lambda _: True)
+    model = model_of(Mail(("a",)), anything, network=Network(delivery=Delivery.DUPLICATING))
+    networks = seen(model, Subject.NETWORK, EXPLORERS[name])
+
+    assert {messages for _, messages in networks} == {(Envelope(N1, N2, "a"),)}
+
+
+@explorers
+def test_an_ignored_message_is_checked_against_later_observations(explore: Explorer) -> None:
+    expected = {(-1, 0, "a"), (-1, 0, "junk"), (-1, 1, "junk")}
+
+    assert seen(model_of(Mail(("a", "junk"))), Subject.MESSAGE, explore) == expected
+
+
+@explorers
+def test_an_unknown_sender_is_none(explore: Explorer) -> None:
+    model = model_of(Mail(("a",)), network=Network(senders=False))
+
+    assert seen(model, Subject.MESSAGE, explore) == {(None, 0, "a")}
+    assert ((-1, 0), (Envelope(None, N2, "a"),)) in seen(model, Subject.NETWORK, explore)
+
+
+@explorers
+def test_only_the_network_shows_messages_of_nodes_that_are_down(explore: Explorer) -> None:
+    model = model_of(Mail(("junk",)), faults=Faults(crash_stops=1))
+    junk = (Envelope(N1, N2, "junk"),)
+
+    assert seen(model, Subject.MESSAGE, explore) == {(-1, 0, "junk")}
+    assert seen(model, Subject.NETWORK, explore) == {
+        (nodes, junk) for nodes in ((-1, 0), (None, 0), (-1, None))
+    }
+
+
+# --- violations and examples -------------------------------------------------------------------
+
+
+@explorers
+@pytest.mark.parametrize("prop", [only_zeros, no_ones], ids=lambda prop: prop.name)
+@pytest.mark.parametrize("to_self", [False, True])
+def test_sending_a_dead_message_is_visible(
+    explore: Explorer, prop: Property, *, to_self: bool
+) -> None:
+    model = chatter(prop, to_self=to_self, symmetry=((N1, N2),))
+    violation = explore(model).violation
+
+    assert violation
+    assert (violation.name, len(violation.trace)) == (prop.name, 2)
+    assert replay(model, read(as_json(trace_document(model, violation))))
+
+
+@pytest.mark.parametrize("prop", [only_zeros, no_ones], ids=lambda prop: prop.name)
+def test_the_schedules_of_hypothesis_and_partitions_find_the_violation(prop: Property) -> None:
+    schedule = Schedule(chatter(prop, a_one), Random(0), 10)  # noqa: S311 - not for cryptography
+    results = explore_partitioned(chatter(prop), 2)
+
+    assert schedule.violation
+    assert schedule.reached == {a_one.name}
+    assert [each.violation and len(each.violation.trace) for each in results] == [2, 2]
+
+
+@explorers
+def test_a_reachable_message(explore: Explorer) -> None:
+    a_two = replace(a_one, name="a two", predicate=lambda *ends_and_message: 2 in ends_and_message)
+
+    assert explore(chatter(a_one, a_two)).examples == {"a one": True, "a two": False}
+
+
+def test_an_example_trace_ends_with_the_message() -> None:
+    assert len(example_trace(chatter(a_one)).trace) == 2
+
+
+def test_the_result_says_which_reduction_is_disabled() -> None:
+    one, whole = check(chatter(a_one)), check(chatter(no_ones))
+
+    assert (one.reduced, whole.reduced) == (True, False)
+    assert "dead messages are kept, because 'a one'" in one.unreduced_reason
+    assert "'no ones' reads the whole network" in whole.unreduced_reason
+
+
+def test_a_property_without_messages_is_reported() -> None:
+    (warning,) = (each for each in check(model_of(Mail(()), only_zeros)).warnings if "zero" in each)
+
+    assert "no state has a message in flight" in warning
+
+
+def why(model: Model) -> tuple[str, ...]:
+    violation = check(model).violation
+    assert violation
+    return analyse_trace(trace_document(model, violation)).why
+
+
+@pytest.mark.parametrize("senders", [True, False])
+def test_the_explanation_names_the_message(*, senders: bool) -> None:
+    def explain(names: tuple[NodeId, ...], *arguments: object) -> Explanation:
+        return Explanation(f"{names} {arguments}")
+
+    prop = always(Subject.MESSAGE, explain=explain)(lambda _, count, text: text == "a" or count < 1)
+    model = model_of(Mail(("a", "junk", "junk")), prop, network=Network(senders=senders))
+
+    assert why(model) == (
+        "(n1, n2) (-1, 1, 'junk')" if senders else "(None, n2) (None, 1, 'junk')",
+        "The offending message is junk from n1 to n2 (2 copies), sent at the start.",
+    )
+
+
+def test_the_explanation_lists_the_network() -> None:
+    prop = invariant(lambda _, messages: len(messages) == 2, Subject.NETWORK)
+
+    assert why(model_of(Mail(("a", "junk")), prop)) == ("In flight: junk from n1 to n2.",)
+
+
+def test_the_step_that_sent_the_message_is_relevant() -> None:
+    """The sender's observation never changes, and the last step is the receiver's."""
+    prop = invariant(lambda *read: read != (None, 1, 0), Subject.MESSAGE)
+    model = model_of(Chatter(), prop, observe=lambda state: state[1] if state[0] == N2 else None)
+    violation = check(model, reference=True).violation
+    assert violation
+    steps = analyse_trace(trace_document(model, violation)).causal_steps
+
+    assert [(each.node, each.relevant) for each in steps] == [("n1", True), ("n2", True)]
+
+
+def test_the_models_own_properties_are_not_checked_after_gst() -> None:
+    """After GST, the ignored message is discarded."""
+    kept = invariant(lambda _, messages: bool(messages), Subject.NETWORK)
+    never = replace(eventually(Subject.NODES)(lambda nodes: nodes[1] == 2), name="never")
+    model = after_gst(model_of(Mail(("a", "junk")), kept), never)
+    violation = check(model).violation
+    assert violation
+    steps = trace_document(model, violation).steps
+
+    assert violation.name == "never"
+    assert [each.violates for each in steps] == [[]]
+
+
+# --- rejections --------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("subject", SUBJECTS)
+def test_unsupported_combinations_are_rejected(subject: Subject) -> None:
+    prop = invariant(lambda *_: True, subject)
+
+    with pytest.raises(ValueError, match="temporal properties cannot read messages"):
+        eventually(subject)(lambda *_: True)
+    with pytest.raises(ModelError, match="the search after GST drops and merges"):
+        after_gst(chatter(a_one), prop)
+    with pytest.raises(ModelError, match="UnboundedRounds drops and merges"):
+        chatter(prop, rounds=UnboundedRounds(current=lambda _: None))
+
+
+def test_an_asymmetric_property_is_rejected() -> None:
+    prop = invariant(lambda _, sent: len(sent) != 2 or sent[0].source == N1, Subject.NETWORK)
+    model = replace(chatter(prop), protocol=Chatter(NODES), symmetry=(NODES,))
+
+    with pytest.raises(ModelError, match="changes the property"):
+        check(model)
+
+
+def test_a_checkpoint_without_dead_messages_is_rejected(tmp_path: Path) -> None:
+    model = model_of(Mail(("a", "b", "junk")))
+    check(model, checkpoint=tmp_path, max_states=1)
+
+    with pytest.raises(ModelError, match="properties of messages"):
+        check(replace(model, properties=(a_one,)), resume=tmp_path)
+
+
+# --- random models -----------------------------------------------------------------------------
+
+fewer_examples = settings(max_examples=max(settings().max_examples // 3, 20))
+
+
+@pytest.mark.thorough
+@fewer_examples
+@given(models_that_read_messages())
+def test_all_searches_agree(model: Model) -> None:
+    oracle = EXPLORERS["reference"](model)
+    assume(exhausted(oracle))
+    result = check(model, workers=1)
+
+    assert summary(check(model, symmetry=False, reduce=False, workers=1)) == summary(oracle)
+    assert preserved(result) == preserved(oracle)
+    if result.violation:
+        assert replay(model, trace_document(model, result.violation))
+
+
+@pytest.mark.thorough
+@fewer_examples
+@given(models_that_read_messages(), st.sampled_from(SUBJECTS))
+def test_no_reduction_hides_an_argument(model: Model, subject: Subject) -> None:
+    expected = seen(model, subject, EXPLORERS["reference"])
+    assume("unknown" not in expected)
+
+    assert seen(model, subject, EXPLORERS["engine"]) == expected
+    assert seen(model, subject, EXPLORERS["walks"]) <= expected
+
+
+class Sent(Monitor):
+    """The variable ``msgs`` of TLA+: all messages that were ever sent."""
+
+    def initial(self) -> frozenset[Envelope]:
+        return frozenset()
+
+    def watches(self, event: object) -> bool:
+        return isinstance(event, Emitted) and isinstance(event.effect, Send)
+
+    def record(self, history: Any, event: Any) -> Any:
+        return history | {Envelope(event.node, event.effect.to, event.effect.message)}
+
+
+@pytest.mark.thorough
+@fewer_examples
+@given(models_that_read_messages())
+def test_a_duplicating_network_equals_a_monitor_of_all_sends(model: Model) -> None:
+    assume(not model.faults.byzantine)
+    model = replace(model, network=Network(delivery=Delivery.DUPLICATING), monitor=Sent())
+
+    def explore(model: Model) -> Result:
+        return check(model, workers=1, reduce=False, max_states=MAX_STATES)
+
+    expected = seen(model, Subject.ALL, explore)
+    assume("unknown" not in expected)
+    networks = seen(model, Subject.NETWORK, explore)
+
+    assert {(nodes, frozenset(messages)) for nodes, messages in networks} == expected
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("prop", [only_zeros, no_ones], ids=lambda prop: prop.name)
+def test_stopping_and_resuming_changes_nothing(prop: Property, tmp_path: Path) -> None:
+    result, stages = explore_in_stages(chatter(prop), tmp_path, 2)
+
+    assert stages > 1
+    assert result.violation
+    assert len(result.violation.trace) == 2
+
+
+@pytest.mark.thorough
+def test_a_sweep_finds_the_violation() -> None:
+    def model() -> Model:
+        return chatter(only_zeros)
+
+    assert check(model, sweep=True, workers=1).verdict is Verdict.VIOLATED
