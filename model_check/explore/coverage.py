@@ -179,7 +179,7 @@ class _Coverage:
 
     def unchecked(self, result: Result) -> Iterator[str]:
         """Yield a warning for each property that was never evaluated."""
-        for prop in self.model.properties if result.transitions else ():
+        for prop in self.model.properties if result.transitions or result.actions else ():
             if prop.kind is not Kind.REACHABLE and identity(prop.predicate) not in self.called:
                 is_per_message = prop.subject is Subject.MESSAGE
                 needed = "a message in flight between" if is_per_message else "enough"

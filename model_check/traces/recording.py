@@ -493,7 +493,7 @@ def _offending_message(model: Model, trace: Trace, prop: Property | None) -> InF
     if prop is None or prop.subject is not Subject.MESSAGE:
         return None
     (envelope,) = _falsification(model, trace, prop).messages
-    *_, (_, flight) = _routes(model, trace)
+    *_, (_, flight) = _routes(model, trace, boots_of(model, trace.initial))
     return next(
         each
         for each in _flight(model, flight)

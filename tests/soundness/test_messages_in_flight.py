@@ -4,7 +4,7 @@ from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
-from typing import Any
+from typing import Annotated, Any
 
 import pytest
 from hypothesis import assume, given, settings
@@ -23,10 +23,12 @@ from paxiom import (
     NodeId,
     Property,
     Protocol,
+    Roles,
     Send,
     Step,
     Subject,
     UnboundedRounds,
+    Vary,
     Verdict,
     after_gst,
     always,
@@ -95,17 +97,17 @@ def chatter(*properties: Property, to_self: bool = False, **parts: Any) -> Model
 
 
 @always(Subject.MESSAGE)
-def only_zeros(sender: str, receiver: str, message: int) -> bool:
+def only_zeros(_sender: str, _receiver: str, message: int) -> bool:
     return message == 0
 
 
 @always(Subject.NETWORK)
-def no_ones(nodes: tuple[str, ...], messages: tuple[Envelope, ...]) -> bool:
+def no_ones(_nodes: tuple[str, ...], messages: tuple[Envelope, ...]) -> bool:
     return all(each.message == 0 for each in messages)
 
 
 @reachable(Subject.MESSAGE)
-def a_one(sender: str, receiver: str, message: int) -> bool:
+def a_one(_sender: str, _receiver: str, message: int) -> bool:
     return message == 1
 
 
@@ -192,6 +194,35 @@ def test_only_the_network_shows_messages_of_nodes_that_are_down(explore: Explore
     }
 
 
+@explorers
+def test_roles_select_messages_by_their_ends(explore: Explorer) -> None:
+    mail = Mail(("junk",))
+    roles = Roles(writer=replace(mail, nodes=(N1,)), reader=replace(mail, nodes=(N2,)))
+
+    def reached(*role: str) -> Property:
+        goal = reachable(Subject.MESSAGE, role=role)(lambda *read: read == (-1, 0, "junk"))
+        return replace(goal, name=" to ".join(role))
+
+    goals = reached("writer", "reader"), reached("reader", "writer"), reached("writer")
+    by_name = reachable(Subject.NETWORK)(lambda nodes, messages: nodes[messages[0].source] == -1)
+
+    assert explore(model_of(roles, *goals, replace(by_name, name="by name"))).examples == {
+        "writer to reader": True,
+        "reader to writer": False,
+        "writer": False,
+        "by name": True,
+    }
+
+
+@explorers
+def test_every_initial_state_is_checked(explore: Explorer) -> None:
+    class Undecided(Mail):
+        def start(self, node: NodeId) -> Any:
+            return [Mail((letter,)).start(node) for letter in "abc"]
+
+    assert contents(model_of(Undecided()), explore) == {"a", "b", "c", ""}
+
+
 # --- violations and examples -------------------------------------------------------------------
 
 
@@ -239,7 +270,7 @@ def test_the_result_says_which_reduction_is_disabled() -> None:
 
 
 def test_a_property_without_messages_is_reported() -> None:
-    (warning,) = (each for each in check(model_of(Mail(()), only_zeros)).warnings if "zero" in each)
+    (warning,) = check(chatter(only_zeros, network=Network(partitioned=((N1, N2),)))).warnings
 
     assert "no state has a message in flight" in warning
 
@@ -321,7 +352,7 @@ def test_a_checkpoint_without_dead_messages_is_rejected(tmp_path: Path) -> None:
     model = model_of(Mail(("a", "b", "junk")))
     check(model, checkpoint=tmp_path, max_states=1)
 
-    with pytest.raises(ModelError, match="properties of messages"):
+    with pytest.raises(ModelError, match="other subjects of messages in flight"):
         check(replace(model, properties=(a_one,)), resume=tmp_path)
 
 
@@ -397,7 +428,7 @@ def test_stopping_and_resuming_changes_nothing(prop: Property, tmp_path: Path) -
 
 @pytest.mark.thorough
 def test_a_sweep_finds_the_violation() -> None:
-    def model() -> Model:
-        return chatter(only_zeros)
+    def model(faults: Annotated[Faults, Vary(crash_stops=range(2))] = Faults()) -> Model:
+        return chatter(only_zeros, faults=faults)
 
     assert check(model, sweep=True, workers=1).verdict is Verdict.VIOLATED

@@ -51,9 +51,13 @@ def fingerprint(model: Model, *, symmetric: bool) -> str:
         to_json((model.network, model.faults, model.requests, model.skew)),
         [bound.name for bound in model.bounds],
         to_json(model.symmetry_sets if symmetric else ()),
-        sorted({prop.subject.value for prop in model.message_properties}),  # they limit reduction
     )
     return hashlib.sha256(json.dumps(parts).encode()).hexdigest()
+
+
+def _message_subjects(model: Model) -> list[str]:
+    """Return the subjects that read messages. They determine which steps are visible."""
+    return sorted({prop.subject.value for prop in model.message_properties})
 
 
 def _engine_digest() -> str:
@@ -143,6 +147,7 @@ class Checkpoint:
                 for s in search.store.shards
             ],
             "deferred": [each.tolist() for each in search.deferred_items()],
+            "message_subjects": _message_subjects(search.model),
             "depth": search.depth,
             "length": search.length,
             "reduced": search.tables.reduction.enabled,
@@ -206,9 +211,9 @@ class Checkpoint:
         if (machines := manifest["partitions"]) != search.communicator.count:
             self._reject(f"from a search on {machines} machines: resume it on as many")
         if manifest["model"] != fingerprint(search.model, symmetric=symmetric):
-            self._reject(
-                "for another model, other bounds, another symmetry or other properties of messages"
-            )
+            self._reject("for another model, other bounds or another symmetry")
+        if manifest["message_subjects"] != _message_subjects(search.model):
+            self._reject("for other subjects of messages in flight: start a new search")
         if manifest["reduced"] and not search.tables.reduction.enabled:
             self._reject("from a reduced search: resume it without --no-reduction and --deadlock")
         if not manifest["reduced"]:
