@@ -34,6 +34,7 @@ def reject_empty_observations(model: Model, observe: Observe) -> None:
     needed = any(
         prop.subject is not Subject.HISTORY and blind >= {*model.select(prop.role)}
         for prop in model.all_properties
+        if not prop.subject.reads_messages
     )
     if needed and (runs_user_code(observe) or module_of(observe) == "operator"):
         raise ModelError(

@@ -93,21 +93,21 @@ class Chatter(Protocol[tuple[NodeId, int], int]):
 
 def chatter(*properties: Property, to_self: bool = False, **parts: Any) -> Model:
     """Return a model in which no step changes an observation, and every message is dead."""
-    return model_of(Chatter(to_self=to_self), *properties, observe=lambda _: "up", **parts)
+    return model_of(Chatter(to_self=to_self), *properties, observe=lambda _: None, **parts)
 
 
 @always(Subject.MESSAGE)
-def only_zeros(_sender: str, _receiver: str, message: int) -> bool:
+def only_zeros(_sender: None, _receiver: None, message: int) -> bool:
     return message == 0
 
 
 @always(Subject.NETWORK)
-def no_ones(_nodes: tuple[str, ...], messages: tuple[Envelope, ...]) -> bool:
+def no_ones(_nodes: tuple[None, ...], messages: tuple[Envelope, ...]) -> bool:
     return all(each.message == 0 for each in messages)
 
 
 @reachable(Subject.MESSAGE)
-def a_one(_sender: str, _receiver: str, message: int) -> bool:
+def a_one(_sender: None, _receiver: None, message: int) -> bool:
     return message == 1
 
 
@@ -270,9 +270,9 @@ def test_the_result_says_which_reduction_is_disabled() -> None:
 
 
 def test_a_property_without_messages_is_reported() -> None:
-    (warning,) = check(chatter(only_zeros, network=Network(partitioned=((N1, N2),)))).warnings
+    warnings = check(chatter(only_zeros, network=Network(partitioned=((N1, N2),)))).warnings
 
-    assert "no state has a message in flight" in warning
+    assert "'only zeros' was never evaluated: no state has a message in flight" in warnings[0]
 
 
 def why(model: Model) -> tuple[str, ...]:
@@ -428,7 +428,7 @@ def test_stopping_and_resuming_changes_nothing(prop: Property, tmp_path: Path) -
 
 @pytest.mark.thorough
 def test_a_sweep_finds_the_violation() -> None:
-    def model(faults: Annotated[Faults, Vary(crash_stops=range(2))] = Faults()) -> Model:
-        return chatter(only_zeros, faults=faults)
+    def model(stops: Annotated[int, Vary(0, 1)] = 0) -> Model:
+        return chatter(only_zeros, faults=Faults(crash_stops=stops))
 
     assert check(model, sweep=True, workers=1).verdict is Verdict.VIOLATED

@@ -173,11 +173,15 @@ class WalkTables:
         return rows
 
     def check_invariants(
-        self, words: NDArray[np.uint64], positions: NDArray[np.int64]
+        self, words: NDArray[np.uint64], positions: NDArray[np.int64], *, with_inboxes: bool
     ) -> list[tuple[int, int]]:
-        """Return (property index, position) for each violation in states without inboxes."""
+        """Return (property index, position) for each violation among packed states.
+
+        Properties that read messages are skipped, unless the states are packed ``with_inboxes``.
+        """
         self.store.shards[0].words = words
-        violations = self.checker.check_observations(self.store, [(0, positions)])
+        check = self.checker.check if with_inboxes else self.checker.check_observations
+        violations = check(self.store, [(0, positions)])
         return [(property_index, state // SHARDS) for property_index, state in violations]
 
 
@@ -298,7 +302,9 @@ class WalkBatch:
         words = np.concatenate([shared.store.pack(ids)[1] for ids in starts])
         self.violations = [
             ViolatingWalk(0, is_step_violation=False, property_index=index, key=int(keys[at]))
-            for index, at in shared.check_invariants(words, np.arange(len(starts)))
+            for index, at in shared.check_invariants(
+                words, np.arange(len(starts)), with_inboxes=True
+            )
         ]
 
     @property
@@ -366,7 +372,7 @@ class WalkBatch:
         """
         walkers, indices = self.walkers, np.arange(kernel.MAX_UNCHECKED)
         positions = np.flatnonzero((first <= indices) & (indices < walkers.unchecked[:, None]))
-        violated = self.shared.check_invariants(walkers.words, positions)
+        violated = self.shared.check_invariants(walkers.words, positions, with_inboxes=False)
         if messages := self.shared.checker.messages:
             waiting = positions // kernel.MAX_UNCHECKED
             sizes, inboxes = walkers.inbox_size[waiting], walkers.inboxes[waiting]

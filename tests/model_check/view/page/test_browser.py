@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import replay_on_correct_protocol
 from paxiom.model_check.explore.reference import explore
@@ -13,10 +14,11 @@ from paxiom.model_check.protocols import zoo
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.view.page.bug import page_of_bug
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
-from paxiom.spec.property import Kind
+from paxiom.spec.property import Kind, Subject
 from support.browser import Reader, now, press, rows
 from support.lassos import FOR_EVER
 from support.raises import raises
+from support.scripted import N2, NODES, Scripted, invariant, model_of
 from support.traces import as_json, read
 from support.zoo_runs import zoo_run
 
@@ -35,6 +37,17 @@ def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
     assert "n1 receives Accepted(Vote(Ballot(1, n1), a)) from n3" in selected.inner_text()
     assert "✗ agreement" in selected.inner_text()
     assert "a" in tab.locator(".card.own ins").all_inner_texts()
+
+
+def test_the_offending_message_is_named_and_marked(reader: Reader) -> None:
+    protocol = Scripted(lambda *_: Step("done", (Send(N2, "good"), Send(N2, "bad"))), nodes=NODES)
+    model = model_of(protocol, invariant(lambda *read: "bad" not in read, Subject.MESSAGE))
+    violation = explore(model).violation
+    assert violation
+    tab = reader.show(as_json(trace_document(model, violation)))
+
+    assert "The offending message is bad from n1 to n2" in tab.inner_text("#why")
+    assert (tab.locator("g.message").count(), tab.locator("g.offending").count()) == (2, 1)
 
 
 def test_keys_move_between_steps(reader: Reader) -> None:
