@@ -20,6 +20,7 @@ from math import factorial, prod
 from typing import Any, NoReturn, TypeVar, get_args, get_origin
 
 from paxiom.impl.names import Label, NodeId
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.renaming import (
     REMEDY,
     Renaming,
@@ -272,6 +273,8 @@ def _problems(model: Model) -> Iterable[str]:
             yield f"a label may be in only one symmetry set, and only once: {labels}"
         seen_labels |= keys
         if unknown := [text for kind, text in keys - nodes if issubclass(kind, NodeId)]:
+            if isinstance(model.protocol, TransitionSystem):
+                yield "symmetry=: a TransitionSystem has no nodes, so make each process a Value"
             yield f"symmetry= names unknown nodes: {', '.join(sorted(unknown))}"
         yield from _differences(model, [each for each in labels if isinstance(each, NodeId)])
     count = sum(len(labels) for labels in model.symmetry_sets if len(labels) > 1)

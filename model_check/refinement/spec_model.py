@@ -66,9 +66,6 @@ class SpecProtocol(Protocol[Any, Never]):
     def start(self, node: NodeId) -> Step[Any]:
         return Step(self._to_record(self.scope.initial))
 
-    def receive(self, state: Any, source: NodeId, message: Never) -> None:
-        """Do nothing: this protocol sends no messages."""
-
     def timers(self, state: Any) -> Iterator[Hashable]:
         for name, action in self.scope.actions.items():
             for row in action.rows_enabled(self._states[state]):

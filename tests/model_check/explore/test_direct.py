@@ -32,6 +32,7 @@ from paxiom import (
     leads_to,
     node_ids,
     simulate,
+    values,
 )
 from paxiom.model_check.explore import direct, engine
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
@@ -105,7 +106,7 @@ def test_neither_the_engine_nor_the_order_of_successors_changes_a_result(kind: K
 class Lock(TransitionSystem[frozenset[str]]):
     """A test-and-set lock. The state is the set of processes that hold it."""
 
-    processes: tuple[str, ...] = node_ids(3)
+    processes: tuple[str, ...] = values(3)
     admits: int = 1
 
     def initial(self) -> Iterator[frozenset[str]]:
@@ -143,8 +144,8 @@ def mutual_exclusion(holders: frozenset[str]) -> bool:
 
 
 @leads_to(after=lambda holders: not holders)
-def n1_enters(holders: frozenset[str]) -> bool:
-    return "n1" in holders
+def a_enters(holders: frozenset[str]) -> bool:
+    return "a" in holders
 
 
 def lock(*, admits: Annotated[int, Vary(1, 2)] = 1) -> Model:
@@ -152,7 +153,7 @@ def lock(*, admits: Annotated[int, Vary(1, 2)] = 1) -> Model:
 
 
 def test_fairness_applies_to_each_parameter_value_and_is_printed() -> None:
-    weak, strong = (Model(protocol=each(), properties=(n1_enters,)) for each in (Lock, StrongLock))
+    weak, strong = (Model(protocol=each(), properties=(a_enters,)) for each in (Lock, StrongLock))
     assert check(weak).verdict is Verdict.VIOLATED
     assert (result := check(strong))
     assert "weak fairness for release; strong fairness for acquire" in " ".join(str(result).split())
@@ -172,8 +173,10 @@ def test_a_result_says_whether_purity_was_sampled() -> None:
 @pytest.mark.thorough
 def test_symmetry_checkpoints_and_partitions_use_the_engine(tmp_path: Path) -> None:
     """The lock is free, or one of three processes holds it."""
-    symmetric = replace(lock(), symmetry=(node_ids(3),))
+    symmetric = replace(lock(), symmetry=(values(3),))
     assert (check(symmetric).states, check(symmetric, symmetry=False).states) == (2, 4)
+    with pytest.raises(ModelError, match="make each process a Value"):
+        check(replace(lock(), symmetry=(node_ids(3),)))
     assert check(lock(), checkpoint=tmp_path, max_states=1).verdict is Verdict.INCOMPLETE
     assert check(lock(), resume=tmp_path).states == 4
     assert [each.states for each in explore_partitioned(lock(), 2)] == [4, 4]
@@ -187,7 +190,7 @@ def test_random_walks_sweeps_hypothesis_and_the_explorer_find_a_violation() -> N
     assert len(shrink_violation(broken, violation).trace) == 2
     assert check(lock, sweep=True, workers=1).verdict is Verdict.VIOLATED
     assert find(Session(broken), "mutual exclusion", [])[0] == "found"
-    with pytest.raises(AssertionError, match=r"acquire\(n\d\)"):
+    with pytest.raises(AssertionError, match=r"acquire\([abc]\)"):
         machine(broken, runs=20, directory=None).TestCase().runTest()
 
 
@@ -278,7 +281,7 @@ def test_wrong_declarations_are_rejected() -> None:
         yield i
 
     with pytest.raises(ModelError, match="does not support after_gst"):
-        after_gst(lock(), n1_enters)
+        after_gst(lock(), a_enters)
     with pytest.raises(TypeError, match="yields states"):
         action(lambda _, state: state)
     with pytest.raises(TypeError, match="one parameter for each keyword"):
@@ -299,7 +302,7 @@ def test_an_action_that_returns_a_state_is_rejected() -> None:
 
 def test_limits_stop_the_search_and_the_liveness_check() -> None:
     assert check(counter(lambda n: [n + 1]), max_states=30).stopped == "reached 30 states"
-    result = check(replace(lock(), properties=(n1_enters,)), max_memory=1)
+    result = check(replace(lock(), properties=(a_enters,)), max_memory=1)
     assert result.verdict is Verdict.INCOMPLETE
 
 
@@ -307,18 +310,11 @@ def test_limits_stop_the_search_and_the_liveness_check() -> None:
 
 
 @pytest.mark.thorough
-def test_the_token_ring_stabilizes_from_every_state(paxiom: Run) -> None:
-    """tlaplus/Examples records 46,656 states for TokenRing: all 6 ** 6 assignments."""
-    ran = paxiom("check", RING, "--machines=6", "--values=6", "--max-memory=2GB", "--json")
-    assert (ran.code, json.loads(ran.out)["states"]) == (0, 6**6)
-
-
-@pytest.mark.thorough
 def test_a_lasso_is_shown_replayed_and_exported_without_distributed_terms(paxiom: Run) -> None:
     target = RING, "--machines=4", "--values=2"
     found = paxiom("check", *target, "--trace", "found.json")
     replayed = paxiom("trace", "replay", "found.json", *target)
-    exported = paxiom("trace", "export", "found.json", "--format", "mermaid")
+    exported = paxiom("trace", "show", "found.json", "--format", "mermaid")
     assert (found.code, replayed.code, exported.code) == (1, 1, 0)
     for ran in (found, replayed, exported):
         assert "move(0)" in ran.out

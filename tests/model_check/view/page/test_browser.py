@@ -9,6 +9,7 @@ import pytest
 from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import replay_on_correct_protocol
+from paxiom.model_check.explore.check import check
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.traces.recording import trace_document
@@ -19,6 +20,7 @@ from support.browser import Reader, now, press, rows
 from support.lassos import FOR_EVER
 from support.raises import raises
 from support.scripted import N2, NODES, Scripted, invariant, model_of
+from support.random.systems import random_system
 from support.traces import as_json, read
 from support.zoo_runs import zoo_run
 
@@ -223,3 +225,16 @@ def test_every_mutant_of_the_zoo_is_shown(reader: Reader) -> None:
         press(tab, "Home", "m", "ArrowRight", "End")
         assert now(tab) == str(steps)
         reader.contexts[-1].close()
+
+
+def test_a_transition_system_is_shown_without_nodes_or_messages(reader: Reader) -> None:
+    model = random_system(1, Kind.EVENTUALLY_ALWAYS)
+    violation = check(model).violation
+    assert violation
+    tab = reader.show(as_json(trace_document(model, violation)))
+    press(tab, "?")
+    tab.evaluate("document.querySelectorAll('details').forEach((each) => (each.open = true))")
+
+    text = tab.inner_text("body").lower()
+    assert "variables" in text
+    assert not [word for word in ("node", "timer", "network", "message", "flight") if word in text]
