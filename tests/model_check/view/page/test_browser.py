@@ -19,8 +19,8 @@ from paxiom.spec.property import Kind, Subject
 from support.browser import Reader, now, press, rows
 from support.lassos import FOR_EVER
 from support.raises import raises
-from support.scripted import N2, NODES, Scripted, invariant, model_of
 from support.random.systems import random_system
+from support.scripted import N2, NODES, Scripted, invariant, model_of
 from support.traces import as_json, read
 from support.zoo_runs import zoo_run
 
