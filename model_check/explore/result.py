@@ -153,7 +153,7 @@ class Result:
         disk: The part of the visited set that is stored in files, in bytes.
         tables: The size of the engine's transition tables, in bytes.
         handler_calls: The number of handler calls.
-        evaluations: The number of property evaluations.
+        evaluations: The number of evaluations of properties other than temporal ones.
         local_states: The number of distinct local states.
         components: The number of distinct components of global states.
         display: Renders the result for ``print`` and for notebooks.

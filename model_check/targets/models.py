@@ -124,6 +124,14 @@ def recorded_name(target: str) -> str:
     return f"{relative}:{name or DEFAULT_NAME}"
 
 
+def shortest_name(target: str) -> str:
+    """Return one spelling for all of ``FILE.py``, ``./FILE.py`` and ``FILE.py:model``."""
+    path, name = split_target(target)
+    if path is None:
+        return target
+    return path.as_posix() + ("" if name in (None, DEFAULT_NAME) else f":{name}")
+
+
 def split_target(target: str) -> tuple[Path | None, str | None]:
     """Split PATH:NAME or PATH into a path and a name; the path of a built-in target is None."""
     match = TARGET.fullmatch(target)

@@ -97,8 +97,8 @@ class SearchOptions(Limits):
 
     def __post_init__(self) -> None:
         Limits.__post_init__(self)
-        if self.reference and self.workers:
-            raise UserError("the reference explorer does not support --workers")
+        if self.reference and self.workers not in (None, 1):
+            raise UserError("the reference explorer does not support --workers other than 1")
 
     def explore(self, model: Model, on_progress: ProgressCallback) -> Result:
         """Search ``model``."""

@@ -120,7 +120,7 @@ class ModelCheck:
             available = ", ".join([*option_names, "sweep", "allow_incomplete", "strict"])
             raise ReportError(f"model_check has no option {unknown[0]}; it has {available}")
         if self.baseline:
-            baseline.require_usable(self.baseline, self.name, update=self.update)
+            baseline.require_usable(self.baseline)
         workers = None if options.get("reference") else _share_of_cores()
         limits = {
             name: _parse_quantity(name, options[name])

@@ -28,7 +28,7 @@ from paxiom.model_check.explore.result import MANIFEST, Result, Verdict
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import location_of_rules, overriding_layer
-from paxiom.model_check.targets.models import Target
+from paxiom.model_check.targets.models import Target, shortest_name
 from paxiom.model_check.targets.search import CI, OUTPUT, CheckOptions, find, make, sweep
 from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports import baseline as baselines
@@ -58,8 +58,8 @@ def check(
     MODEL takes its own options, such as --nodes 3; run "paxiom models MODEL" to list them. MODEL
     can also be a spec, such as spec:paxos. If you do not know which bounds to check, use --sweep.
 
-    Exit codes: 0 HOLDS or PASSED; 1 VIOLATED, UNREACHED, a changed baseline, or (with --strict) a
-    warning; 2 invalid command or model; 3 INCOMPLETE or INCONCLUSIVE; 130 interrupted.
+    Exit codes: 0 HOLDS or PASSED; 1 VIOLATED, UNREACHED, a changed or missing baseline, or (with
+    --strict) a warning; 2 invalid command or model; 3 INCOMPLETE or INCONCLUSIVE; 130 interrupted.
 
     :param point_of_no_return: Find the first step of the counterexample after which a violation
         stays reachable, whatever steps follow.
@@ -68,13 +68,13 @@ def check(
     :param update_baseline: Record the counts in the baseline.
     """
     model_name, args = require_model(model)
-    name = shlex.join([*model, *["--sweep"] * options.sweep])
+    name = shlex.join([shortest_name(model_name), *args, *["--sweep"] * options.sweep])
     if update_baseline and not baseline:
         raise ReportError("--update-baseline needs --baseline FILE")
     if baseline:
         if update_baseline:
             require_writable(None, baseline)
-        baselines.require_usable(baseline, name, update=update_baseline)
+        baselines.require_usable(baseline)
     target = find(model_name)
     result: Result
     if options.sweep:

@@ -6,8 +6,9 @@ import { h, s } from "./dom.js";
 import { leads, textOf } from "./trace.js";
 import { kindOf, plain, short } from "./values.js";
 
-export const ROW = 30; // pixels, as in the style sheet
+export const ROW = 36; // pixels, as in the style sheet
 const DRAWN_FRACTION = { flight: 0.42, lost: 0.72 }; // the fraction drawn of an undelivered arrow
+const CLEARANCE = ROW / 3; // pixels between a node's symbol and an arrow that crosses its lane
 
 /** The y coordinate of the middle of a row. */
 const yOf = (row) => (row + 0.5) * ROW;
@@ -59,6 +60,10 @@ export function diagram(trace, rows, { title, notes, side }) {
   const arrows = arrowsOf(trace)
     .filter(({ source, target }) => xOf.has(source) && xOf.has(target))
     .filter(({ outcome, from, to }) => outcome === "flight" || rowIndices[from] !== rowIndices[to]);
+  const symbols = rows.flatMap(({ to, hidden }, at) =>
+    hidden || !xOf.has(trace.steps[to]?.node) ? [] : [[xOf.get(trace.steps[to].node), yOf(at)]],
+  );
+  const layout = { xOf, rowIndices, symbols };
   const element = h(
     "div",
     {
@@ -86,7 +91,7 @@ export function diagram(trace, rows, { title, notes, side }) {
         "svg",
         { class: "picture", "aria-hidden": "true" },
         trace.nodes.map((node) => lane(trace, node, rows, `${xOf.get(node)}%`)),
-        arrows.map((arrow) => arrowLine(arrow, xOf, rowIndices, classOf(trace, arrow))),
+        arrows.map((arrow) => arrowLine(arrow, layout, classOf(trace, arrow))),
         rows.map(({ to, hidden }, at) => !hidden && to > 0 && mark(trace.steps[to], xOf, yOf(at))),
       ),
     ),
@@ -124,17 +129,31 @@ function rowOf(trace, { from, to, hidden }, { note, side }) {
     );
   }
   const classes = ["row", stepRecord.event?.$, stepRecord.violates.length && "violates"];
+  const title = [textOf(stepRecord), ...stepRecord.changes.map(changeText)].join("\n");
   if (!stepRecord.relevant) classes.push("aside");
   if (trace.cycleStart && to >= trace.cycleStart) classes.push("repeated");
   return h(
     "div",
-    { ...option, id, class: classes.filter(Boolean).join(" "), title: textOf(stepRecord) },
+    { ...option, id, class: classes.filter(Boolean).join(" "), title },
     h("span", { class: "number" }, to),
-    headlineOf(stepRecord),
+    h("span", { class: "summary" }, headlineOf(stepRecord), changesOf(stepRecord)),
     chips(stepRecord),
     note && h("span", { class: "chip note" }, note),
   );
 }
+
+/** A change of state on one line: `term: 1 → 2`, `votes: + n1`. */
+export function changeText({ path, before, after, added = [], removed = [] }) {
+  const name = plain(path || "state");
+  if (before !== undefined && after !== undefined)
+    return `${name}: ${short(before)} → ${short(after)}`;
+  const plus = (after === undefined ? added : [after]).map((each) => `+ ${short(each)}`);
+  const minus = (before === undefined ? removed : [before]).map((each) => `− ${short(each)}`);
+  return `${name}: ${[...plus, ...minus].join(" ")}`;
+}
+
+const changesOf = ({ changes }) =>
+  changes.length > 0 && h("span", { class: "changes" }, changes.map(changeText).join(", "));
 
 /** The headline of a step, with its nodes and values highlighted. */
 export const headlineOf = ({ headline }) =>
@@ -183,11 +202,36 @@ function classOf(trace, { outcome, to, source, target, body }) {
     .join(" ");
 }
 
-function arrowLine({ outcome, from, to, source, target, body }, xOf, rowIndices, classes) {
+/**
+ * The corners of an arrow. It is straight, unless it would run through one of `symbols` on a lane
+ * that it crosses: then it passes midway between two rows. Points are [x, y].
+ */
+export function route([x1, y1], [x2, y2], symbols) {
+  const lanes = new Set(symbols.map(([x]) => x).filter((x) => (x - x1) * (x - x2) < 0));
+  const crossings = [...lanes]
+    .sort((a, b) => Math.abs(a - x1) - Math.abs(b - x1))
+    .map((x) => [x, y1 + ((y2 - y1) * (x - x1)) / (x2 - x1)]);
+  const isBlocked = ([x, y]) =>
+    symbols.some(([lane, centre]) => lane === x && Math.abs(centre - y) < CLEARANCE);
+  const corners = crossings.some(isBlocked) ? crossings : [];
+  return [[x1, y1], ...corners.map(([x, y]) => [x, Math.round(y / ROW) * ROW]), [x2, y2]];
+}
+
+function arrowLine(arrow, { xOf, rowIndices, symbols }, classes) {
+  const { outcome, from, to, source, target, body } = arrow;
   const [x1, y1] = [xOf.get(source), yOf(rowIndices[from])];
   const height = outcome === "flight" ? ROW * 0.75 : yOf(rowIndices[to]) - y1;
   const reach = DRAWN_FRACTION[outcome] ?? 1;
   const [x2, y2] = [x1 + (xOf.get(target) - x1) * reach, y1 + height * reach];
+  const points = route([x1, y1], [x2, y2], outcome === "flight" ? [] : symbols);
+  const segment = ([x, y], at) =>
+    s("line", {
+      class: `arrow ${outcome}${at + 2 < points.length ? " shaft" : ""}`,
+      x1: `${points[at][0]}%`,
+      y1: points[at][1],
+      x2: `${x}%`,
+      y2: y,
+    });
   const line =
     source === target
       ? s(
@@ -195,7 +239,7 @@ function arrowLine({ outcome, from, to, source, target, body }, xOf, rowIndices,
           { x: `${x1}%`, y: y1 },
           s("path", { class: `arrow ${outcome}`, d: `M4 0C26 4 26 ${height - 4} 0 ${height}` }),
         )
-      : s("line", { class: `arrow ${outcome}`, x1: `${x1}%`, y1, x2: `${x2}%`, y2 });
+      : points.slice(1).map(segment);
   const label = { class: "label", x: `${(x1 + x2) / 2}%`, y: (y1 + y2) / 2 - 4 };
   return s(
     "g",

@@ -20,8 +20,7 @@ export function panelOf(trace, step, { other, extra }) {
     extra,
     other &&
       section("apart", `Compared with: ${plain(other.title)}`, comparison(trace, other, step)),
-    trace.nodes.some((node) => logOf(observationOf(trace, node, step))) &&
-      section("log", "Logs", logTable(trace, step)),
+    hasLogs(trace) && section("log", "Logs", logTable(trace, step)),
     quorums.length > 0 && section("quorum", "Quorums found so far", quorumTable(trace, quorums)),
     section("nodes", isSystem ? "Variables" : "Nodes", cards(trace, step)),
     trace.document.properties.length > 0 &&
@@ -113,6 +112,10 @@ function logOf(observation) {
   const log = observation?.log;
   return Array.isArray(log) && log.every((each) => each?.term !== undefined) ? log : null;
 }
+
+/** Whether some node has a log entry at some step; an empty list could be a log of any kind. */
+const hasLogs = ({ steps }) =>
+  steps.some(({ locals }) => [...locals.values()].some(({ shows }) => logOf(shows)?.length));
 
 function logTable(trace, step) {
   const rows = trace.nodes.map((node) => [node, observationOf(trace, node, step)]);

@@ -44,17 +44,16 @@ class Baseline(msgspec.Struct, frozen=True):
     models: dict[str, Entry]
 
 
-def require_usable(path: Path, name: str, *, update: bool) -> None:
-    """Raise ReportError, before the search, if the baseline is invalid or lacks ``name``."""
-    entries = _read(path)
-    if not update and name not in entries:
-        hint = f"it has {', '.join(entries)}" if entries else "it has none"
-        raise ReportError(f"{path} has no counts of {name}; {hint}. To add them, use {UPDATE}")
+def require_usable(path: Path) -> None:
+    """Raise ReportError, before the search, if the baseline is invalid."""
+    _read(path)
 
 
-def configurations(path: Path, name: str) -> list[str]:
-    """Return the options of each configuration that the recorded sweep ``name`` exhausted."""
-    exhausted = _read(path)[name].found.get(EXHAUSTED)
+def configurations(path: Path, name: str) -> list[str] | None:
+    """Return the options of each configuration that the sweep ``name`` exhausted, if recorded."""
+    if (entry := _read(path).get(name)) is None:
+        return None
+    exhausted = entry.found.get(EXHAUSTED)
     if not isinstance(exhausted, dict) or not exhausted:
         raise ReportError(f"{path} has no exhausted configuration of {name}. To sweep: {UPDATE}")
     return list(exhausted)
@@ -63,8 +62,11 @@ def configurations(path: Path, name: str) -> list[str]:
 def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Case:
     """Compare a complete search's counts with the baseline; with ``update``, record them there."""
     new = _entry(result)
-    old = _record(path, name, new) if update else _read(path)[name]
+    old = _record(path, name, new) if update else _read(path).get(name)
     diff = _differences(old, new) if old else ["not recorded before"]
+    if not (old or update):
+        others = ", ".join(_read(path)) or "none"
+        diff = [f"{path} has no counts of {name}; it has {others}. To add them, use {UPDATE}"]
     if old and diff and not update:
         diff.append(SAME_CLAIM if old.claim == new.claim else OTHER_CLAIM)
         if old.paxiom != new.paxiom:
@@ -75,7 +77,7 @@ def compare(path: Path, name: str, result: ResultRecord, *, update: bool) -> Cas
     return Case(
         name="baseline",
         outcome=CaseOutcome.FAILED if diff and not update else CaseOutcome.PASSED,
-        verdict=("updated" if update else "changed") if diff else "unchanged",
+        verdict=("updated" if update else "changed" if old else "missing") if diff else "unchanged",
         description=f"The counts are those in {path}.",
         detail="\n".join(diff),
     )

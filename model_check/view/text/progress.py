@@ -19,7 +19,7 @@ RATE_SNAPSHOTS = 20  # the rate is averaged over this many snapshots, about thre
 PHASES = {
     "starting": "starting the engine",
     "reference": "exploring with the reference explorer, which reports its counts at the end",
-    "compiling": "compiling the search kernel: once per machine, about ten seconds",
+    "compiling": "compiling the parts of the search kernel that are needed and not yet cached",
     "liveness": "all states visited; checking temporal properties",
     "shrinking": "found a violation; shrinking its configuration",
     "tracing": "replaying the trace through the handlers",

@@ -293,9 +293,12 @@ def _search(result: ResultRecord) -> Iterator[Row]:
             on_disk = f", and {size(result.disk)} on disk" if result.disk else ""
             yield "memory", f"{size(memory)}{share}{on_disk}; {size(result.tables)} for tables"
     if calls := result.handler_calls:
-        local = count(result.local_states, "local state")
-        evaluations = count(result.evaluations, "property evaluation")
-        yield "python", f"{count(calls, 'handler call')}, {evaluations}, {local}"
+        counts = {
+            "handler call": calls,
+            "property evaluation": result.evaluations,  # temporal properties are not counted
+            "local state": result.local_states,
+        }
+        yield "python", ", ".join(count(n, noun) for noun, n in counts.items() if n)
     where = f" on {count(result.machines, 'machine')}" if result.machines > 1 else ""
     yield "explorer", f"{result.explorer}, {count(result.workers, 'worker')}{where}"
 

@@ -439,10 +439,16 @@ def why_fair(constraint: FairnessRecord) -> str:
 
 
 def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:
+    states = {each.node: each.state for each in document.initial.nodes}
+    states |= {step.node: step.after.state for step in document.steps if step.after}
     for each in document.evidence:
         name = (plain(each.of), "" if each.of == "history" else NODE_STYLE)
         if each.before is UNSET:
             yield from _value_lines(Text.assemble("  ", name, "  "), each.value, width)
+            # A bare True or False does not say what it is about.
+            state = states.get(each.of)
+            if isinstance(each.value, bool) and not isinstance(state, bool | None):
+                yield from _value_lines(Text("      in state  ", DIM), state, width)
         else:
             yield from _value_lines(Text.assemble("  ", name, " before  "), each.before, width)
             yield from _value_lines(Text.assemble("  ", name, " after   "), each.value, width)

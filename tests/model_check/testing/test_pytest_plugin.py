@@ -154,7 +154,7 @@ def test_ctrl_c_ends_the_session(pytester: pytest.Pytester) -> None:
         ("    model_check(Counter)\n", ["takes a Model, not the class Counter"]),
         ("    model_check(SMALL, max_state=3)\n", ["no option max_state", "max_states"]),
         ("    model_check(SMALL, max_states=0)\n", ["max_states: expected a positive number"]),
-        ("    model_check(SMALL, workers=1, reference=True)\n", ["does not support --workers"]),
+        ("    model_check(SMALL, workers=2, reference=True)\n", ["does not support --workers"]),
         (
             "    model_check(replace(SMALL, observe=lambda count: 1 / 0))\n",
             ["test_mine.py, line", "ZeroDivisionError"],

@@ -155,13 +155,23 @@ def test_an_incomplete_search_is_neither_compared_nor_recorded(
 
 
 def test_an_entry_belongs_to_a_model_and_its_options(counter: Run) -> None:
-    message = refused(counter(*CHECK, "--nodes", "1"))
-    assert "no counts of counter.py --nodes 1; it has counter.py." in message
-    assert "--update-baseline" in message
+    ran = counter(*CHECK, "--nodes", "1", "--junit", "report.xml")
+    assert ran.code == 1
+    assert ran.out.startswith("HOLDS")
+    assert "no counts of counter.py --nodes 1; it has counter.py." in ran.err
+    assert "--update-baseline" in ran.err
+    assert '<failure type="missing"' in Path("report.xml").read_text()
 
     assert counter(*CHECK, "--nodes", "1", "--update-baseline").code == 0
     assert counter(*CHECK, "--nodes", "1").code == 0
     assert counter(*CHECK).code == 0
+
+
+@pytest.mark.parametrize("name", ["counter.py:model", "./counter.py"])
+def test_an_entry_serves_every_spelling_of_its_model(counter: Run, name: str) -> None:
+    ran = counter("check", name, *CHECK[2:], "--workers", "1")
+
+    assert (ran.code, ran.err.strip()) == (0, "counts.json: counter.py: unchanged")
 
 
 def test_the_file_is_sorted_and_a_change_changes_few_lines(counter: Run) -> None:
@@ -221,7 +231,6 @@ def test_a_damaged_baseline_is_rejected_and_left_unchanged(
         (("--update-baseline",), "--baseline FILE"),
         (("--baseline", "nowhere/counts.json", "--update-baseline"), "cannot write"),
         (("--baseline", "."), "cannot read"),
-        (("--baseline", "counts.json"), "it has none. To add them, use --update-baseline"),
     ],
 )
 def test_a_baseline_that_cannot_be_used_is_rejected(

@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from paxiom import Subject, check, eventually
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.analyses.record import record_of
@@ -16,6 +17,7 @@ from paxiom.model_check.view.text.progress import progress
 from paxiom.model_check.view.text.result import result_lines
 from support.command import Run
 from support.fault_free import paxos
+from support.journal import Journal, Writer, journal
 
 EVERY_STEP = dict.fromkeys(
     ["request", "receive Prepare", "receive Promise", "receive Accept", "receive Accepted"], 5
@@ -265,7 +267,7 @@ def test_compiling_is_announced_and_then_a_line_comes_every_ten_seconds(
     assert output.out == ""
     assert len(lines) == 3
     assert "compiling" in lines[0]
-    assert "once per machine" in lines[0]
+    assert "not yet cached" in lines[0]
     assert lines[1].split("  ") == [
         "10.0 s", "10,000 states", "1k states/s", "depth 3", "frontier 50", "2.0 MB",
     ]  # fmt: skip
@@ -299,3 +301,22 @@ def test_holds_without_faults_says_so(paxiom: Run, command: str, *, has_note: bo
 
     assert ran.code == 0
     assert ("no node failed" in below_verdict and "--sweep" in below_verdict) is has_note
+
+
+def test_a_boolean_observation_is_shown_with_its_state() -> None:
+    model = journal(lambda state: bool(state.log), lambda one, other: not (one and other))
+
+    end = str(check(model, reference=True)).partition("Violation, after step 2")[2]
+
+    assert " ".join(end.split()) == "n1 True in state log = (7,) n2 True in state log = (7,)"
+
+
+def test_a_result_with_only_temporal_properties_counts_no_evaluations() -> None:
+    @eventually(Subject.NODE)
+    def written(state: Writer) -> bool:
+        return bool(state.log)
+
+    text = str(check(Model(protocol=Journal(node_ids(1)), properties=(written,))))
+
+    assert "handler call" in text
+    assert "evaluation" not in text

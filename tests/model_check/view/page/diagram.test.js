@@ -1,8 +1,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { arrowsOf, rowIndicesOf, rowsOf } from "./diagram.js";
+import { arrowsOf, changeText, route, ROW, rowIndicesOf, rowsOf } from "./diagram.js";
 import { ofBug, traces } from "./fixtures.js";
+
+test("an arrow bends only to avoid a symbol on a lane that it crosses", () => {
+  const at = (x, row) => [x, (row + 0.5) * ROW];
+  const [start, end] = [at(90, 0), at(10, 4)];
+
+  assert.deepEqual(route(start, end, [start, at(50, 1), end]), [start, end]);
+  assert.deepEqual(route(start, end, [start, at(50, 2), end]), [start, at(50, 2.5), end]);
+  const lanes = route(start, end, [at(30, 3), at(70, 1)]).map(([x]) => x);
+  assert.deepEqual(lanes, [90, 70, 30, 10]);
+});
+
+test("a change of state fits on one line", () => {
+  assert.equal(changeText({ path: "", before: null, after: 0 }), "state: None → 0");
+  assert.equal(changeText({ path: "votes", added: ["a"], removed: ["b"] }), "votes: + a − b");
+  assert.equal(changeText({ path: "seen[a]", before: 1 }), "seen[a]: − 1");
+});
 
 test("rows show or fold each step once, in order, and the last is shown", () => {
   for (const trace of traces) {

@@ -17,6 +17,7 @@ from paxiom.model_check.view.page.bug import page_of_bug
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.spec.property import Kind, Subject
 from support.browser import Reader, now, press, rows
+from support.journal import counterexample, journal
 from support.lassos import FOR_EVER
 from support.raises import raises
 from support.random.systems import random_system
@@ -211,6 +212,17 @@ def test_logs_quorums_and_leaders_are_shown(reader: Reader) -> None:
     assert "leads" in tab.locator(".card.own h3").inner_text()
     flexible = reader.show(zoo_run("P13"))
     assert "do not intersect" in flexible.locator(".section.quorum").inner_text()
+
+
+def test_a_users_own_log_is_shown_as_changes_and_not_as_an_empty_table(reader: Reader) -> None:
+    model = journal(lambda state: state, lambda one, other: not (one.log and other.log))
+    tab = reader.show(as_json(counterexample(model)))
+
+    assert tab.locator(".row .changes").all_inner_texts() == ["log: + 7", "log: + 7"]
+    for key in ("Home", "ArrowRight", "End"):
+        press(tab, key)
+        assert tab.locator(".section.nodes").count() == 1
+        assert tab.locator(".section.log").count() == 0
 
 
 @pytest.mark.slow
