@@ -166,7 +166,7 @@ class Refinement:
         self._states: dict[Facts, State] = {}
         self._step_cache: dict[tuple[State, State], tuple[SpecStep, ...] | None] = {}
 
-    def _indexed(self, symbol: str, sorts: tuple[type[Sort], ...], arguments: Arguments) -> Row:
+    def _indexed(self, symbol: str, sorts: tuple[type[Sort], ...], arguments: object) -> Row:
         """Return the index of each argument of ``symbol`` among the elements of its sort."""
         if not isinstance(arguments, tuple) or len(arguments) != len(sorts):
             expected = ", ".join(sort.__name__ for sort in sorts)

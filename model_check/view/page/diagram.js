@@ -207,7 +207,8 @@ function classOf(trace, { outcome, to, source, target, body }) {
  * that it crosses: then it passes midway between two rows. Points are [x, y].
  */
 export function route([x1, y1], [x2, y2], symbols) {
-  const lanes = new Set(symbols.map(([x]) => x).filter((x) => (x - x1) * (x - x2) < 0));
+  const isCrossed = (x) => (x - x1) * (x - x2) < -1e-6; // the ends are subject to rounding
+  const lanes = new Set(symbols.map(([x]) => x).filter(isCrossed));
   const crossings = [...lanes]
     .sort((a, b) => Math.abs(a - x1) - Math.abs(b - x1))
     .map((x) => [x, y1 + ((y2 - y1) * (x - x1)) / (x2 - x1)]);

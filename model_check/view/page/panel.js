@@ -113,9 +113,11 @@ function logOf(observation) {
   return Array.isArray(log) && log.every((each) => each?.term !== undefined) ? log : null;
 }
 
-/** Whether some node has a log entry at some step; an empty list could be a log of any kind. */
-const hasLogs = ({ steps }) =>
-  steps.some(({ locals }) => [...locals.values()].some(({ shows }) => logOf(shows)?.length));
+/** Whether the table ever has an entry or a leader; an empty list could be a log of any kind. */
+function hasLogs({ steps }) {
+  const isShown = (local) => logOf(local.shows) && (local.shows.log.length > 0 || leads(local));
+  return steps.some(({ locals }) => [...locals.values()].some(isShown));
+}
 
 function logTable(trace, step) {
   const rows = trace.nodes.map((node) => [node, observationOf(trace, node, step)]);

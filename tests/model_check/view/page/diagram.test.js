@@ -10,6 +10,7 @@ test("an arrow bends only to avoid a symbol on a lane that it crosses", () => {
 
   assert.deepEqual(route(start, end, [start, at(50, 1), end]), [start, end]);
   assert.deepEqual(route(start, end, [start, at(50, 2), end]), [start, at(50, 2.5), end]);
+  assert.equal(route(start, at(10 - 1e-14, 4), [start, end]).length, 2);
   const lanes = route(start, end, [at(30, 3), at(70, 1)]).map(([x]) => x);
   assert.deepEqual(lanes, [90, 70, 30, 10]);
 });
