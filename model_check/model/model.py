@@ -323,8 +323,6 @@ class UnboundedRounds:
             will ignore it forever. If given, only such stale messages are dropped.
         backoff: Whether timeouts grow with the round. After GST, the timers of the lowest round
             then fire first.
-        choices: Timer classes that encode an adversary's choice. Fairness applies to each class as
-            a whole, not to each of its timers.
 
     Raises:
         ModelError: If ``max_gap`` or ``period`` is out of range.
@@ -341,7 +339,6 @@ class UnboundedRounds:
     period: int = 1
     is_stale: Callable[[Any, Any], bool] | None = None
     backoff: bool = False
-    choices: tuple[type, ...] = ()
 
     def __post_init__(self) -> None:
         """Validate the numbers."""

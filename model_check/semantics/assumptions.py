@@ -60,8 +60,6 @@ def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[s
             yield "a timer that is set but has to wait for its turn does not count as disabled"
         if phase.rounds:
             yield "timers or messages that differ only in their round numbers count as one action"
-            for timer in phase.rounds.choices:
-                yield f"all {timer.__name__} timers count as one action"
         if unfair:
             yield f"no fairness for {', '.join(unfair)}"
 

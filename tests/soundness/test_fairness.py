@@ -14,6 +14,7 @@ from paxiom import (
     ModelError,
     NodeId,
     Protocol,
+    Roles,
     Round,
     Send,
     Step,
@@ -167,6 +168,34 @@ def test_timers_of_one_action_are_listed_separately_if_their_fairness_differs() 
     assumed = record_of(model, reference.explore(model)).model.assumptions["fairness"]
 
     assert "strong fairness for the timers ('go', 1), run;" in assumed
+
+
+def test_each_role_declares_the_fairness_of_its_own_timers() -> None:
+    strong, weak = machine(LOCK, STRONG).protocol, Machine(LOCK, lambda _: WEAK, (N2,))
+    roles = Roles(strong=strong, weak=weak)
+    models = [model_of(roles, replace(DONE, role=(each,))) for each in ("strong", "weak")]
+    assumed = record_of(models[0], engine.explore(models[0])).model.assumptions["fairness"]
+
+    assert [verdict(each) for each in models] == ["HOLDS", "VIOLATED"]
+    assert "strong fairness for the timer 'finish' at n1;" in assumed
+
+
+class Choosing(Machine):
+    """A timer leads to any of several states, which the table separates by spaces."""
+
+    def fire(self, state: str, timer: Hashable) -> Any:
+        return [Step(each) for each in self.table[state][timer].split()]
+
+
+@pytest.mark.parametrize(
+    ("free", "expected"),
+    [({"a": "taken", "b": "done"}, "HOLDS"), ({"a or b": "taken done"}, "VIOLATED")],
+    ids=["SF(A) and SF(B)", "SF(A or B)"],
+)
+def test_the_alternatives_of_a_timer_share_one_constraint(
+    free: dict[Hashable, str], expected: str
+) -> None:
+    assert verdict(model_of(Choosing(LOCK | {"free": free}, lambda _: STRONG), DONE)) == expected
 
 
 def test_fairness_may_distinguish_interchangeable_nodes() -> None:

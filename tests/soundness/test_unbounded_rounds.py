@@ -171,14 +171,19 @@ def test_a_rejection_gives_its_reason(fails: Callable[[Server], bool], reason: s
         reference.explore(unbounded(Campaigning(fails), replace(ROUNDS, period=3)))
 
 
-@pytest.mark.parametrize(("choices", "expected"), [((), "HOLDS"), ((Order,), "VIOLATED")])
-def test_each_timer_of_a_class_is_fair(choices: tuple[type, ...], expected: str) -> None:
-    protocol = Repeating(
-        lambda state, timer: Server(state.term + 1, stage=timer.text), Server(1), ("a", "b", "c")
-    )
+class Choosing(Repeating):
+    """A timer offers one step for each letter of its text."""
+
+    def fire(self, state: Server, timer: Any) -> Any:
+        return [Step(Server(state.term + 1, stage=each)) for each in timer.text]
+
+
+@pytest.mark.parametrize(("timers", "expected"), [("a b c", "HOLDS"), ("abc", "VIOLATED")])
+def test_each_timer_is_fair_but_not_each_alternative(timers: str, expected: str) -> None:
+    protocol = Choosing(lambda *_: None, Server(1), tuple(timers.split()))
     prop = temporal(Kind.EVENTUALLY, lambda state: state.stage == "c")
 
-    assert verdict(model_of(protocol, prop, rounds=replace(ROUNDS, choices=choices))) == expected
+    assert verdict(model_of(protocol, prop, rounds=ROUNDS)) == expected
 
 
 def test_a_decreasing_round_is_reported() -> None:

@@ -156,9 +156,7 @@ def fairness_action(model: Model, step: Transition) -> Action:
     if step.outcome.fault == BYZANTINE or (step.outcome.fault and model.rounds):
         return step.node, step.outcome.action
     if isinstance(step.event, Fire) and model.rounds:
-        timer = step.event.timer
-        is_choice = isinstance(timer, model.rounds.choices)
-        return step.node, Fire(type(timer) if is_choice else without_rounds(timer))
+        return step.node, Fire(without_rounds(step.event.timer))
     if model.rounds and isinstance(step.event, Deliver):
         return round_free_key(step.event.envelope)
     return step.node, step.event, step.outcome.fault, fairness(model, step)

@@ -26,7 +26,7 @@ from paxiom.impl.byzantine.hotstuff import (
     Replica,
 )
 from paxiom.impl.names import MAX_LABELS, NodeId, Round, node_ids, values
-from paxiom.impl.protocol import Protocol, Send, Step
+from paxiom.impl.protocol import Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
 from paxiom.model_check.model.model import Model, UnboundedRounds, require_counts
 from paxiom.model_check.protocols.ranges import ByzantineNodeCount, ZeroToTwo
@@ -51,7 +51,7 @@ class ViewState:
 
 
 @dataclass(frozen=True, slots=True)
-class ViewSchedule:
+class ViewSchedule(Effect):
     """The schedule of one view. The leader proposes once it has NewView messages from ``heard``.
 
     If votes are late, ``seen`` gives, for each honest replica except the leader, the number of
@@ -81,16 +81,9 @@ class BasicViews(Protocol[ViewState, Never]):
     def receive(self, state: ViewState, source: NodeId, message: Never) -> None:
         """Do nothing: messages are delivered inside ``run_view``, not by the network."""
 
-    def timers(self, state: ViewState) -> Iterable[ViewSchedule]:
-        """Return one schedule for each distinct outcome of the view.
-
-        There are no schedules once a block has been decided.
-        """
-        if has_decided(state):
-            return ()
-        return {
-            run_view(self.protocol, state, each): each for each in self.schedules(state)
-        }.values()
+    def timers(self, state: ViewState) -> Iterable[str]:
+        """Start another view, unless a block has been decided."""
+        return () if has_decided(state) else ("view",)
 
     def schedules(self, state: ViewState) -> Iterator[ViewSchedule]:
         """Enumerate the leader's NewView quorums and, if votes are late, each replica's timeout.
@@ -117,12 +110,12 @@ class BasicViews(Protocol[ViewState, Never]):
                 for received in product(range(certificates), repeat=len(state.states) - 1):
                     yield ViewSchedule(state.view, quorum, received)
 
-    def fire(self, state: ViewState, timer: Hashable) -> Step[ViewState]:
-        """Run one view."""
-        assert isinstance(timer, ViewSchedule)
-        after = run_view(self.protocol, state, timer)
-        assert after is not None, f"{timer} is not possible"
-        return Step(after)
+    def fire(self, state: ViewState, timer: Hashable) -> Iterator[Step[ViewState]]:
+        """Run one view. The adversary chooses its outcome, and the effect records the schedule."""
+        outcomes = {run_view(self.protocol, state, each): each for each in self.schedules(state)}
+        for after, schedule in outcomes.items():
+            assert after is not None, f"{schedule} is not possible"
+            yield Step(after, (schedule,))
 
 
 def prepared(state: ViewState) -> dict[NodeId, Block]:
@@ -257,7 +250,7 @@ def hotstuff_liveness(
         protocol=BasicViews(protocol=replicas, views_before_gst=views_before_gst),
         properties=(a_block_is_decided,),
         observe=has_decided,
-        rounds=UnboundedRounds(current=lambda each: each.view, choices=(ViewSchedule,)),
+        rounds=UnboundedRounds(current=lambda each: each.view),
         assumptions=(
             f"{replicas.tolerates} of {nodes} replicas are Byzantine; the others lead in turn",
             f"views before GST: {views_before_gst}; after GST, only Byzantine replicas vote late",
