@@ -73,7 +73,7 @@ def _timer_fairness(model: Model, node: NodeId, timer: Hashable) -> Fairness:
     def where() -> str:
         return f"{describe(method)} for the timer {timer!r}"
 
-    strength = call_user_code(where, call_pure, where, method, timer)
+    strength: object = call_user_code(where, call_pure, where, method, timer)
     if not isinstance(strength, Fairness):
         raise ModelError(
             f"{where()} returned {strength!r}: return Fairness.WEAK, Fairness.STRONG or "
