@@ -14,7 +14,7 @@ full, whereas HOLDS assumes that the model is also pure in the states that were 
 from collections import Counter, deque
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from functools import partial
+from functools import lru_cache, partial
 from itertools import islice
 from typing import Any, cast
 
@@ -57,6 +57,7 @@ from paxiom.spec.property import Kind, Property, truth
 AUDIT_FIRST, AUDIT_EVERY = 16, 4096  # the first states are all audited, and then one in so many
 LIVENESS_BYTES = 700  # what the liveness check needs for each state and each transition, roughly
 RAISES = object()  # the successor of a step whose action raises an exception
+MAX_SORT_KEYS = 4096  # how many states' sort keys an ordered search caches
 
 Move = tuple[int, Any]  # the number of an action instance, and a successor
 
@@ -106,8 +107,9 @@ class DirectSearch(BreadthFirstSearch):
         self.system, self.on_progress, self.ordered = system, on_progress, ordered
         (self.observe,) = model.observers
         self.initial = _initial(system)
+        self.order = lru_cache(MAX_SORT_KEYS)(_order)  # a state is the successor of many others
         if ordered:
-            self.initial.sort(key=_order)
+            self.initial.sort(key=self.order)
         super().__init__(model, self.initial)
         local = self.global_state(self.initial[0]).locals[0]
         self.events = [each for each in local_events(model, local) if isinstance(each, Fire)]
@@ -137,8 +139,10 @@ class DirectSearch(BreadthFirstSearch):
                         if len(moves) > MAX_ALTERNATIVES:
                             raise OverflowError  # noqa: TRY301 - the generator may be endless
                     previous = number
+            if has_choice and self.ordered:
+                return sorted({*moves}, key=lambda move: (move[0], self.order(move[1])))
             if has_choice:
-                return sorted({*moves}, key=_order) if self.ordered else [*dict.fromkeys(moves)]
+                return [*dict.fromkeys(moves)]
         except (Exception, SystemExit):  # noqa: BLE001 - the checked calls raise it again
             return self._checked_moves(state)
         return moves
