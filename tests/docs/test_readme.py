@@ -148,7 +148,7 @@ def test_quoted_code_is_in_the_example(page: str, example: str) -> None:
 
 
 def test_the_patterns_miss_no_example() -> None:
-    assert len(COUNTED.findall(PAGES["docs/how-to/from-tla.md"])) == 5
+    assert len(COUNTED.findall(PAGES["docs/how-to/from-tla.md"])) == 12
     assert len(CORE_LINES.findall(PAGES["README.md"])) == 9
     for text in PAGES.values():
         assert "$ .venv" not in text

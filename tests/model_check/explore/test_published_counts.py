@@ -5,10 +5,20 @@ Stateright count states generated: the initial one and one for each transition. 
 states of the longest shortest trace, where our depth counts its steps.
 """
 
-import pytest
+from collections.abc import Iterator
+from dataclasses import replace
 
+import allocator
+import atomic_commitment
+import chang_roberts
+import dining_philosophers
+import pytest
+import simple_allocator
+import spanning_tree
+
+from paxiom import Fairness, Subject, action, check, eventually
 from paxiom.model_check.explore import engine
-from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Delivery, Model, Network
 from support.agreement import no_violation
 from support.explorers import Explore, both_explorers
@@ -86,6 +96,129 @@ def test_two_phase_commit_with_symmetric_resource_managers(
 
     assert result.states == orbits
     assert no_violation(result)
+
+
+# --- more algorithms of tlaplus/Examples -------------------------------------------------------
+# Figures are from specifications/DIRECTORY/manifest.json, at commit 32a32c7b0b97. Each test case
+# is named DIRECTORY/CONFIGURATION. TLC's totalStates includes the initial states.
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize(
+    ("model", "initial", "distinct", "total"),
+    [
+        pytest.param(chang_roberts.model(), 2**3, 137, 227, id="chang_roberts/MCChangRoberts.cfg"),
+        pytest.param(
+            dining_philosophers.model(), 1, 67, 336, id="DiningPhilosophers/DiningPhilosophers.cfg"
+        ),
+        pytest.param(simple_allocator.model, 1, 400, 1_633, id="allocator/SimpleAllocator.cfg"),
+        pytest.param(spanning_tree.model(), 1, 1_236, 10_278, id="SpanningTree/SpanTree.cfg"),
+    ],
+)
+def test_an_algorithm_is_live_and_has_the_states_and_transitions_that_tlc_counts(
+    model: Model, initial: int, distinct: int, total: int
+) -> None:
+    result = check(model, workers=1)
+
+    assert result.verdict is Verdict.HOLDS
+    assert result.liveness is not None
+    assert result.states == distinct
+    assert result.transitions + initial == total
+
+
+@pytest.mark.slow  # CI checks the states and verdicts in tests/docs/, from the table in from-tla.md
+@pytest.mark.parametrize(
+    ("model", "distinct", "depth"),
+    [
+        pytest.param(allocator.model(), 17_701, 16, id="allocator/AllocatorImplementation.cfg"),
+        pytest.param(atomic_commitment.model(), 54_944, 21, id="acp/ACP_SB_TLC.cfg"),
+    ],
+)
+def test_an_algorithm_with_roles_has_the_states_and_depth_that_tlc_counts(
+    model: Model, distinct: int, depth: int
+) -> None:
+    """TLC's totalStates cannot be compared.
+
+    In the allocator, two timers can release the same resources. In atomic commitment, the TLA+ spec
+    has steps that change nothing.
+    """
+    result = engine.explore(model, symmetry=False, reduce=False)
+
+    assert result.verdict is Verdict.HOLDS
+    assert result.states == distinct
+    assert result.depth + 1 == depth
+
+
+def lasso(result: Result) -> list[str]:
+    """Return the actions in the cycle of a counterexample to liveness; none if it stutters."""
+    assert result.violation is not None
+    trace = result.violation.trace
+    assert trace.cycle_start is not None
+    return [step.outcome.action for step in trace.steps[trace.cycle_start :]]
+
+
+@pytest.mark.thorough
+def test_under_weak_fairness_the_simple_allocator_serves_other_clients_forever() -> None:
+    result = check(simple_allocator.weak, workers=1)
+
+    assert set(lasso(result)) == {"ask", "grant", "release_all"}
+
+
+class IdleDinner(dining_philosophers.Dinner):
+    """No philosopher has to take a step."""
+
+    @action(p=lambda self: range(self.seats), fairness=Fairness.NONE)
+    def proceed(
+        self, table: dining_philosophers.Table, p: int
+    ) -> Iterator[dining_philosophers.Table]:
+        yield from super().proceed(table, p)
+
+
+class IdleRelaxation(spanning_tree.Relaxation):
+    """No node has to improve."""
+
+    @action(fairness=Fairness.NONE)
+    def improve(self, tree: spanning_tree.Tree) -> Iterator[spanning_tree.Tree]:
+        yield from super().improve(tree)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("model", "violated"),
+    [
+        (chang_roberts.model(fairness=Fairness.NONE), "election"),
+        (replace(dining_philosophers.model(), protocol=IdleDinner(5)), "philosopher 0 eats"),
+        (replace(spanning_tree.model(), protocol=IdleRelaxation()), "termination"),
+        (allocator.model(clients=2, resources=1, fairness=Fairness.NONE), "no starvation"),
+        (
+            atomic_commitment.model(participants=1, liveness=True, fairness=Fairness.NONE),
+            "termination",
+        ),
+    ],
+    ids=lambda value: getattr(value, "name", value),
+)
+def test_without_its_fairness_an_algorithm_may_stutter(model: Model, violated: str) -> None:
+    result = check(model, workers=1)
+
+    assert lasso(result) == []
+    assert result.violation is not None
+    assert result.violation.name == violated
+
+
+@pytest.mark.thorough
+def test_atomic_commitment_terminates_without_crashes_and_blocks_with_one() -> None:
+    """The header of acp/ACP_SB.tla says that this protocol violates AC5, which is ``decision``."""
+
+    @eventually(Subject.NODE, role="participant")
+    def decision(participant: atomic_commitment.Ballot) -> bool:
+        return participant.crashed or participant.decision is not None
+
+    model = atomic_commitment.model(participants=2, liveness=True)
+    result = check(replace(model, properties=(*model.properties, decision)), workers=1)
+
+    assert result.liveness is not None
+    verdicts = {name: each.verdict for name, each in result.liveness.properties.items()}
+    assert verdicts == {"termination": Verdict.HOLDS, "decision": Verdict.VIOLATED}
 
 
 # --- Stateright's registers --------------------------------------------------------------------
