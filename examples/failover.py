@@ -7,9 +7,21 @@ fencing tokens, leases and STONITH.
 
 from dataclasses import dataclass, replace
 
-from paxiom import Model, NodeId, Protocol, Requests, Send, Step, Subject, always, reachable
+from paxiom import (
+    Model,
+    NodeId,
+    Observations,
+    Protocol,
+    Requests,
+    Roles,
+    Send,
+    Step,
+    Subject,
+    always,
+    reachable,
+)
 
-OLD, NEW, STORE = NODES = (NodeId("old"), NodeId("new"), NodeId("store"))
+OLD, NEW, STORE = NodeId("old"), NodeId("new"), NodeId("store")
 LEASE = 2  # ticks
 OFF = "off"
 
@@ -23,21 +35,38 @@ class Server:
     other_is_off: bool = False
 
 
-State = Server | str | tuple[int, ...]  # a server, "off", or the tokens of accepted writes
+State = Server | str  # a server that is running, or "off"
+Written = tuple[int, ...]  # the tokens of the writes that the store has accepted
 
 
 @dataclass(frozen=True)
-class Failover(Protocol[State, int | str]):
-    """Two servers and a store. Each rule implements one of the three defences."""
+class Store(Protocol[Written, int]):
+    """The external store, which may check fencing tokens."""
 
-    nodes: tuple[NodeId, ...] = NODES
+    nodes: tuple[NodeId, ...] = (STORE,)
     tokens: bool = False
-    leases: bool = False
-    stonith: bool = False
 
-    def accepts(self, written: tuple[int, ...], token: int) -> bool:
+    def accepts(self, written: Written, token: int) -> bool:
         """The store rejects tokens lower than the last (Burrows 2006, §2.4; Kleppmann 2016)."""
         return not self.tokens or token >= max(written, default=0)
+
+    def start(self, node: NodeId) -> Step[Written]:
+        return Step(())
+
+    def tick(self, state: Written) -> Step[Written]:
+        return Step(state)
+
+    def receive(self, state: Written, source: NodeId, message: int) -> Step[Written] | None:
+        return Step((*state, message)) if self.accepts(state, message) else None
+
+
+@dataclass(frozen=True)
+class Failover(Protocol[State, str]):
+    """The primary and its standby, which may use leases or STONITH."""
+
+    nodes: tuple[NodeId, ...] = (OLD, NEW)
+    leases: bool = False
+    stonith: bool = False
 
     def holds_lease(self, server: Server) -> bool:
         """A primary writes until its lease ends, by its own clock (Gray and Cheriton 1989)."""
@@ -53,7 +82,7 @@ class Failover(Protocol[State, int | str]):
 
     def start(self, node: NodeId) -> Step[State]:
         fences_primary = node == NEW and self.stonith
-        state = () if node == STORE else Server(token=int(node == OLD))
+        state = Server(token=int(node == OLD))
         return Step(state, (Send(OLD, "switch off"),) if fences_primary else ())
 
     def timers(self, state: State) -> tuple[str, ...]:
@@ -78,10 +107,8 @@ class Failover(Protocol[State, int | str]):
     def may_write(self, server: Server) -> bool:
         return server.token > 0 and self.holds_lease(server)
 
-    def receive(self, state: State, source: NodeId, message: int | str) -> Step[State] | None:
+    def receive(self, state: State, source: NodeId, message: str) -> Step[State] | None:
         match state, message:
-            case tuple(), int() if self.accepts(state, message):
-                return Step((*state, message))
             case Server(), "switch off":  # in any state
                 return Step(OFF, (Send(source, "is off"),))
             case Server(), "is off":
@@ -89,34 +116,28 @@ class Failover(Protocol[State, int | str]):
             case _:
                 return None
 
-    def observe(self, state: State) -> bool | tuple[int, ...]:
-        """Observe whether a server may write, or the contents of the store."""
-        if isinstance(state, tuple):
-            return state
+    def observe(self, state: State) -> bool:
+        """Observe whether a server may write."""
         return isinstance(state, Server) and self.may_write(state)
 
 
-Observations = tuple[bool, bool, tuple[int, ...]]
-
-
 @always(Subject.NODES)
-def one_primary(observations: Observations) -> bool:
+def one_primary(nodes: Observations) -> bool:
     """At most one server acts as primary."""
-    old, new, _ = observations
-    return not (old and new)
+    return not (nodes[OLD] and nodes[NEW])
 
 
 @always(Subject.NODES)
-def latest_write_wins(observations: Observations) -> bool:
+def latest_write_wins(nodes: Observations) -> bool:
     """The old primary never overwrites a write of the new one."""
-    *_, written = observations
+    written = nodes[STORE]
     return list(written) == sorted(written)
 
 
 @reachable(Subject.NODES)
-def new_primary_writes(observations: Observations) -> bool:
+def new_primary_writes(nodes: Observations) -> bool:
     """The new primary has written."""
-    *_, written = observations
+    written = nodes[STORE]
     return max(written, default=0) > 1
 
 
@@ -129,12 +150,12 @@ def model(
     primaries: bool = False,
 ) -> Model:
     """Each server writes once. Check for lost writes or, with ``primaries``, for two primaries."""
-    protocol = Failover(tokens=tokens, leases=leases, stonith=stonith)
+    servers = Failover(leases=leases, stonith=stonith)
     return Model(
         name="failover",
-        protocol=protocol,
+        protocol=Roles(server=servers, store=Store(tokens=tokens)),
         properties=(one_primary if primaries else latest_write_wins, new_primary_writes),
-        requests=Requests(nodes=(OLD, NEW), commands=("write",)),
-        observe=protocol.observe,
+        requests=Requests(nodes="server", commands=("write",)),
+        observe={"server": servers.observe},
         skew=skew if leases else None,
     )

@@ -16,6 +16,7 @@ from paxiom import (
     Network,
     NodeId,
     Protocol,
+    Roles,
     Send,
     Step,
     Subject,
@@ -24,6 +25,8 @@ from paxiom import (
     broadcast,
     reachable,
 )
+
+TM = NodeId("tm")
 
 
 @dataclass(frozen=True)
@@ -34,59 +37,63 @@ class Manager:
     decision: str | None = None
 
 
-State = Manager | str  # a resource manager is working, prepared, committed or aborted
+@dataclass(frozen=True)
+class TransactionManager(Protocol[Manager, str]):
+    """Commits once all resource managers have prepared, or aborts at any time."""
+
+    participants: tuple[NodeId, ...]
+    nodes: tuple[NodeId, ...] = (TM,)
+
+    def start(self, node: NodeId) -> Step[Manager]:
+        return Step(Manager())
+
+    def timers(self, state: Manager) -> tuple[str, ...]:
+        if state.decision:
+            return ()
+        return ("committed", "aborted") if state.prepared == {*self.participants} else ("aborted",)
+
+    def fire(self, state: Manager, timer: Hashable) -> Step[Manager]:
+        return Step(replace(state, decision=str(timer)), broadcast(self.participants, timer))
+
+    def receive(self, state: Manager, source: NodeId, message: str) -> Step[Manager] | None:
+        return None if state.decision else Step(replace(state, prepared=state.prepared | {source}))
 
 
 @dataclass(frozen=True)
-class TwoPhase(Protocol[State, str]):
-    """The transaction manager is the first node, the others are resource managers."""
+class ResourceManager(Protocol[str, str]):
+    """A resource manager is working, prepared, committed or aborted."""
 
     nodes: tuple[NodeId, ...]
 
-    def start(self, node: NodeId) -> Step[State]:
-        return Step(Manager() if node == self.nodes[0] else "working")
+    def start(self, node: NodeId) -> Step[str]:
+        return Step("working")
 
-    def timers(self, state: State) -> tuple[str, ...]:
-        match state:
-            case "working":
-                return ("prepare", "choose to abort")
-            case Manager(prepared, None):
-                return ("committed", "aborted") if prepared == {*self.nodes[1:]} else ("aborted",)
-            case _:
-                return ()
+    def timers(self, state: str) -> tuple[str, ...]:
+        return ("prepare", "choose to abort") if state == "working" else ()
 
-    def fire(self, state: State, timer: Hashable) -> Step[State]:
-        if isinstance(state, Manager):
-            decided = replace(state, decision=str(timer))
-            return Step(decided, broadcast(self.nodes[1:], timer))
-        if timer == "prepare":
-            return Step("prepared", (Send(self.nodes[0], "prepared"),))
-        return Step("aborted")
+    def fire(self, state: str, timer: Hashable) -> Step[str]:
+        return Step("prepared", (Send(TM, "prepared"),)) if timer == "prepare" else Step("aborted")
 
-    def receive(self, state: State, source: NodeId, message: str) -> Step[State] | None:
-        if not isinstance(state, Manager):
-            return Step(message)
-        if state.decision:
-            return None
-        return Step(replace(state, prepared=state.prepared | {source}))
+    def receive(self, state: str, source: NodeId, message: str) -> Step[str]:
+        return Step(message)
 
 
-@always(Subject.PAIR)
+@always(Subject.PAIR, role="rm")
 def consistent(one: str, other: str) -> bool:
     """No resource manager commits while another aborts."""
     return {one, other} != {"committed", "aborted"}
 
 
-@reachable(Subject.NODES)
-def all_commit(phases: tuple[str | None, ...]) -> bool:
+@reachable(Subject.NODES, role="rm")
+def all_commit(phases: tuple[str, ...]) -> bool:
     """All resource managers commit."""
-    return {*phases[1:]} == {"committed"}
+    return {*phases} == {"committed"}
 
 
-@reachable(Subject.NODES)
-def all_abort(phases: tuple[str | None, ...]) -> bool:
+@reachable(Subject.NODES, role="rm")
+def all_abort(phases: tuple[str, ...]) -> bool:
     """All resource managers abort."""
-    return {*phases[1:]} == {"aborted"}
+    return {*phases} == {"aborted"}
 
 
 def model(*, managers: Annotated[int, Vary(3, 1, 2, 5)] = 3) -> Model:
@@ -94,9 +101,8 @@ def model(*, managers: Annotated[int, Vary(3, 1, 2, 5)] = 3) -> Model:
     names = tuple(NodeId(f"rm{number}") for number in range(1, managers + 1))
     return Model(
         name="two-phase commit",
-        protocol=TwoPhase((NodeId("tm"), *names)),
+        protocol=Roles(tm=TransactionManager(names), rm=ResourceManager(names)),
         properties=(consistent, all_commit, all_abort),
         network=Network(delivery=Delivery.DUPLICATING),
-        observe=lambda state: state if isinstance(state, str) else None,
-        symmetry=(names,),
+        symmetry=("rm",),
     )

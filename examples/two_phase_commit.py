@@ -3,51 +3,54 @@
 
 from dataclasses import dataclass, replace
 
-from paxiom import (
-    Model,
-    NodeId,
-    Protocol,
-    Send,
-    Step,
-    Subject,
-    always,
-    broadcast,
-    node_ids,
-    reachable,
-    step,
-)
+from paxiom import Model, NodeId, Protocol, Roles, Step, Subject, always, broadcast, reachable, step
 
-COORDINATOR, *VOTERS = NODES = node_ids(4)
-State = str | frozenset[NodeId]  # a voter's stage, or the voters the coordinator awaits
+VOTERS = NodeId("n2"), NodeId("n3"), NodeId("n4")
+State = str | frozenset[NodeId]  # a node's stage, or the voters that the coordinator awaits
 
 
 @dataclass(frozen=True)
-class TwoPhaseCommit(Protocol[State, str]):
-    """A timeout aborts the waiting coordinator, or a voter in one of the ``impatient`` stages."""
+class Coordinator(Protocol[State, str]):
+    """Commits once every voter has said yes, unless a timeout aborts it first."""
 
-    nodes: tuple[NodeId, ...] = NODES
-    impatient: tuple[str, ...] = ("working",)
+    nodes: tuple[NodeId, ...] = (NodeId("n1"),)
 
     def start(self, node: NodeId) -> Step[State]:
-        asking = Step(frozenset(VOTERS), broadcast(VOTERS, "prepare"))
-        return asking if node == COORDINATOR else Step("working")
+        return Step(frozenset(VOTERS), broadcast(VOTERS, "prepare"))
 
     def receive(self, state: State, source: NodeId, message: str) -> Step[State] | None:
-        match state, message:
-            case "working", "prepare":
-                return Step("prepared", (Send(COORDINATOR, "yes"),))
-            case frozenset(), "yes":
-                left = state - {source}
-                return Step(left) if left else Step("committed", broadcast(VOTERS, "committed"))
-            case "working" | "prepared", "committed" | "aborted":
-                return Step(message)
-        return None
+        if isinstance(state, str):
+            return None
+        left = state - {source}
+        return Step(left) if left else Step("committed", broadcast(VOTERS, "committed"))
 
     def timers(self, state: State) -> tuple[str, ...]:
-        return ("timeout",) if state in self.impatient or isinstance(state, frozenset) else ()
+        return () if isinstance(state, str) else ("timeout",)
 
     def fire(self, state: State, timer: object) -> Step[State]:
-        return Step("aborted", () if isinstance(state, str) else broadcast(VOTERS, "aborted"))
+        return Step("aborted", broadcast(VOTERS, "aborted"))
+
+
+@dataclass(frozen=True)
+class Voter(Protocol[str, str]):
+    """Says yes and adopts the decision. A timeout aborts it in the ``impatient`` stages."""
+
+    nodes: tuple[NodeId, ...] = VOTERS
+    impatient: tuple[str, ...] = ("working",)
+
+    def start(self, node: NodeId) -> Step[str]:
+        return Step("working")
+
+    def receive(self, state: str, source: NodeId, message: str) -> Step[str] | None:
+        if message == "prepare":
+            return Step("prepared", broadcast([source], "yes")) if state == "working" else None
+        return Step(message) if state in ("working", "prepared") else None
+
+    def timers(self, state: str) -> tuple[str, ...]:
+        return ("timeout",) if state in self.impatient else ()
+
+    def fire(self, state: str, timer: object) -> Step[str]:
+        return Step("aborted")
 
 
 @always(Subject.PAIR)
@@ -68,10 +71,7 @@ def commitment(states: tuple[State, ...]) -> bool:
     return {*states} == {"committed"}
 
 
-model = Model(
-    name="2PC",
-    protocol=TwoPhaseCommit(),
-    properties=(atomicity, finality, commitment),
-    observe=lambda state: state,
-)
-broken = replace(model, protocol=TwoPhaseCommit(impatient=("working", "prepared")))
+roles = Roles(coordinator=Coordinator(), voter=Voter())
+model = Model(name="2PC", protocol=roles, properties=(atomicity, finality, commitment))
+impatient = Voter(impatient=("working", "prepared"))
+broken = replace(model, protocol=Roles(coordinator=Coordinator(), voter=impatient))

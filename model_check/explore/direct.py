@@ -166,7 +166,7 @@ class DirectSearch(BreadthFirstSearch):
 
     def global_state(self, state: Any) -> GlobalState:
         """Return the global state whose only node is in ``state``."""
-        intern(self.model._cache["state"], lambda: "the state", state)
+        intern(self.model._cache["state", 0], lambda: "the state", state)
         local = LocalState(Status.UP, state)
         return GlobalState((local,), frozenset(), None, initial_budgets(self.model))
 

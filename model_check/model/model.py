@@ -596,7 +596,7 @@ class Model:
     _refines: Scope | None = None  # the spec instance that refined() checks against
     _unrefined: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
     _origin: Mapping[str, Any] | None = field(default=None, compare=False, repr=False)
-    _cache: dict[str, dict[Any, Any]] = field(  # caches of the explorers
+    _cache: dict[Hashable, dict[Any, Any]] = field(  # caches of the explorers
         init=False, default_factory=lambda: defaultdict(dict), compare=False, repr=False
     )
 

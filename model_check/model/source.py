@@ -104,7 +104,10 @@ def location_of_rules(protocol: type, root: Path) -> SourceLocation | None:
 
 
 def layers(protocol: Any) -> Iterator[Any]:
-    """Yield a protocol and its layers: the protocols and services that it contains."""
+    """Yield a protocol and its layers: the protocols and services that it contains.
+
+    :class:`Roles` has no rules of its own, so only its roles are yielded.
+    """
     if not isinstance(protocol, Roles):
         yield protocol
     for layer in _named_layers(protocol).values():
@@ -140,8 +143,9 @@ def with_rules(protocol: Any, kind: type) -> Any:
 
 
 def overriding_layer(protocol: Any) -> Any:
-    """Return the first layer that overrides a rule, or the protocol itself if none does."""
-    return next((layer for layer in layers(protocol) if overridden(type(layer))), protocol)
+    """Return the first layer that overrides a rule, or else the very first layer."""
+    found = [*layers(protocol)]
+    return next((layer for layer in found if overridden(type(layer))), found[0])
 
 
 def _named_layers(protocol: Any) -> dict[str, Any]:

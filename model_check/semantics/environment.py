@@ -550,7 +550,7 @@ def _run(
         return
     steps = dict[Step[Any], bool]()  # for each step, whether its messages keep their order
     for each in offered(result) or (None,):
-        step = checked_step(model, describe_call, each)
+        step = checked_step(model, local.role, describe_call, each)
         if model.faults.byzantine:
             _require_sent_to_all(model, node, describe_call, step.effects)
         sends = (Emitted(node, each) for each in step.effects if isinstance(each, Send))
@@ -847,6 +847,7 @@ def _byzantine_step(model: Model, node: NodeId, name: str, call: Invocation) -> 
     )
     step = checked_step(
         model,
+        model.role_of[node],
         describe_call,
         call_user_code(describe_call, pure, describe_call, call.function, *call.arguments),
     )

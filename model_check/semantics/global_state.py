@@ -489,13 +489,14 @@ def observation(model: Model, local: LocalState) -> Hashable:
     if (key := (id(local.state), local.role)) not in cache:
         # Intern the state here too: symmetry reduction may have produced it by renaming nodes or
         # values, in which case no handler has returned it.
-        intern(model._cache["state"], lambda: "the state", local.state)
+        intern(model._cache["state", local.role], lambda: "the state", local.state)
 
         def where() -> str:
             return f"observe({local.state!r})"
 
         observed = call_user_code(where, call_pure, where, model.observers[local.role], local.state)
-        observed = intern(model._cache["observation"], lambda: "the result of observe=", observed)
+        known = model._cache["observation", local.role]
+        observed = intern(known, lambda: "the result of observe=", observed)
         cache[key] = local.state, observed
     return cache[key][1]
 

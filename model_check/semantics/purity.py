@@ -268,7 +268,9 @@ def offered(result: Any) -> tuple[Any, ...]:
     return result.steps if isinstance(result, Choice) else () if result is None else (result,)
 
 
-def checked_step(model: Model, describe_call: Callable[[], str], step: object) -> Step[Any]:
+def checked_step(
+    model: Model, role: int, describe_call: Callable[[], str], step: object
+) -> Step[Any]:
     """Validate and intern a step; reject wrong types, unknown nodes and mutable values."""
     if not isinstance(step, Step):
         hint = "; is a return statement missing?" if step is None else ""
@@ -290,7 +292,9 @@ def checked_step(model: Model, describe_call: Callable[[], str], step: object) -
                 f"{describe_call()}: sends {effect.message!r} to {effect.to!r}, "
                 f"which is not a node; the nodes are {known}"
             )
-    state = intern(model._cache["state"], lambda: f"{describe_call()}: the new state", step.state)
+    state = intern(
+        model._cache["state", role], lambda: f"{describe_call()}: the new state", step.state
+    )
     effects = (
         intern(model._cache["effect"], lambda: f"{describe_call()}: the effect", each)
         for each in step.effects

@@ -16,7 +16,7 @@ from paxiom.model_check.model.model import Delivery, Status
 from paxiom.model_check.semantics.environment import Alternative
 from paxiom.spec.property import Kind, Subject
 
-VERSION: Final = 3
+VERSION: Final = 4
 
 
 def paxiom_version() -> str:

@@ -200,8 +200,9 @@ def check_groups(
         tuple(observation(model, local) for local in global_state.locals)
         for global_state in global_states
     ]
-    label, results = cache(partial(labels_of, model, prop)), {}
+    results = {}
     for group in groups_of(model, prop):
+        label = cache(partial(labels_of, model, prop))
         labels = [
             label(tuple(nodes[at] for at in group), global_state.history)
             for nodes, global_state in zip(observations, global_states, strict=True)

@@ -349,16 +349,17 @@ def test_why_needs_a_rule(paxiom: Run) -> None:
 
 IMPATIENT = """
 from dataclasses import replace
-
+from paxiom import Roles
 import two_phase_commit
 
 
-class Impatient(two_phase_commit.TwoPhaseCommit):
+class Impatient(two_phase_commit.Voter):
     def timers(self, state):
         return ("timeout",) if state == "prepared" else super().timers(state)
 
 
-model = replace(two_phase_commit.model, protocol=Impatient())
+roles = Roles(coordinator=two_phase_commit.Coordinator(), voter=Impatient())
+model = replace(two_phase_commit.model, protocol=roles)
 same = two_phase_commit.model
 """
 
@@ -372,7 +373,7 @@ def test_why_explains_the_rules_that_a_users_protocol_overrides(
     text = one_line(ran.out)
 
     assert ran.code == 0
-    assert text.startswith("Impatient.timers impatient.py:8 overrides TwoPhaseCommit.timers, ")
+    assert text.startswith("Impatient.timers impatient.py:8 overrides Voter.timers, ")
     assert "Shortest counterexample to atomicity: 7 steps of 2PC" in text
     assert re.search(
         r"With the rule in place, step \d is not enabled: timer timeout fires at n\d", text
@@ -382,4 +383,4 @@ def test_why_explains_the_rules_that_a_users_protocol_overrides(
     assert (tmp_path / "why.json").exists()
     assert (tmp_path / "why.html").exists()
     assert paxiom("why", "impatient.py:model", "--no-search").out in ran.out
-    assert "TwoPhaseCommit overrides no rule" in refused(paxiom("why", "impatient.py:same"))
+    assert "Coordinator overrides no rule" in refused(paxiom("why", "impatient.py:same"))

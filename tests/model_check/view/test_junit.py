@@ -83,7 +83,7 @@ def test_a_violation_is_one_failure_with_its_trace(paxiom: Run) -> None:
         "no handler raises",
     }
     lines = EXAMPLE.read_text().splitlines()
-    at = lines.index("class TwoPhaseCommit(Protocol[State, str]):")
+    at = lines.index("class Coordinator(Protocol[State, str]):")
     file, _, line = properties(suite)["source"].rpartition(":")
     assert file == str(EXAMPLE)
     assert int(line) in (at, at + 1)  # of the decorator, or of the class

@@ -43,6 +43,7 @@ from support.random.properties import (
     properties,
     temporal_properties,
 )
+from support.random.roles import sometimes_with_roles
 
 STEPS_MAX = 5  # per node
 STATES_MAX = 800
@@ -364,9 +365,10 @@ def models_with_cycles(draw: st.DrawFn) -> Model:
         fair_restarts=draw(st.booleans()),
     )
     try:
-        return replace(enlarged(model, protocol, FEW_STATES), properties=asked)
+        model = replace(enlarged(model, protocol, FEW_STATES), properties=asked)
     except ModelError:  # the initial messages exceed the capacity
         reject()
+    return draw(sometimes_with_roles(model, FEW_STATES))
 
 
 @st.composite
@@ -408,7 +410,8 @@ def random_models(
     assume(all(bound.within(state) for bound in model.bounds for state in boots))
     if not small:
         return replace(model, protocol=replace(protocol, steps=STEPS_MAX))
-    return enlarged(model, protocol, max_states)
+    model = enlarged(model, protocol, max_states)
+    return draw(sometimes_with_roles(model, max_states))
 
 
 @st.composite

@@ -52,6 +52,15 @@ class Observation(Enum):
     UNDEFINED = "undefined"
 
 
+def _role(value: Hashable) -> int | None:
+    """Return the role of a slot's value, or None for the history.
+
+    Observations of different roles get different numbers, because they may be equal but
+    distinguishable, like 0 and False.
+    """
+    return value.role if isinstance(value, LocalState) else None
+
+
 class Interner:
     """Assigns the numbers by which the kernel refers to a model's objects.
 
@@ -78,7 +87,7 @@ class Interner:
         self._local_ids: dict[tuple[int, Hashable], int] = {}
         self._envelope_ids: dict[Envelope, int] = {}
         self._action_ids: dict[tuple[str, Hashable, int], int] = {}
-        self._observation_ids: dict[tuple[bool, Hashable], int] = {}
+        self._observation_ids: dict[tuple[int | None, Hashable], int] = {}
         self._operation_ids: dict[tuple[str, tuple[Hashable, ...]], int] = {}
         self.operations: list[tuple[Hashable, ...]] = []
         self._operation_images: list[dict[int, int]] = [{} for _ in self.generators]
@@ -124,7 +133,7 @@ class Interner:
         if slot == self.budget_slot:
             return number
         observed = self._observation(value) if isinstance(value, LocalState) else value
-        key = slot == self.history_slot, observed
+        key = _role(value), observed
         self.observation_of[number] = self._observation_ids.setdefault(key, len(self.observations))
         if self.observation_of[number] == len(self.observations):
             self.observations.append(observed)
@@ -154,8 +163,8 @@ class Interner:
         images = self.observation_images[generator]
         if before not in images:
             image = self.generators[generator](self.observations[before])
-            is_history = self.locals[number][0] == self.history_slot
-            images[before] = self._observation_ids.get((is_history, image), -1)
+            role = _role(self.locals[number][1])
+            images[before] = self._observation_ids.get((role, image), -1)
         if images[before] != after:
             local = self.locals[number][1]
             assert isinstance(local, LocalState)
