@@ -525,7 +525,7 @@ class Model:
     A model is immutable: derive variants with :func:`dataclasses.replace`.
 
     Attributes:
-        name: The name that results print; by default, that of the protocol's class.
+        name: The name that results print; by default, that of the protocol's class or roles.
         protocol: The protocol instance, :class:`Roles` if nodes run different protocols, or a
             :class:`TransitionSystem`.
         properties: The properties to check. An exception in a handler is always a violation too.
@@ -604,7 +604,7 @@ class Model:
         """Validate the model."""
         if not self.name:
             kind = self.protocol if isinstance(self.protocol, type) else type(self.protocol)
-            object.__setattr__(self, "name", kind.__name__)
+            object.__setattr__(self, "name", " and ".join(self.roles) or kind.__name__)
         for error in (
             _type_errors(self) or _system_errors(self) or _role_errors(self) or _errors(self)
         ):
@@ -937,6 +937,8 @@ def _protocol_errors(argument: str, protocol: object) -> list[str]:
             errors.append(f"Roles cannot be nested: list the roles of {argument}= with the others")
         for name, each in protocol.roles:
             errors += _protocol_errors(f"Roles: {name}", each)
+            if isinstance(each, TransitionSystem):
+                errors.append(f"a TransitionSystem cannot be a role: make {name}= a Protocol")
     elif not hasattr(protocol, "nodes"):
         errors.append(f"{type(protocol).__name__} has no nodes: give it a field of that name")
     elif not isinstance(protocol.nodes, tuple | list):

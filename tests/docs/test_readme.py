@@ -21,6 +21,7 @@ WALKTHROUGHS = (
     "docs/tutorial/first-proof.md",
     "docs/how-to/linearizability.md",
     "docs/how-to/refinement.md",
+    "docs/how-to/roles.md",
     "docs/how-to/rules.md",
     "docs/how-to/shared-variables.md",
     "docs/how-to/sweep.md",

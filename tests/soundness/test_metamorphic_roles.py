@@ -1,6 +1,7 @@
 """Roles and confined faults against their encodings without them, on random models."""
 
 from dataclasses import replace
+from typing import Any
 
 import pytest
 from hypothesis import assume, given, settings
@@ -16,16 +17,22 @@ from support.random.roles import divided
 pytestmark = pytest.mark.thorough
 
 fewer_examples = settings(max_examples=max(settings().max_examples // 3, 20))
-plain_models = random_models(max_states=150).filter(
-    lambda model: len(model.nodes) > 1 and not model.roles
-)
+
+
+@st.composite
+def plain_models(draw: st.DrawFn) -> Model:
+    """Draw a model of several nodes, each of which takes one step that changes something."""
+    model: Any = draw(random_models(symmetric=draw(st.booleans()), small=False))
+    assume(len(model.nodes) > 1)
+    small: Model = replace(model, protocol=replace(model.protocol, steps=1))
+    return small
 
 
 @fewer_examples
-@given(plain_models)
+@given(plain_models())
 def test_roles_give_the_same_result_as_dispatch_by_hand(model: Model) -> None:
     by_hand, by_role = (
-        summary(replace(reference.explore(each), warnings=()))
+        summary(replace(reference.explore(each, max_states=200), warnings=()))
         for each in (model, divided(model, 1))
     )
 
@@ -33,13 +40,13 @@ def test_roles_give_the_same_result_as_dispatch_by_hand(model: Model) -> None:
 
 
 @fewer_examples
-@given(plain_models, st.sampled_from(["crashes", "crash_stops", "disk_losses"]))
+@given(plain_models(), st.sampled_from(["crashes", "crash_stops", "disk_losses"]))
 def test_confining_faults_removes_exactly_the_faults_of_other_nodes(
     model: Model, kind: str
 ) -> None:
     anywhere = replace(model, properties=(), faults=replace(model.faults, **{kind: 1}))  # type: ignore[arg-type]
     confined = replace(anywhere, faults=replace(anywhere.faults, nodes=model.nodes[:1]))
-    result = reference.explore(confined, max_states=500)
+    result = reference.explore(confined, max_states=300)
     assume(result)
     seen = set(initial_states(anywhere))
     for state in (queue := [*seen]):

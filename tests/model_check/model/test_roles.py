@@ -14,6 +14,7 @@ from paxiom import (
     Bound,
     ByzantineProtocol,
     Delivery,
+    Fairness,
     Faults,
     Model,
     ModelError,
@@ -27,6 +28,7 @@ from paxiom import (
     Send,
     Step,
     Subject,
+    TransitionSystem,
     UnboundedRounds,
     Verdict,
     after_gst,
@@ -287,6 +289,26 @@ def test_a_role_may_choose(explore: Explore) -> None:
     assert explore(system(server=Undecided())).states == 4 * 4
 
 
+@default_explorers
+@pytest.mark.parametrize(("unfair", "verdict"), [(S1, Verdict.HOLDS), (C, Verdict.VIOLATED)])
+def test_each_role_declares_the_fairness_of_its_timers(
+    explore: Explore, unfair: NodeId, verdict: Verdict
+) -> None:
+    class Once(Recorder):
+        def timers(self, state: str) -> tuple[str, ...]:
+            return () if state else ("go",)
+
+        def fire(self, state: str, timer: Hashable) -> Step[str]:
+            return Step("gone")
+
+        def fairness(self, timer: Hashable) -> Fairness:
+            return Fairness.NONE if unfair in self.nodes else Fairness.WEAK
+
+    goes = prop(NODE, bool, "client", Kind.EVENTUALLY)
+
+    assert explore(system(goes, client=Once((C,)), server=Once((S1,)))).verdict is verdict
+
+
 def test_each_role_is_checked_for_purity() -> None:
     class Gambler(Server):
         def start(self, node: NodeId) -> Step[int]:
@@ -348,6 +370,14 @@ def test_roles_cannot_be_run_as_one_protocol() -> None:
 
 # --- bad input ---------------------------------------------------------------------------------
 
+
+class Shared(TransitionSystem[int]):
+    """A system of shared variables."""
+
+    def initial(self) -> Iterator[int]:
+        yield 0
+
+
 ASK = Requests(nodes=(S1,), commands=("x",))
 SYMMETRIC: dict[str, Any] = {"symmetry": ("server",)}
 MISTAKES: list[tuple[Callable[[], Model], str]] = [
@@ -369,6 +399,7 @@ MISTAKES: list[tuple[Callable[[], Model], str]] = [
     (lambda: system(server=Server(())), "the role 'server' has no nodes"),
     (lambda: system(server=Server), "server= takes an object, not the class Server"),
     (lambda: system(server=Roles(inner=Server())), "Roles cannot be nested"),
+    (lambda: system(server=Shared()), "a TransitionSystem cannot be a role"),
     (lambda: system(faults=Faults(crashes=1)), "Client does not define recover"),
     (lambda: system(requests=ASK), "Server does not define request"),
     (lambda: system(requests=(ASK, ASK)), "s1 is in two Requests"),
@@ -396,7 +427,7 @@ MISTAKES: list[tuple[Callable[[], Model], str]] = [
         "requires Network(senders=True)",
     ),
     (
-        lambda: system(prop(NODE, bool, "server"), observe={"server": lambda _: None}),
+        lambda: system(prop(NODE, lambda n: n != 2, "server"), observe={"server": lambda _: None}),
         "returns None for every state",
     ),
 ]
@@ -459,6 +490,7 @@ def test_fault_options_keep_the_confinement(paxiom: Run, name: str) -> None:
     text = " ".join(ran.out.split())
 
     assert ran.code == 0
+    assert text.startswith("HOLDS client and server:")
     assert "role client: Client on c role server: Server on s" in text
     assert "faults only s: up to 1 crash" in text
 
@@ -477,7 +509,7 @@ def test_a_trace_shows_the_roles_own_states_and_replays(paxiom: Run) -> None:
     ran = paxiom("check", write("m.py", FILE), *options)
     trace = json.loads(Path("t.json").read_text())
 
-    assert "m.py, line 22" in ran.out
+    assert "at m.py:22" in ran.out
     assert [node["state"] for node in trace["initial"]["nodes"]] == ["waiting", 0]
     assert paxiom("trace", "replay", "t.json").code == 1
     assert paxiom("trace", "shrink", "t.json").code != 2
