@@ -240,7 +240,7 @@ class EvidenceRecord(Struct, frozen=True, kw_only=True):
 class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="paxiom trace"):
     """A trace of a model, with enough detail to display it without the model."""
 
-    version: Literal[3]
+    version: Literal[4]
     paxiom: str
     model: ModelSummary
     origin: Origin | None
