@@ -276,7 +276,6 @@ def _problems(model: Model) -> Iterable[str]:
             if isinstance(model.protocol, TransitionSystem):
                 yield "symmetry=: a TransitionSystem has no nodes, so make each process a Value"
             yield f"symmetry= names unknown nodes: {', '.join(sorted(unknown))}"
-        yield from _differences(model, [each for each in labels if isinstance(each, NodeId)])
     count = sum(len(labels) for labels in model.symmetry_sets if len(labels) > 1)
     if count > MAX_LABELS:
         yield (
@@ -284,6 +283,8 @@ def _problems(model: Model) -> Iterable[str]:
             f"Declare smaller sets in symmetry=. {REMEDY}"
         )
     yield from _declared_orders(model)
+    for labels in declared:
+        yield from _differences(model, [each for each in labels if isinstance(each, NodeId)])
 
 
 def _differences(model: Model, nodes: Sequence[NodeId]) -> Iterable[str]:

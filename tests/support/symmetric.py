@@ -15,11 +15,11 @@ def renamings(model: Model) -> list[Renaming]:
             model.name,
             {
                 key(label): image
-                for labels, images in zip(model.symmetry, permuted, strict=True)
+                for labels, images in zip(model.symmetry_sets, permuted, strict=True)
                 for label, image in zip(labels, images, strict=True)
             },
         )
-        for permuted in product(*map(permutations, model.symmetry))
+        for permuted in product(*map(permutations, model.symmetry_sets))
     ]
 
 

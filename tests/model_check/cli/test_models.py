@@ -25,7 +25,7 @@ def test_options_reach_the_model(paxiom: Run) -> None:
         "drops": 2,
         "senders": True,
     }
-    assert model["requests"] == {"nodes": ["n1"], "commands": ["a"], "per_node": 1}
+    assert model["requests"] == [{"nodes": ["n1"], "commands": ["a"], "per_node": 1}]
 
 
 def test_options_after_two_dashes_belong_to_the_model(paxiom: Run) -> None:
