@@ -15,7 +15,7 @@ from paxiom.spec.property import Property, Subject
 def envelopes_of(model: Model, flight: Iterable[tuple[Any, Any]]) -> list[Envelope]:
     """List each copy of each message in a state's ``flight``. FIFO queues keep their order."""
     if model.network.delivery is Delivery.FIFO:
-        return [Envelope(*channel, message) for channel, queue in flight for message in queue]
+        return [Envelope(source, to, each) for (source, to), queue in flight for each in queue]
     return [envelope for envelope, multiplicity in flight for _ in range(multiplicity)]
 
 

@@ -80,7 +80,7 @@ def why(
         when = f", sent {_join_with_and(sends)}" if sends else ""
         yield f"The offending message is {_in_flight(prop.message)}{when}."
     elif prop.subject is Subject.NETWORK and not prop.explanation:
-        flight = (document.steps or [document.initial])[-1].flight
+        flight = document.steps[-1].flight if document.steps else document.initial.flight
         yield f"In flight: {'; '.join(map(_in_flight, flight)) or 'no message'}."
     steps = [_step_of(document, part) for part in prop.parts]
     by_number = {step.number: step for step in steps if step and step.quorums}

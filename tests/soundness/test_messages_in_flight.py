@@ -11,6 +11,7 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from paxiom import (
+    ByzantineProtocol,
     Delivery,
     Emitted,
     Envelope,
@@ -192,6 +193,19 @@ def test_only_the_network_shows_messages_of_nodes_that_are_down(explore: Explore
     assert seen(model, Subject.NETWORK, explore) == {
         (nodes, junk) for nodes in ((-1, 0), (None, 0), (-1, None))
     }
+
+
+@explorers
+def test_only_the_network_shows_what_a_byzantine_node_signs(explore: Explorer) -> None:
+    class Forger(Mail, ByzantineProtocol[int, str]):
+        def byzantine_messages(self, node: NodeId) -> tuple[str, ...]:
+            return "x", "y"
+
+    network, faults = Network(delivery=Delivery.DUPLICATING), Faults(byzantine=1, nodes=(N1,))
+    model = model_of(Forger(("a",)), network=network, faults=faults)
+
+    assert {message for *_, message in seen(model, Subject.MESSAGE, explore)} == {"a"}
+    assert contents(model, explore) == {"a", "axy"}
 
 
 @explorers
