@@ -23,6 +23,7 @@ from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.property import Kind, Property
 from support.automata import verdict
+from support.faults import faults_of
 from support.random.properties import PHASES
 from support.random.protocols import TableProtocol, protocols, timer_fairness
 from support.random.rounds import counting_models
@@ -79,7 +80,7 @@ def violated(model: Model) -> set[str]:
 @given(models(), st.sampled_from(["crashes", "crash_stops", "disk_losses", "byzantine"]))
 def test_a_larger_fault_budget_keeps_every_violation(model: Model, fault: str) -> None:
     model = replace(model, network=DUPLICATING) if fault == "byzantine" else model
-    none, one, two = (violated(replace(model, faults=Faults(**{fault: n}))) for n in range(3))
+    none, one, two = (violated(replace(model, faults=faults_of(fault, n))) for n in range(3))
 
     assert none <= one <= two
 

@@ -30,6 +30,7 @@ from paxiom import (
     Subject,
     TransitionSystem,
     UnboundedRounds,
+    UserError,
     Verdict,
     after_gst,
     check,
@@ -38,9 +39,12 @@ from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.testing.stateful import Violated, run
+from paxiom.model_check.view.explorer.session import Session
 from paxiom.spec.property import Kind, Role
 from support.command import Run, refused, write
 from support.explorers import Explore, both_explorers
+from support.partitions import explore_partitioned
+from support.resuming import explore_in_stages
 from support.scripted import default_explorers
 
 C, S1, S2 = NodeId("c"), NodeId("s1"), NodeId("s2")
@@ -283,7 +287,7 @@ def test_each_workload_has_its_own_nodes_commands_and_limit(explore: Explore) ->
 @both_explorers
 def test_a_role_may_choose(explore: Explore) -> None:
     class Undecided(Server):
-        def start(self, node: NodeId) -> Iterator[Step[int]]:
+        def start(self, node: NodeId) -> Any:
             yield from (Step(0), Step(-1))
 
     assert explore(system(server=Undecided())).states == 4 * 4
@@ -307,6 +311,32 @@ def test_each_role_declares_the_fairness_of_its_timers(
     goes = prop(NODE, bool, "client", Kind.EVENTUALLY)
 
     assert explore(system(goes, client=Once((C,)), server=Once((S1,)))).verdict is verdict
+
+
+@pytest.mark.thorough
+def test_a_search_can_be_resumed_or_partitioned(tmp_path: Path) -> None:
+    model = system(prop(NODE, lambda n: n < 2, "client"), symmetry=("server",))
+    resumed, stages = explore_in_stages(model, tmp_path, 2)
+
+    assert stages > 1
+    for result in (resumed, *explore_partitioned(model, 2)):
+        assert result.violation
+        assert len(result.violation.trace) == 4
+
+
+@pytest.mark.thorough
+def test_a_checkpoint_is_not_resumed_with_other_fallible_nodes(tmp_path: Path) -> None:
+    model = system(faults=Faults(crashes=1, nodes="server"))
+    check(model, checkpoint=tmp_path, max_states=2)
+
+    with pytest.raises(UserError, match="model"):
+        check(replace(model, faults=Faults(crashes=1, nodes=(S1,))), resume=tmp_path)
+
+
+def test_the_explorer_offers_faults_only_where_they_may_occur() -> None:
+    choices: Any = Session(system(faults=Faults(crashes=1, nodes=(S2,)))).choices(())
+
+    assert {each["node"] for each in choices if each["fault"]} == {S2}
 
 
 def test_each_role_is_checked_for_purity() -> None:

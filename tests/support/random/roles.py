@@ -8,7 +8,9 @@ from hypothesis import strategies as st
 
 from paxiom import ByzantineProtocol, Model, NodeId, Property, Requests, Roles, Subject
 from paxiom.model_check.explore.reference import explore
+from paxiom.spec.property import Kind
 from support.agreement import exhausted
+from support.random.properties import OBSERVERS, phase_of
 
 ROLES = "front", "back"
 
@@ -57,7 +59,7 @@ def confinements(model: Model, prop: Property) -> st.SearchStrategy[Property]:
         prop.subject.reads_messages and not model.network.senders
     ):
         return st.just(prop)
-    return st.sampled_from([None, *ROLES, ROLES, ROLES[::-1]]).map(
+    return st.sampled_from([*ROLES, ROLES, ROLES[::-1], None]).map(
         lambda role: replace(prop, role=role)
     )
 
@@ -65,7 +67,7 @@ def confinements(model: Model, prop: Property) -> st.SearchStrategy[Property]:
 @st.composite
 def sometimes_with_roles(draw: st.DrawFn, model: Model, max_states: int) -> Model:
     """Draw ``model`` itself, or a variant with two roles and at most ``max_states`` states."""
-    if len(model.nodes) == 1 or not draw(st.sampled_from([False, True, False])):
+    if len(model.nodes) == 1 or not draw(st.sampled_from([False, True])):
         return model
     variant = divided(model, draw(st.integers(1, len(model.nodes) - 1)))
     role = st.sampled_from([*ROLES, None])
@@ -74,12 +76,26 @@ def sometimes_with_roles(draw: st.DrawFn, model: Model, max_states: int) -> Mode
         for each in ROLES
         if model.requests and draw(st.booleans())
     )
+    if not model.temporal_properties:  # a violated invariant would preempt their check
+        limit = draw(st.integers(2, 5))
+        weighted = Property(
+            "weighted phases",
+            f"The first node's phase and twice the second's add up to less than {limit}.",
+            Kind.ALWAYS,
+            Subject.PAIR,
+            lambda one, other: phase_of(one) + 2 * phase_of(other) < limit,
+        )
+        variant = replace(
+            variant,
+            observe={each: draw(st.sampled_from(OBSERVERS)) for each in ROLES},
+            properties=(*model.properties, weighted),
+        )
     variant = replace(
         variant,
         faults=replace(model.faults, nodes=draw(role)),
         requests=tuple(requests),
         bounds=tuple(replace(each, role=draw(role)) for each in model.bounds),
-        properties=tuple(draw(confinements(model, each)) for each in model.properties),
+        properties=tuple(draw(confinements(model, each)) for each in variant.properties),
     )
     is_small = exhausted(explore(replace(variant, properties=()), max_states=max_states))
     return variant if is_small else model
