@@ -3,7 +3,7 @@
 from collections.abc import Hashable
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Message, Protocol, State, Step
+from paxiom.impl.protocol import Message, Protocol, State, Step, at_most_one
 from paxiom.impl.requests import ConfChange, Members, Rejection
 
 
@@ -29,7 +29,7 @@ class LogProtocol(Protocol[State, Message]):
 
         Emit ``Reply(command)`` once the local state machine may serve the command.
         """
-        return self.request(state, command)
+        return at_most_one(self.request(state, command))
 
     def command(self, entry: Hashable) -> Hashable:
         """Return the client command in a log ``entry``, or None if it has none."""

@@ -14,7 +14,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum
 from inspect import get_annotations, isfunction
-from typing import Final, Generic, TypeVar
+from itertools import islice
+from typing import Final, Generic, TypeAlias, TypeVar
 
 from paxiom.impl.names import NodeId, Round
 
@@ -187,6 +188,34 @@ class Step(Generic[State]):
         object.__setattr__(self, "effects", tuple(effects) if type(effects) is list else effects)
 
 
+# What a handler may return: one step, or alternatives from which the model checker chooses.
+Steps: TypeAlias = Step[State] | Iterable[Step[State]]
+
+
+class ChoiceError(Exception):
+    """A handler offers a choice of steps where only a deterministic node can run."""
+
+
+def at_most_one(steps: Steps[State] | None) -> Step[State] | None:
+    """Return the step that a handler offers, if any; raise ChoiceError if it offers several."""
+    if steps is None or isinstance(steps, Step):
+        return steps
+    offered = [*islice(steps, 2)]
+    if len(offered) > 1:
+        raise ChoiceError(
+            "a node that runs in a cluster or a replicated service must be deterministic, but a "
+            f"handler offers both {offered[0]!r} and {offered[1]!r}: override it to return one step"
+        )
+    return offered[0] if offered else None
+
+
+def exactly_one(steps: Steps[State]) -> Step[State]:
+    """Return the step that a handler offers; raise ChoiceError unless it offers exactly one."""
+    if (step := at_most_one(steps)) is None:
+        raise ChoiceError("start(), recover() and tick() must return a step")
+    return step
+
+
 class Fairness(Enum):
     """The condition under which a step must eventually be taken. See :meth:`Protocol.fairness`.
 
@@ -220,6 +249,12 @@ class Protocol(ABC, Generic[State, Message]):
     an ignored message. The checker leaves it in flight on an unordered network and discards it on a
     FIFO network; no node can observe the difference.
 
+    A handler makes a nondeterministic choice by yielding several steps, or by returning a list of
+    them. The checker tries each. Their order is irrelevant, and offering none is the same as
+    returning None. If ``start`` offers several steps, the model has an initial state for each
+    combination of the nodes' steps. Fairness never forces a particular alternative. The runtime
+    rejects a node that offers more than one step.
+
     Attributes:
         nodes: The names of all nodes. Plain strings suffice, unless symmetry reduction is to
             permute them: that requires :class:`~paxiom.NodeId`.
@@ -239,6 +274,14 @@ class Protocol(ABC, Generic[State, Message]):
         ...         return Step(heard | {source})
         >>> Hello(node_ids(2)).start(NodeId("n1")).effects
         (Send(to=n2, message='hello'),)
+        >>> @dataclass(frozen=True)
+        ... class Voter(Protocol[str, None]):
+        ...     nodes: tuple[NodeId, ...]
+        ...     def start(self, node):
+        ...         yield Step("yes")
+        ...         yield Step("no")
+        >>> [step.state for step in Voter(node_ids(2)).start(NodeId("n1"))]
+        ['yes', 'no']
 
     """
 
@@ -257,10 +300,10 @@ class Protocol(ABC, Generic[State, Message]):
                         )
 
     @abstractmethod
-    def start(self, node: NodeId) -> Step[State]:
+    def start(self, node: NodeId) -> Steps[State]:
         """Return the initial state of ``node``, and the effects of its first boot."""
 
-    def receive(self, state: State, source: NodeId, message: Message) -> Step[State] | None:
+    def receive(self, state: State, source: NodeId, message: Message) -> Steps[State] | None:
         """Handle ``message`` from ``source``, or return None to ignore it.
 
         ``source`` is None if the model's network does not record senders. By default, every
@@ -272,7 +315,7 @@ class Protocol(ABC, Generic[State, Message]):
         """Return the timers set in ``state``, if any. The checker may fire each at any time."""
         return ()
 
-    def fire(self, state: State, timer: Hashable) -> Step[State] | None:
+    def fire(self, state: State, timer: Hashable) -> Steps[State] | None:
         """Handle the expiry of one of ``timers(state)``, or return None if it is not enabled."""
         raise NotImplementedError
 
@@ -283,15 +326,15 @@ class Protocol(ABC, Generic[State, Message]):
         """
         return Fairness.WEAK
 
-    def request(self, state: State, command: Hashable) -> Step[State] | None:
+    def request(self, state: State, command: Hashable) -> Steps[State] | None:
         """Handle a client's ``command``, or return None to ignore it."""
         raise NotImplementedError
 
-    def tick(self, state: State) -> Step[State]:
+    def tick(self, state: State) -> Steps[State]:
         """Handle a tick of the node's clock. Called only in models that set ``skew``."""
         raise NotImplementedError
 
-    def recover(self, node: NodeId, record: Hashable) -> Step[State]:
+    def recover(self, node: NodeId, record: Hashable) -> Steps[State]:
         """Restart after a crash. ``record`` is the last value persisted, or None if there is none.
 
         A node that persists a record in ``start`` can distinguish a lost disk from a first boot.

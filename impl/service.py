@@ -21,7 +21,17 @@ from typing import Protocol as Interface
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import SNAPSHOT, Apply, Effect, Fairness, Reply, Restore, Step
+from paxiom.impl.protocol import (
+    SNAPSHOT,
+    Apply,
+    Effect,
+    Fairness,
+    Reply,
+    Restore,
+    Step,
+    at_most_one,
+    exactly_one,
+)
 from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 
 MAX_REASON = 1_000  # characters
@@ -170,15 +180,17 @@ class Replicated(LogProtocol[Replica, Any]):
 
     def start(self, node: NodeId) -> Step[Replica]:
         """Boot with the initial state of the service."""
-        return self.follow(Replica(None, self.service.initial), self.log.start(node))
+        return self.follow(Replica(None, self.service.initial), exactly_one(self.log.start(node)))
 
     def recover(self, node: NodeId, record: Hashable) -> Step[Replica]:
         """Restart with the initial state: the log will be applied again."""
-        return self.follow(Replica(None, self.service.initial), self.log.recover(node, record))
+        return self.follow(
+            Replica(None, self.service.initial), exactly_one(self.log.recover(node, record))
+        )
 
     def receive(self, state: Replica, source: NodeId, message: Hashable) -> Step[Replica] | None:
         """Handle a message of the log protocol."""
-        step = self.log.receive(state.server, source, message)
+        step = at_most_one(self.log.receive(state.server, source, message))
         return step and self.follow(state, step)
 
     def timers(self, state: Replica) -> Iterable[Hashable]:
@@ -193,7 +205,7 @@ class Replicated(LogProtocol[Replica, Any]):
         """Handle a timer of the log protocol, or compact its log."""
         if timer == SNAPSHOT:
             return self.follow(state, self.log.compact(state.server, self.snapshot(state)))
-        step = self.log.fire(state.server, timer)
+        step = at_most_one(self.log.fire(state.server, timer))
         return step and self.follow(state, step)
 
     def snapshot(self, replica: Replica) -> Any:
@@ -203,12 +215,12 @@ class Replicated(LogProtocol[Replica, Any]):
     def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
         """Propose a client's operation, or pass a read-only one to the protocol's read path."""
         handle = self.log.read if read_only(command) else self.log.request
-        step = handle(state.server, command)
+        step = at_most_one(handle(state.server, command))
         return step and self.follow(state, step)
 
     def tick(self, state: Replica) -> Step[Replica]:
         """Handle a tick of the clock."""
-        return self.follow(state, self.log.tick(state.server))
+        return self.follow(state, exactly_one(self.log.tick(state.server)))
 
     def command(self, entry: Hashable) -> Hashable:
         """Return the operation in an entry of the log, or None if there is none."""

@@ -8,6 +8,7 @@ from typing import Any, get_type_hints
 
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import exactly_one
 from paxiom.impl.runtime.digests import Digest, DigestedReplicated
 from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
 from paxiom.impl.runtime.encoding.differences import Difference
@@ -90,7 +91,7 @@ class Cluster:
     @cached_property
     def codec(self) -> Codec:
         """The codec for the journal and for messages between nodes."""
-        state = type(self.log.start(self.log.nodes[0]).state)
+        state = type(exactly_one(self.log.start(self.log.nodes[0])).state)
         sessions = (
             *get_type_hints(Sessions.apply).values(),
             Batch,

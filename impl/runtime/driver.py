@@ -20,7 +20,7 @@ from typing import Any, Generic, TypeVar, assert_never
 
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Send, Step
+from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Send, Step, at_most_one, exactly_one
 from paxiom.impl.requests import Members
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import GroupJournal
@@ -146,9 +146,9 @@ class Driver(Generic[State]):
         """Start the node if the journal is new; otherwise recover it from the journal's record."""
         self.record = self.journal.record
         if self.journal.is_new:
-            self.apply_step(self.protocol.start(self.node))
+            self.apply_step(exactly_one(self.protocol.start(self.node)))
         else:
-            self.apply_step(self.protocol.recover(self.node, self.journal.record))
+            self.apply_step(exactly_one(self.protocol.recover(self.node, self.journal.record)))
 
     # Batches.
 
@@ -206,23 +206,27 @@ class Driver(Generic[State]):
             case Receive(source, message):
                 if isinstance(message, self.timing.acknowledgements):
                     self.acknowledge(source)
-                step = self.protocol.receive(self.state, source, message)
+                step = at_most_one(self.protocol.receive(self.state, source, message))
                 leader = self.protocol.leader_hint(step.state if step else self.state)
                 if leader == source and not isinstance(message, self.timing.non_heartbeats):
                     self.reset_election_timeout()
                 return step
             case ClientCommand(command):
-                step = self.protocol.request(self.state, command) if self.has_space else None
+                step = (
+                    at_most_one(self.protocol.request(self.state, command))
+                    if self.has_space
+                    else None
+                )
                 return step or Step(self.state, (Ignored(command),))
             case TimerFired(timer) if timer == SNAPSHOT:
-                return self.protocol.fire(self.state, timer)
+                return at_most_one(self.protocol.fire(self.state, timer))
             case TimerFired(timer) if self.is_due(timer):
                 del self.deadlines[timer]
-                return self.protocol.fire(self.state, timer)
+                return at_most_one(self.protocol.fire(self.state, timer))
             case TimerFired():
                 return None
             case Tick():
-                return self.protocol.tick(self.state)
+                return exactly_one(self.protocol.tick(self.state))
         assert_never(event)
 
     def apply_step(self, step: Step[State]) -> None:

@@ -15,7 +15,7 @@ from itertools import chain, groupby, product, zip_longest
 from typing import Any, NamedTuple, TypeVar, TypeVarTuple
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Apply, Effect, Persist, Restore, Send, Step
+from paxiom.impl.protocol import Apply, ChoiceError, Effect, Persist, Restore, Send, Step
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import (
@@ -209,7 +209,7 @@ class Outcome:
     error: str | None = None
     raised_at: str | None = None  # its file and line
     alternative: Alternative | None = None  # None unless the handler offers several steps
-    may_stutter: bool = False  # whether one of several alternatives changes nothing
+    may_stutter: bool = False  # whether the handler could choose to change nothing instead
 
 
 def kind_name(value: object) -> str:
@@ -542,6 +542,8 @@ def _run(
         )
     except (ModelError, KeyboardInterrupt):
         raise
+    except ChoiceError as error:
+        raise ModelError(f"{describe_call()}: {error}") from error
     except BaseException as error:  # noqa: BLE001 - any exception of a handler is a violation
         text, where = describe_error(error), raised_at(error)
         yield Outcome(call.action, local, budget_ops=call.budget_ops, error=text, raised_at=where)
@@ -562,13 +564,25 @@ def _run(
             return
         steps[step] = keeps_order
     is_choice = len(steps) > 1
-    # A delivery or a tick changes the global state, even if the node's own state stays the same.
-    is_idle = not (isinstance(call.cause, Received) or ClockTick(node) in call.budget_ops)
-    may_stutter = is_choice and is_idle and local.status is Status.UP and Step(local.state) in steps
+    may_stutter = is_choice and _is_idle(model, local, call) and Step(local.state) in steps
     for number, step in enumerate(in_order(model, steps), start=1):
         alternative = Alternative(number, len(steps)) if is_choice else None
         for outcome in _take(model, node, local, call, step, ordered=steps[step]):
             yield replace(outcome, alternative=alternative, may_stutter=may_stutter)
+
+
+def _is_idle(model: Model, local: LocalState, call: HandlerCall) -> bool:
+    """Whether a handler may choose to stutter, by offering the same state and no effects.
+
+    A delivery, a tick or a restart changes the global state in any case. The actions of a
+    transition system have the fairness of TLA+, which ignores their stuttering steps.
+    """
+    return not (
+        isinstance(call.cause, Received)
+        or any(isinstance(op, ClockTick) for op in call.budget_ops)
+        or local.status is not Status.UP
+        or isinstance(model.protocol, TransitionSystem)
+    )
 
 
 def _take(

@@ -6,7 +6,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from enum import Enum
 from itertools import islice
-from typing import Any, NamedTuple, NoReturn, TypeVar
+from typing import Any, NamedTuple, NoReturn, TypeVar, cast
 
 from paxiom.impl.protocol import Effect, Send, Step
 from paxiom.model_check.model.json_values import text_or_none
@@ -244,7 +244,7 @@ def collect(describe_call: Callable[[], str], result: object) -> object:
         return result
 
     def alternatives() -> Generator[object, None, None]:
-        if (returned := (yield from result)) is not None:
+        if (returned := (yield from cast("Generator[object, None, object]", result))) is not None:
             raise ModelError(
                 f"{describe_call()}: a handler that yields cannot also return {returned!r}: "
                 "yield that step, then write a bare return"

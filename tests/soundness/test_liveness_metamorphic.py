@@ -155,7 +155,7 @@ def test_loss_before_gst_keeps_every_violation(model: Model, delivery: Delivery)
 
 def _order_types(model: Model) -> set[Hashable]:
     """Return the reachable states of the nodes, with each round replaced by its rank."""
-    search = breadth_first.BreadthFirstSearch(model, [next(initial_states(model))])
+    search = breadth_first.BreadthFirstSearch(model, initial_states(model))
     search.visit_all(400, None)
     assume(not search.stopped)
     found = set[Hashable]()

@@ -1,6 +1,6 @@
 """Slice a counterexample down to the causal cone of its violation."""
 
-from paxiom.model_check.explore.rerun import rerun, steps_of
+from paxiom.model_check.explore.rerun import rerun, start_of, steps_of
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
@@ -20,6 +20,7 @@ def replay_causal_cone(model: Model, violation: Violation) -> Violation | None:
         for step, causal_step in zip(steps_of(violation.trace), causal_steps, strict=True)
         if causal_step.relevant
     ]
-    found = rerun(unbounded(model, len(steps)), steps, violation.name).violation
+    start = start_of(model, violation.trace)
+    found = rerun(unbounded(model, len(steps)), steps, violation.name, start=start).violation
     assert found is None or len(found.trace) == len(steps), "a step that matters was not possible"
     return found

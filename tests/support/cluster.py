@@ -5,7 +5,7 @@ from collections.abc import Callable, Hashable
 from typing import Any
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Effect, Protocol, Reply, Send, Step
+from paxiom.impl.protocol import Effect, Protocol, Reply, Send, Step, at_most_one, exactly_one
 
 
 class Cluster:
@@ -17,7 +17,7 @@ class Cluster:
         self.effects: list[tuple[NodeId, Effect]] = []
         self.is_lost: Callable[[Send], bool] | None = None
         for node in protocol.nodes:
-            self.take(node, protocol.start(node))
+            self.take(node, exactly_one(protocol.start(node)))
 
     def take(self, node: NodeId, step: Step[Any] | None) -> None:
         """Apply a step, and every step that it triggers."""
@@ -32,14 +32,18 @@ class Cluster:
             source, send = sent.popleft()
             node = send.to
             lost = self.is_lost and self.is_lost(send)
-            step = None if lost else self.protocol.receive(self.nodes[node], source, send.message)
+            step = (
+                None
+                if lost
+                else at_most_one(self.protocol.receive(self.nodes[node], source, send.message))
+            )
 
     def fire(self, node: NodeId, timer: Hashable) -> None:
         """Let a timer expire."""
-        self.take(node, self.protocol.fire(self.nodes[node], timer))
+        self.take(node, at_most_one(self.protocol.fire(self.nodes[node], timer)))
 
     def request(self, node: NodeId, command: Hashable) -> list[Any]:
         """Send a request to a node, and return the replies of all nodes."""
         before = len(self.effects)
-        self.take(node, self.protocol.request(self.nodes[node], command))
+        self.take(node, at_most_one(self.protocol.request(self.nodes[node], command)))
         return [each.value for _, each in self.effects[before:] if isinstance(each, Reply)]

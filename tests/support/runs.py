@@ -12,7 +12,7 @@ from support.random.protocols import random_models
 def runs(draw: st.DrawFn) -> tuple[Model, Trace]:
     """Draw a trace of a random protocol in a random environment."""
     model = draw(random_models(small=False))
-    state = initial = next(initial_states(model))
+    state = initial = draw(st.sampled_from([*initial_states(model)]))
     steps = []
     for _ in range(draw(st.integers(0, 12))):
         possible = [step for step in successors(model, state) if not step.pruned_by]

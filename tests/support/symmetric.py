@@ -31,8 +31,8 @@ def renaming(model: Model, what: str) -> Renaming:
 
 def reachable_states(model: Model) -> set[GlobalState]:
     """Return all reachable states, without using the engine."""
-    start = next(initial_states(model))
-    seen, frontier = {start}, [start]
+    frontier = [*initial_states(model)]
+    seen = set(frontier)
     while frontier:
         found = {each.target for state in frontier for each in successors(model, state)}
         frontier = [state for state in found if state is not None and state not in seen]

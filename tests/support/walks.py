@@ -52,7 +52,8 @@ def possible(model: Model, state: GlobalState) -> list[Transition]:
 
 def probabilities(model: Model, depth: int) -> dict[GlobalState, float]:
     """Return each state's probability after ``depth`` uniform steps, or at an earlier end."""
-    now = {next(initial_states(model)): 1.0}
+    starts = Counter(initial_states(model))
+    now = {state: count / starts.total() for state, count in starts.items()}
     for _ in range(depth):
         following: dict[GlobalState, float] = {}
         for state, chance in now.items():
@@ -82,7 +83,9 @@ def assert_uniform(model: Model, depth: int) -> None:
 
 def is_counterexample(model: Model, violation: Violation) -> bool:
     """Whether the trace is valid for ``model`` and ends in a violation of the property."""
-    state, steps = next(initial_states(model)), violation.trace.steps
+    state, steps = violation.trace.initial, violation.trace.steps
+    if state not in initial_states(model):
+        return False
     before = state
     for step in steps:
         if step not in possible(model, state):

@@ -11,6 +11,7 @@ from random import Random
 from secrets import token_hex
 
 from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import exactly_one
 from paxiom.impl.raft.core import Server
 from paxiom.impl.raft.membership import Membership
 from paxiom.impl.runtime.client import AsyncClient
@@ -50,7 +51,7 @@ async def force_new_cluster(
         if journal.is_new:
             raise RefusedError(f"{config.data} has no data of {config.node}")
         records = journal.record if old.groups > 1 else (journal.record,)
-        servers = [old.log.recover(config.node, record).state for record in records]
+        servers = [exactly_one(old.log.recover(config.node, record)).state for record in records]
         others = {node: address for server in servers for node, address in old.log.members(server)}
         others |= {
             NodeId(node): address for node, address in directory.identity.addresses.items()

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, assert_never
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Persist, Step
+from paxiom.impl.protocol import Persist, Step, at_most_one, exactly_one
 from paxiom.impl.runtime import driver
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.encoding.codec import Codec
@@ -86,21 +86,25 @@ def replay_node(cluster: Cluster, node: NodeId, file: Path) -> Iterator[tuple[fl
                         when,
                         NodeStep(node, Fail(CRASH.label), LocalState(CRASH.status, None, disk)),
                     )
-                step = protocol.start(node) if disk is None else protocol.recover(node, disk)
+                step = (
+                    exactly_one(protocol.start(node))
+                    if disk is None
+                    else exactly_one(protocol.recover(node, disk))
+                )
             case "receive", source, message:
                 event = driver.Receive(NodeId(source), message)
-                step = protocol.receive(state, event.source, message)
+                step = at_most_one(protocol.receive(state, event.source, message))
             case "request", command:
                 event = driver.ClientCommand(command)
-                step = protocol.request(state, command)
+                step = at_most_one(protocol.request(state, command))
             case ("tick",):
-                event, step = driver.Tick(), protocol.tick(state)
+                event, step = driver.Tick(), exactly_one(protocol.tick(state))
             case _:  # a timer
                 timers = protocol.timers(state) or ()
                 event = driver.TimerFired(
                     next(timer for timer in timers if repr(timer) == record[1])
                 )
-                step = protocol.fire(state, event.timer)
+                step = at_most_one(protocol.fire(state, event.timer))
         if step:
             state = step.state
             for effect in step.effects:

@@ -154,7 +154,11 @@ class Search:
         ]
 
     def begin(self, interrupted: Callable[[], str | None] = lambda: None) -> None:
-        """Insert the initial states, or stop early if ``interrupted`` returns a reason."""
+        """Insert the initial states, or stop early if ``interrupted`` returns a reason.
+
+        After resuming, it does not stop before it has found new ones, so that it makes progress.
+        """
+        logged = self.tables.logged_initial_states
         for batch in self.tables.initial():
             self._fit_layout()
             while self._capacity * packed.SHARDS < len(batch):
@@ -171,7 +175,8 @@ class Search:
             self._insert()
             self._check_visible()
             self._collect([])
-            if len(batch) == INITIAL_BATCH and (reason := interrupted()):
+            is_new = self.tables.logged_initial_states > logged
+            if is_new and len(batch) == INITIAL_BATCH and (reason := interrupted()):
                 self.stopped = reason
                 return
 

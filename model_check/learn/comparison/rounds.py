@@ -11,7 +11,7 @@ from typing import Any
 
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Effect, Protocol, Send, Step
+from paxiom.impl.protocol import Effect, Protocol, Send, Step, at_most_one, exactly_one
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,11 +42,11 @@ class Lockstep:
     def booted(cls, protocol: Protocol[Any, Any], stopped: Collection[NodeId] = ()) -> "Lockstep":
         """Boot all nodes except those that are ``stopped`` from the start."""
         up = (node for node in protocol.nodes if node not in stopped)
-        return cls(protocol, {node: protocol.start(node).state for node in up})
+        return cls(protocol, {node: exactly_one(protocol.start(node)).state for node in up})
 
     def boot(self, at: NodeId, awaited: type[Effect]) -> Measurement:
         """Execute every node's first step, and run until no message is in flight."""
-        steps = [(node, self.protocol.start(node)) for node in self.states]
+        steps = [(node, exactly_one(self.protocol.start(node))) for node in self.states]
         return self._run(steps, at, awaited)
 
     def stop(self, node: NodeId) -> None:
@@ -63,7 +63,8 @@ class Lockstep:
         steps = [
             (node, step)
             for node, timer in timers.items()
-            if node in self.states and (step := self.protocol.fire(self.states[node], timer))
+            if node in self.states
+            and (step := at_most_one(self.protocol.fire(self.states[node], timer)))
         ]
         return self._run(steps, at, awaited)
 
@@ -74,7 +75,7 @@ class Lockstep:
 
         The effect is awaited at the node ``at``, which defaults to ``node``.
         """
-        step = self.protocol.request(self.states[node], command)
+        step = at_most_one(self.protocol.request(self.states[node], command))
         return self._run([(node, step)], at or node, awaited) if step else Measurement(None, 0)
 
     def read(self, node: NodeId, command: Hashable, awaited: type[Effect]) -> Measurement:
@@ -115,7 +116,7 @@ class Lockstep:
     def _receive(self, source: NodeId, to: NodeId, message: Hashable) -> Step[Any] | None:
         if to not in self.states:
             return None
-        return self.protocol.receive(self.states[to], source, message)
+        return at_most_one(self.protocol.receive(self.states[to], source, message))
 
     def _execute(
         self, node: NodeId, step: Step[Any]
@@ -131,7 +132,9 @@ class Lockstep:
             for effect in step.effects:
                 effects.append((node, effect))
                 if isinstance(effect, Send) and effect.to == node:
-                    reply = self.protocol.receive(self.states[node], node, effect.message)
+                    reply = at_most_one(
+                        self.protocol.receive(self.states[node], node, effect.message)
+                    )
                     queue += [reply] if reply else []
                 elif isinstance(effect, Send):
                     in_flight.append((node, effect.to, effect.message))

@@ -64,25 +64,30 @@ class Server(ThreadingHTTPServer):
 
     def index(self) -> str:
         """Return the HTML page, which starts at the initial state."""
-        data = self.session.trace_data(()) | {"goals": goals(self.session.model)}
+        data = self.session.trace_data(()) | {
+            "goals": goals(self.session.model),
+            "starts": self.session.starts(),
+        }
         return page(data, start="explore.js", connects=True)
 
     def respond(self, name: str, request: dict[str, Json]) -> Json:
         """Handle an API request; ``name`` is one of REQUESTS."""
-        path = _path(request)
+        session, path = self.session, _indices(request, "path")
+        if request.get("start"):
+            session = session.starting_at(_indices(request, "start"))
         if name == "trace":
-            return self.session.trace_data(path)
+            return session.trace_data(path)
         if name == "choices":
-            return self.session.choices(path)
-        outcome, result_path = find(self.session, str(request.get("goal")), path)
+            return session.choices(path)
+        outcome, result_path = find(session, str(request.get("goal")), path)
         return {"outcome": outcome, "path": result_path}
 
 
-def _path(request: dict[str, Json]) -> list[int]:
-    path = request.get("path")
-    if not isinstance(path, list) or not all(type(each) is int for each in path):
-        raise RequestError("the path must be a list of integers")
-    return path
+def _indices(request: dict[str, Json], name: str) -> list[int]:
+    indices = request.get(name)
+    if not isinstance(indices, list) or not all(type(each) is int for each in indices):
+        raise RequestError(f"the {name} must be a list of integers")
+    return indices
 
 
 class Handler(BaseHTTPRequestHandler):

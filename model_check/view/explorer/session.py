@@ -1,19 +1,23 @@
 """Stepping through a model: the state that a path leads to, and the steps enabled there.
 
 A path is a sequence of indices, one per step. Each index selects a successor of the state reached
-so far. The order of successors is deterministic, so a path can be saved and shared.
+so far. The order of successors is deterministic, so a path can be saved and shared. If the model
+has several initial states, a second sequence selects a step of ``start`` for each node.
 """
 
 from collections.abc import Sequence
+from copy import copy
 from functools import lru_cache
 
 import msgspec
 
-from paxiom.model_check.model.json_values import Json
+from paxiom.model_check.model.json_values import Json, short, to_json
 from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.semantics.environment import all_boots
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
+    booted,
     initial_states,
     successors,
 )
@@ -38,6 +42,23 @@ class Session:
         self.model = model
         self.initial = next(initial_states(model))
         self._successors = lru_cache(CACHE_SIZE)(lambda state: tuple(successors(model, state)))
+
+    def starts(self) -> list[Json]:
+        """Return, for each node, the states in which it may start."""
+        return [
+            [short(to_json(boot.local.state)) for boot in all_boots(self.model, node)]
+            for node in self.model.nodes
+        ]
+
+    def starting_at(self, start: Path) -> "Session":
+        """Return this session with another initial state: one index into ``starts`` per node."""
+        boots = [all_boots(self.model, node) for node in self.model.nodes]
+        pairs = [*zip(boots, start, strict=False)]
+        if len(start) != len(boots) or not all(0 <= at < len(each) for each, at in pairs):
+            raise PathError(f"{self.model.name} has no such initial state")
+        session = copy(self)
+        session.initial = booted(self.model, [each[at] for each, at in pairs])
+        return session
 
     def trace(self, path: Path) -> Trace:
         """Return the trace that follows ``path`` from the initial state."""

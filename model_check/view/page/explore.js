@@ -23,9 +23,15 @@ async function request(name, body) {
   return result;
 }
 
+/** Parse a list of indices from a URL, such as "0.2.1". */
+function indices(text) {
+  return /^\d+(\.\d+)*$/.test(text) ? text.split(".").map(Number) : [];
+}
+
 /** A viewer whose trace can be extended. Each path taken is an entry in the browser's history. */
 class Explorer extends Viewer {
   path = []; // for each step of the trace, its index among the enabled steps
+  start = []; // for each node, the index of its initial state; empty for the first of each
   choices = new Map(); // the enabled steps, by path
   requestedPath = null; // the path requested last; responses may arrive out of order
   outcome = null; // the outcome of the last search
@@ -35,26 +41,34 @@ class Explorer extends Viewer {
     return this.path.slice(0, this.step);
   }
 
+  /** The key of the state that is shown, in `choices`. */
+  get currentKey() {
+    return `${this.start}/${this.currentPath}`;
+  }
+
   address() {
     const parts = super.address();
     if (this.path.length) parts.set("path", this.path.join("."));
+    if (this.start.length) parts.set("start", this.start.join("."));
     return parts;
   }
 
   async follow(fragment) {
-    const path = new URLSearchParams(fragment.slice(1)).get("path") ?? "";
-    const parsedPath = /^\d+(\.\d+)*$/.test(path) ? path.split(".").map(Number) : [];
+    const parts = new URLSearchParams(fragment.slice(1));
+    const [parsedPath, start] = ["path", "start"].map((name) => indices(parts.get(name) ?? ""));
     this.requestedPath = parsedPath;
-    if (parsedPath.join() !== this.path.join()) await this.show(parsedPath);
+    const isShown = parsedPath.join() === this.path.join() && start.join() === this.start.join();
+    if (!isShown) await this.show(parsedPath, start);
     if (this.requestedPath === parsedPath) super.follow(fragment);
   }
 
   /** Show the last state of a path, unless another path is requested meanwhile. */
-  async show(path) {
+  async show(path, start = this.start) {
     this.requestedPath = path;
     await this.reportingErrors(async () => {
-      const trace = await request("trace", { path });
+      const trace = await request("trace", { path, start });
       if (this.requestedPath !== path) return;
+      this.start = start;
       this.load(trace);
       this.path = path;
       this.go(path.length);
@@ -68,13 +82,15 @@ class Explorer extends Viewer {
 
   render() {
     super.render();
-    if (!this.needsFocus || !this.choices.get(this.currentPath.join())) return;
+    if (!this.needsFocus || !this.choices.get(this.currentKey)) return;
     this.needsFocus = false; // the focused button was replaced, so focus a new one
     document.querySelector(".choice:enabled")?.focus({ preventScroll: true });
   }
 
   extra() {
+    const hasSeveralStarts = data.starts.some((states) => states.length > 1);
     return [
+      ...(hasSeveralStarts ? [section("starts", "Initial state", this.startForm())] : []),
       section("next", "Enabled steps", this.choiceList()),
       section("seek", "Find a violation or example", this.searchForm()),
     ];
@@ -84,12 +100,12 @@ class Explorer extends Viewer {
 
   /** The choices in the state that is shown; null until the server has responded. */
   currentChoices() {
-    const path = this.currentPath;
-    const key = path.join();
+    const { currentPath: path, currentKey: key, start } = this;
     if (!this.choices.has(key)) {
       this.choices.set(key, null);
       this.reportingErrors(async () => {
-        const choices = await request("choices", { path }).finally(() => this.choices.delete(key));
+        const query = { path, start };
+        const choices = await request("choices", query).finally(() => this.choices.delete(key));
         const rank = ({ event }) => ORDER.indexOf(event.$);
         this.choices.set(
           key,
@@ -143,6 +159,20 @@ class Explorer extends Viewer {
     await this.show([...currentPath, index]);
   }
 
+  /** One menu for each node that may start in several ways. A change begins a new trace. */
+  startForm() {
+    const start = data.starts.map((_, at) => this.start[at] ?? 0);
+    return data.starts.map((states, at) => {
+      const change = ({ target }) => {
+        history.pushState(null, "", location.href);
+        this.show([], start.with(at, target.selectedIndex));
+      };
+      const option = (state, index) => h("option", { selected: index === start[at] }, state);
+      const menu = () => h("select", { id: `start-${at}`, change }, states.map(option));
+      return states.length > 1 && h("label", {}, `${plain(this.traces[0].nodes[at])} `, menu(), " ");
+    });
+  }
+
   searchForm() {
     const { goals, goal = goals[0] } = this;
     const option = (each) => h("option", { value: each, selected: each === goal }, plain(each));
@@ -171,7 +201,7 @@ class Explorer extends Viewer {
     this.outcome = "searching …";
     this.render();
     await this.reportingErrors(async () => {
-      const query = { goal, path: this.currentPath };
+      const query = { goal, path: this.currentPath, start: this.start };
       const { outcome, path } = await request("find", query).finally(() => (this.outcome = null));
       this.outcome = `${plain(goal)}: ${outcome}`;
       if (!path) return this.render();

@@ -12,7 +12,11 @@ export class Trace {
     Object.assign(this, { title, document, constraints, ending: analysis.ending });
     this.nodes = document.initial.nodes.map(({ node }) => node);
     let locals = new Map(document.initial.nodes.map((each) => [each.node, each]));
-    const start = { number: 0, headline: [["initial state", ""]], relevant: true, causes: [] };
+    const chosen = document.initial.nodes
+      .filter(({ alternative }) => alternative)
+      .map(({ node, alternative: [number, of] }) => `${node}: alternative ${number} of ${of}`);
+    const headline = [[`initial state${chosen.length ? ` (${chosen.join(", ")})` : ""}`, ""]];
+    const start = { number: 0, headline, relevant: true, causes: [] };
     this.steps = [{ ...document.initial, ...start, effects: [], changes: [], locals }];
     document.steps.forEach((step, at) => {
       const { relevant, causes } = analysis.causal_steps[at];

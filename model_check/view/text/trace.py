@@ -1,6 +1,6 @@
 """Traces as text: numbered steps, each with its node, event and state changes."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import Enum
 from itertools import groupby
@@ -11,6 +11,7 @@ from rich.text import Text
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.json_values import Change, Json, changes, plain, short
 from paxiom.model_check.model.model import Status
+from paxiom.model_check.semantics.environment import Alternative
 from paxiom.model_check.traces.causal_analysis import CausalAnalysis, CausalStep, analyse_trace
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import (
@@ -18,6 +19,7 @@ from paxiom.model_check.traces.format import (
     EventRecord,
     FairnessRecord,
     InFlightRecord,
+    NodeRecord,
     StepRecord,
     TraceDocument,
     ViolatedProperty,
@@ -109,13 +111,17 @@ def _title(document: TraceDocument, width: int) -> Iterator[Text]:
 
 def _initial_state(document: TraceDocument, width: int) -> Iterator[Text]:
     margin = _margin(document)
-    for each in document.initial.nodes:
-        head = Text.assemble(margin, (plain(each.node), NODE_STYLE), " starts as ")
-        state = short(each.state) if each.status is Status.UP else each.status.value
-        yield from hang(head, state, width)
+    yield from _starts(document.initial.nodes, margin, width)
     yield from _flight(document, margin, width)
     if document.steps:
         yield Text()
+
+
+def _starts(nodes: Iterable[NodeRecord], margin: str, width: int) -> Iterator[Text]:
+    for each in nodes:
+        head = Text.assemble(margin, (plain(each.node), NODE_STYLE), " starts as ")
+        state = short(each.state) if each.status is Status.UP else each.status.value
+        yield from hang(head, state + _alternative(each.alternative), width)
 
 
 def _flight(document: TraceDocument, margin: str, width: int) -> Iterator[Text]:
@@ -170,6 +176,8 @@ def _lane_lines(
     document: TraceDocument, analysis: CausalAnalysis, lanes: Lanes, view: View
 ) -> Iterator[Text]:
     """Draw the relevant steps beside their lanes."""
+    chosen = (each for each in document.initial.nodes if each.alternative)
+    yield from _starts(chosen, _margin(document), lanes.width)
     yield from _flight(document, _margin(document), lanes.width)
     yield from lanes.heading()
     pairs, notes = (
@@ -249,6 +257,8 @@ def headline(step: StepRecord, sent: int | None = None) -> Text:
         line.append(" (Byzantine)", BAD)
     if sent is not None:
         line.append(f" (step {sent})", DIM)
+    if step.alternative:
+        line.append(_alternative(step.alternative), DIM)
     if step.error is not None:
         line.append(", and its handler raises", BAD)
     elif step.fault is not None and step.event.get("$") != "Fail":
@@ -256,6 +266,10 @@ def headline(step: StepRecord, sent: int | None = None) -> Text:
         when = f"after {count(completed, 'effect')}" if completed else "before any effect"
         line.append(f", but {plain(step.fault)} {when}", BAD)
     return line
+
+
+def _alternative(alternative: Alternative | None) -> str:
+    return f" (alternative {alternative.number} of {alternative.of})" if alternative else ""
 
 
 def event_text(step: EventRecord) -> Text:

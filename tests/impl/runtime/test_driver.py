@@ -10,7 +10,7 @@ import pytest
 
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Reply, Send, Step
+from paxiom.impl.protocol import SNAPSHOT, ChoiceError, Effect, Persist, Reply, Send, Step
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.driver import (
     ClientCommand,
@@ -260,3 +260,17 @@ def test_the_driver_accepts_the_same_forms_as_the_checker(world: FakeWorld) -> N
     world.advance(5)
     assert (driver.state, world.take_outputs()) == (2, [Reply("beat")])
     assert not driver.deadlines
+
+
+def test_a_node_may_yield_one_step_but_not_two(world: FakeWorld) -> None:
+    @dataclass(frozen=True)
+    class Yielding(Scripted):
+        def request(self, state: int, command: Any) -> Any:
+            yield from map(Step, command)
+
+    driver = driver_in(world, Yielding())
+    driver.process(ClientCommand((7,)))
+
+    assert driver.state == 7
+    with pytest.raises(ChoiceError, match=r"must be deterministic.* offers both Step\(state=8"):
+        driver.process(ClientCommand((8, 9)))

@@ -107,7 +107,7 @@ def on(network: Network, model: Model) -> Model:
     assume(not model.faults.byzantine)
     model = replace(model, network=network)
     try:
-        next(initial_states(model))
+        list(initial_states(model))
     except ModelError:  # they exceed the capacity
         reject()
     return model

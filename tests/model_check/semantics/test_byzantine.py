@@ -44,8 +44,8 @@ def sent_one_by_one(model: Model, byzantine_node: NodeId) -> set[Seen]:
     The message arrives immediately: a delayed message could equally be sent later.
     """
     honest = replace(model, faults=Faults())
-    start = next(initial_states(honest))
-    seen, waiting = {start}, [start]
+    waiting = [*initial_states(honest)]
+    seen = set(waiting)
     while waiting:
         here = waiting.pop()
         lies = (
@@ -88,8 +88,8 @@ def _seen(state: GlobalState, byzantine_node: NodeId, place: int) -> Seen:
 
 def sent_at_once(model: Model) -> set[Seen]:
     """Return the correct nodes' reachable states according to the explorers."""
-    start = next(initial_states(model))
-    seen, waiting = {start}, [start]
+    waiting = [*initial_states(model)]
+    seen = set(waiting)
     while waiting:
         for step in successors(model, waiting.pop()):
             if step.target and step.target not in seen:

@@ -11,7 +11,7 @@ may single out the first node or the first value.
 The step budget is the largest for which the reference explorer finishes quickly.
 """
 
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from enum import Enum
 from typing import Any
@@ -21,7 +21,7 @@ from hypothesis import strategies as st
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import Label, NodeId, Value, node_ids, values
-from paxiom.impl.protocol import Decide, Effect, Fairness, Persist, Send, Step
+from paxiom.impl.protocol import Decide, Effect, Fairness, Persist, Send, Step, Steps
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import (
@@ -100,6 +100,12 @@ class Reaction:
     effects: tuple[EffectSpec, ...] = ()
     idle: bool = False  # a step that changes nothing
     fails: bool = False  # raises
+    other: "Reaction | None" = None  # an alternative, which the handler offers as well
+
+    @property
+    def alternatives(self) -> tuple["Reaction", ...]:
+        """The reaction and its alternative, if it has one."""
+        return (self, self.other) if self.other else (self,)
 
 
 Case = tuple[Event, int, bool]  # event, phase, and whether the value received is the known one
@@ -144,11 +150,11 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
     tireless: bool = False  # whether steps without effects are free, which allows cycles
     fair: tuple[Fairness, Fairness] = (Fairness.WEAK, Fairness.WEAK)  # of the tick and the pokes
 
-    def start(self, node: NodeId) -> Step[Node]:
-        """Start in the given phase, with the given effects."""
-        begun = self.starts[self._table(node)]
-        state = Node(node, begun.phase, self.steps)
-        return Step(state, self._effects(state, node, begun))
+    def start(self, node: NodeId) -> Iterator[Step[Node]]:
+        """Start in one of the given phases, with the given effects."""
+        for begun in self.starts[self._table(node)].alternatives:
+            state = Node(node, begun.phase, self.steps)
+            yield Step(state, self._effects(state, node, begun))
 
     def recover(self, node: NodeId, record: Hashable) -> Step[Node]:
         """Resume from the persisted record, or start over without sending anything."""
@@ -158,9 +164,13 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
 
     def quietly_started(self) -> "TableProtocol":
         """Return the protocol without its start-up effects."""
-        return replace(self, starts=tuple(replace(each, effects=()) for each in self.starts))
 
-    def receive(self, state: Node, source: NodeId, message: Note) -> Step[Node] | None:
+        def quiet(begun: Reaction) -> Reaction:
+            return replace(begun, effects=(), other=begun.other and quiet(begun.other))
+
+        return replace(self, starts=tuple(map(quiet, self.starts)))
+
+    def receive(self, state: Node, source: NodeId, message: Note) -> Steps[Node] | None:
         """Look up the reaction to a message; an anonymous one counts as the node's own."""
         event = Event.HEAR_1 if message.kind else Event.HEAR_0
         return self._react(event, state, source or state.id, message.value)
@@ -172,7 +182,7 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
         peers = self.others(state.id) if poking else ()
         return frozenset([*(["tick"] if ticking else []), *map(Poke, peers)])
 
-    def fire(self, state: Node, timer: Hashable) -> Step[Node]:
+    def fire(self, state: Node, timer: Hashable) -> Steps[Node]:
         """Look up the reaction to a timer."""
         poked = isinstance(timer, Poke)
         event = Event.POKE if poked else Event.TICK
@@ -188,7 +198,7 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
         """A Byzantine node can send any note."""
         return {Note(kind, value) for kind in (0, 1) for value in (None, *NAMES)}
 
-    def request(self, state: Node, command: Hashable) -> Step[Node] | None:
+    def request(self, state: Node, command: Hashable) -> Steps[Node] | None:
         """Look up the reaction to a request."""
         assert isinstance(command, Value)
         return self._react(Event.ASK, state, state.id, command)
@@ -204,7 +214,7 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
 
     def _react(
         self, event: Event, state: Node, source: NodeId, value: Value | None
-    ) -> Step[Node] | None:
+    ) -> Steps[Node] | None:
         reaction = self._reaction(event, state, value)
         if reaction is None:
             return None
@@ -212,6 +222,14 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
             return Step(state)
         if reaction.fails:
             raise ValueError(f"{event.value} in phase {state.phase}")
+        if reaction.other is None:
+            return self._step(reaction, state, source, value)
+        steps = {self._step(each, state, source, value) for each in reaction.alternatives}
+        return steps - {Step(state)} or steps  # strong fairness rejects a choice to stutter
+
+    def _step(
+        self, reaction: Reaction, state: Node, source: NodeId, value: Value | None
+    ) -> Step[Node]:
         after = replace(
             state,
             phase=reaction.phase,
@@ -267,6 +285,8 @@ def reactions(
         remember=st.booleans(),
         effects=st.lists(do, max_size=2).map(tuple),
     )
+    choosing = st.builds(lambda one, other: replace(one, other=other), acting, acting)
+    acting = st.sampled_from([acting, acting, acting, choosing]).flatmap(lambda each: each)
     if starting:
         return acting
     odd = st.sampled_from([Reaction(idle=True), Reaction(idle=True), Reaction(fails=True)])
@@ -406,7 +426,7 @@ def random_models(
         bounds=draw(bounds()),
         symmetry=tuple(symmetry),
     )
-    boots = [protocol.start(node).state for node in nodes]
+    boots = [step.state for node in nodes for step in protocol.start(node)]
     assume(all(bound.within(state) for bound in model.bounds for state in boots))
     if not small:
         return replace(model, protocol=replace(protocol, steps=STEPS_MAX))

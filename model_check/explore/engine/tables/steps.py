@@ -82,7 +82,7 @@ class Tables:
         if reduced and not self._keeps_dead_messages and not model.message_properties:
             consuming = self.delivery == maps.ONCE
             self.handlers.dead_messages = DeadMessages(self.outcomes, consuming=consuming)
-        self._logged_initial_states = 0
+        self.logged_initial_states = 0  # rounded up to whole batches
         self._lists = np.zeros((4, INITIAL_LIST_SIZE), np.int64)
 
     @property
@@ -246,9 +246,9 @@ class Tables:
         combinations, size, start = boot_combinations(self.model), INITIAL_BATCH, 0
         while size == INITIAL_BATCH:
             batch = [*map(self._interned_start, islice(combinations, INITIAL_BATCH))]
-            if start >= self._logged_initial_states:
+            if start >= self.logged_initial_states:
                 self.handlers.log.append((start, INITIAL | zlib.crc32(repr(batch).encode())))
-                self._logged_initial_states = start + INITIAL_BATCH
+                self.logged_initial_states = start + INITIAL_BATCH
             size, start = len(batch), start + INITIAL_BATCH
             yield batch
 
