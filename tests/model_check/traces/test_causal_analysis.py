@@ -57,7 +57,9 @@ def test_the_messages_of_a_story_are_those_in_flight(run: tuple[Model, Trace]) -
         flight = Counter[str]()
         for each in copies:
             flight[written(each.source, each.to, each.message)] += each.copies
-        assert in_flight(analysis, model, number) == flight
+        # No state follows a handler that raises, so its step shows the messages before it.
+        raised = number > 0 and document.steps[number - 1].error is not None
+        assert in_flight(analysis, model, number - raised) == flight
 
 
 @pytest.mark.thorough

@@ -213,7 +213,7 @@ def test_an_arrow_goes_from_the_lane_of_the_sender_to_that_of_the_receiver(
     if not told["steps"]:
         return
     digits = len(str(len(told["steps"]))) + 2
-    (names,) = [line for line in lines if line.split()[:1] == ["n1"]]
+    (names,) = [line for line in lines if line.split()[:1] == ["n1"] and "starts as" not in line]
     column = {name: names.index(name) for name in names.split()}
 
     for each in told["steps"]:

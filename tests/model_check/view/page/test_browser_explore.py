@@ -3,12 +3,14 @@
 import json
 import re
 import threading
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
+from paxiom import Model, NodeId, Protocol, Step, node_ids
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.traces.files import parse
@@ -201,3 +203,31 @@ def test_a_byzantine_node_is_marked(tab: "Page") -> None:
     now(tab, 2)
 
     assert tab.locator(".card .bad").all_inner_texts() == ["Byzantine"]
+
+
+@dataclass(frozen=True)
+class Digits(Protocol[int, None]):
+    """Starts at 1 or 2, and appends a 5 or a 6."""
+
+    nodes: tuple[NodeId, ...] = node_ids(1)
+
+    def start(self, node: NodeId) -> list[Step[int]]:
+        return [Step(1), Step(2)]
+
+    def timers(self, state: int) -> tuple[str]:
+        return ("append",)
+
+    def fire(self, state: int, timer: Hashable) -> list[Step[int]]:
+        return [Step(10 * state + 5), Step(10 * state + 6)]
+
+
+@pytest.mark.parametrize("server", [Model(protocol=Digits(), properties=())], indirect=True)
+def test_the_reader_chooses_an_initial_state_and_an_alternative(tab: "Page") -> None:
+    tab.select_option("#start-0", index=1)
+    tab.get_by_text("initial state (n1: alternative 2 of 2)").first.wait_for()
+    take(tab, "alternative 2 of 2")
+    now(tab, 1, "alternative 2 of 2")
+    tab.reload()
+    now(tab, 1, "alternative 2 of 2")
+
+    assert "26" in tab.locator("#panel .step").inner_text()
