@@ -1,8 +1,9 @@
 """A model's command-line options, derived from the signature of its factory function.
 
-A parameter that is a number, a boolean, a string or an enum becomes an option of the same name. A
-dataclass with fields of these types, such as Network or Faults, becomes one option per field.
-If such a parameter defaults to None, the function chooses its value unless a field is given.
+A parameter that is a number, a boolean, a string, a Literal of strings or an enum becomes an option
+of the same name. A dataclass with fields of these types, such as Network or Faults, becomes one
+option per field. If such a parameter defaults to None, the function chooses its value unless a
+field is given.
 """
 
 import inspect
@@ -15,7 +16,7 @@ from difflib import get_close_matches
 from enum import Enum
 from functools import partial
 from types import NoneType, UnionType
-from typing import Any, Union, get_args, get_origin
+from typing import Any, Literal, Union, get_args, get_origin
 
 from paxiom.model_check.model.model import Faults, Model, UserError
 
@@ -66,6 +67,7 @@ class Option:
     field: str | None = None
     record: Any = None
     is_default_computed: bool = False
+    literals: tuple[str, ...] = ()  # the values of a Literal
 
     def __hash__(self) -> int:
         return hash((self.parameter, self.field))  # ``record`` need not be hashable
@@ -73,13 +75,18 @@ class Option:
     def __str__(self) -> str:
         return f"--{self.name}"
 
+    @property
+    def choices(self) -> dict[str, object]:
+        """The values of an enum or a Literal, by their spelling; empty for any other type."""
+        if issubclass(self.kind, Enum):
+            return {str(member.value): member for member in self.kind}
+        return {each: each for each in self.literals}
+
     def usage(self) -> str:
         """Describe the option: its name, the values that it accepts and its default."""
         if self.kind is bool:
             return f"{self} / --no-{self.name}" if self.default in (True, None) else str(self)
-        metavar = self.kind.__name__.upper()
-        if issubclass(self.kind, Enum):
-            metavar = "|".join(str(member.value) for member in self.kind)
+        metavar = "|".join(self.choices) or self.kind.__name__.upper()
         if self.default is REQUIRED:
             return f"{self} {metavar} (required)"
         default = self.default.value if isinstance(self.default, Enum) else self.default
@@ -91,8 +98,7 @@ class Option:
         """Parse a value of this option."""
         if self.nullable and text.lower() == "none":
             return None
-        if issubclass(self.kind, Enum):
-            members = {str(member.value).lower(): member for member in self.kind}
+        if members := {name.lower(): value for name, value in self.choices.items()}:
             if text.lower() in members:
                 return members[text.lower()]
             raise UserError(f"{self} must be one of {', '.join(members)}, not {text!r}")
@@ -112,7 +118,7 @@ def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
         if parameter.kind not in (parameter.KEYWORD_ONLY, parameter.POSITIONAL_OR_KEYWORD):
             continue
         name, default = parameter.name, parameter.default
-        kind, nullable = _option_type(hints.get(name), default)
+        kind, nullable, literals = _option_type(hints.get(name), default)
         if kind is not None and is_dataclass(kind) and default is None:
             with suppress(TypeError):  # a field has no default
                 options += (
@@ -121,7 +127,7 @@ def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
         elif kind is not None and is_dataclass(kind) and default is not REQUIRED:
             options += _field_options(name, default)
         elif kind is not None and not is_dataclass(kind):
-            options.append(Option(spelling(name), name, kind, nullable, default))
+            options.append(Option(spelling(name), name, kind, nullable, default, literals=literals))
         elif default is REQUIRED:
             raise UserError(
                 f"its parameter {name!r} has no default, and its type cannot be set from the "
@@ -145,10 +151,11 @@ def _field_options(parameter: str, record: Any) -> list[Option]:
     options = []
     for field in fields(record):
         default = getattr(record, field.name)
-        kind, nullable = _option_type(hints[field.name], default)
+        kind, nullable, literals = _option_type(hints[field.name], default)
         if kind is not None and not is_dataclass(kind):
             name = spelling(field.name)
-            options.append(Option(name, parameter, kind, nullable, default, field.name, record))
+            option = Option(name, parameter, kind, nullable, default, field.name, record)
+            options.append(replace(option, literals=literals))
     return options
 
 
@@ -157,8 +164,8 @@ def spelling(name: str) -> str:
     return SPELLINGS.get(name, name).replace("_", "-")
 
 
-def _option_type(hint: object, default: object) -> tuple[type | None, bool]:
-    """Return the option type for ``hint`` (None if unsupported), and whether it is nullable."""
+def _option_type(hint: object, default: object) -> tuple[type | None, bool, tuple[str, ...]]:
+    """Return the option type for ``hint`` (None if unsupported), its nullability and literals."""
     if hint is None:
         has_default = default is not REQUIRED and default is not None
         hint = type(default) if has_default else str
@@ -168,10 +175,12 @@ def _option_type(hint: object, default: object) -> tuple[type | None, bool]:
         nullable = len(parts) < len(get_args(hint))
         hint = parts[0] if len(parts) == 1 else None
     hint = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
+    if get_origin(hint) is Literal and all(isinstance(each, str) for each in get_args(hint)):
+        return str, nullable, get_args(hint)
     if not isinstance(hint, type) or get_origin(hint):
-        return None, nullable
+        return None, nullable, ()
     is_supported = hint in TYPE_DESCRIPTIONS or issubclass(hint, Enum) or is_dataclass(hint)
-    return (hint if is_supported else None), nullable
+    return (hint if is_supported else None), nullable, ()
 
 
 # --- from the command line ---------------------------------------------------------------------
