@@ -603,8 +603,7 @@ class Model:
     def __post_init__(self) -> None:
         """Validate the model."""
         if not self.name:
-            kind = self.protocol if isinstance(self.protocol, type) else type(self.protocol)
-            object.__setattr__(self, "name", " and ".join(self.roles) or kind.__name__)
+            object.__setattr__(self, "name", self.protocol_name)
         for error in (
             _type_errors(self) or _system_errors(self) or _role_errors(self) or _errors(self)
         ):
@@ -619,6 +618,12 @@ class Model:
     def roles(self) -> Mapping[str, Protocol[Any, Any]]:
         """The protocol of each role, by name; empty unless the protocol is :class:`Roles`."""
         return dict(self.protocol.roles) if isinstance(self.protocol, Roles) else {}
+
+    @property
+    def protocol_name(self) -> str:
+        """The name of the protocol's class, or those of its roles: "Client + Server"."""
+        kinds = (each if isinstance(each, type) else type(each) for each in self.protocols)
+        return " + ".join(dict.fromkeys(kind.__name__ for kind in kinds))
 
     @cached_property
     def protocols(self) -> tuple[Protocol[Any, Any], ...]:

@@ -254,7 +254,7 @@ def _indexes(axis: Axis) -> st.SearchStrategy[int]:
 def _name(models: Model | Space) -> str:
     """Return a name that is the same in every session."""
     if isinstance(models, Model):
-        return f"{models.name} {type(models.protocol).__name__} {len(models.nodes)}"
+        return f"{models.name} {models.protocol_name} {len(models.nodes)}"
     return re.sub(r" at 0x\w+", "", repr(models.function))
 
 

@@ -151,7 +151,7 @@ def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Mo
     partitioned = to_json(model.network.partitioned)
     return ModelSummary(
         name=model.name,
-        protocol=type(model.protocol).__name__,
+        protocol=model.protocol_name,
         roles=[
             RoleSummary(name=name, protocol=type(each).__name__, nodes=to_json(each.nodes))
             for name, each in model.roles.items()

@@ -78,7 +78,7 @@ def missing_properties(model: Model, system: System) -> list[str]:
 def refinement_link(model: Model, result: Result) -> ChainLink:
     """Return the link for the ``result`` of searching a ``model`` that refines a spec."""
     assert model._refines is not None
-    protocol, system = type(model.protocol).__name__, model._refines.system
+    protocol, system = model.protocol_name, model._refines.system
     link = properties_link(model, result)
     failure = link.failure
     unreached = [each for each in system.relations if not result.examples.get(non_empty_name(each))]
@@ -105,7 +105,7 @@ def properties_link(model: Model, result: Result) -> ChainLink:
     visited = "the states visited" if result.stopped else "every reachable state"
     return ChainLink(
         title="the model's own properties hold",
-        claim=f"{type(model.protocol).__name__} satisfies {names}.",
+        claim=f"{model.protocol_name} satisfies {names}.",
         scope=f"{visited} within these bounds",
         assumed=[BOUNDS, ATOMIC],
         verdict=ChainVerdict.INTERRUPTED if result.stopped == INTERRUPTED else verdict,

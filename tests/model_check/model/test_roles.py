@@ -520,7 +520,7 @@ def test_fault_options_keep_the_confinement(paxiom: Run, name: str) -> None:
     text = " ".join(ran.out.split())
 
     assert ran.code == 0
-    assert text.startswith("HOLDS client and server:")
+    assert text.startswith("HOLDS Client + Server:")
     assert "role client: Client on c role server: Server on s" in text
     assert "faults only s: up to 1 crash" in text
 
