@@ -20,6 +20,7 @@ WALKTHROUGHS = (
     "docs/tutorial/counterexample.md",
     "docs/tutorial/first-proof.md",
     "docs/how-to/linearizability.md",
+    "docs/tutorial/bookkeeper.md",
     "docs/how-to/refinement.md",
     "docs/how-to/roles.md",
     "docs/how-to/rules.md",
