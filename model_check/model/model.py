@@ -701,11 +701,11 @@ class Model:
 
     def groups(self, prop: Property) -> list[tuple[int, ...]]:
         """Return the tuples of node indexes on which ``prop`` is evaluated."""
-        cache, key = self._cache["groups"], (prop.subject, prop.role)
-        if key not in cache:
+        cache = self._cache["groups"]  # keyed by id(); the entry keeps the property alive
+        if id(prop) not in cache:
             members = {role: [*map(self.nodes.index, self.select(role))] for role in prop.roles}
-            cache[key] = prop.groups(len(self.nodes), members)
-        groups: list[tuple[int, ...]] = cache[key]
+            cache[id(prop)] = prop, prop.groups(len(self.nodes), members)
+        groups: list[tuple[int, ...]] = cache[id(prop)][1]
         return groups
 
     @property

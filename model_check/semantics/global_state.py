@@ -501,11 +501,14 @@ def observation(model: Model, local: LocalState) -> Hashable:
     return cache[key][1]
 
 
+_READS_ALL_NODES = Subject.NODES, Subject.ALL, Subject.NETWORK
+
+
 def named(model: Model, prop: Property, arguments: Iterable[Any]) -> tuple[Any, ...]:
     """Return ``arguments`` as the code of ``prop`` receives them, with nodes indexable by name."""
+    if prop.subject not in _READS_ALL_NODES:
+        return tuple(map(visible, arguments))
     first, *others = map(visible, arguments)
-    if prop.subject not in (Subject.NODES, Subject.ALL, Subject.NETWORK):
-        return first, *others
     cache = model._cache["observations"]
     if prop.role not in cache:
         (group,) = model.groups(prop)
@@ -565,7 +568,10 @@ def violated_by_step(model: Model, before: GlobalState, transition: Transition) 
         if prop.kind is Kind.STEP
         and (group := step_group(model, prop, position)) is not None
         and not evaluate_property(
-            model, prop, *(step_argument(model, prop, group, each) for each in (before, after))
+            model,
+            prop,
+            step_argument(model, prop, group, before),
+            step_argument(model, prop, group, after),
         )
     ]
 
@@ -587,5 +593,6 @@ def step_argument(
     """Return what an action property reads in the state before or after a step."""
     if prop.subject is Subject.HISTORY:
         return state.history
-    observed = tuple(visible(observation(model, state.locals[at])) for at in group)
-    return observed if prop.subject is Subject.NODES else observed[0]
+    if prop.subject is Subject.NODE:
+        return observation(model, state.locals[group[0]])
+    return tuple(visible(observation(model, state.locals[at])) for at in group)
