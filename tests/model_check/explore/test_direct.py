@@ -29,6 +29,7 @@ from paxiom import (
     after_gst,
     always,
     check,
+    eventually,
     leads_to,
     node_ids,
     simulate,
@@ -157,6 +158,18 @@ def test_fairness_applies_to_each_parameter_value_and_is_printed() -> None:
     assert check(weak).verdict is Verdict.VIOLATED
     assert (result := check(strong))
     assert "weak fairness for release; strong fairness for acquire" in " ".join(str(result).split())
+
+
+@pytest.mark.parametrize("reference", [False, True])
+def test_fairness_forces_a_change_but_no_particular_successor(*, reference: bool) -> None:
+    """As in TLA+, a successor that equals the state does not count as a step."""
+
+    def reaches_one(*successors: int) -> Verdict:
+        model = counter(lambda number: () if number else successors)
+        is_one = eventually(lambda number: number == 1)
+        return check(replace(model, properties=(is_one,)), reference=reference).verdict
+
+    assert (reaches_one(0, 1), reaches_one(1, 2)) == (Verdict.HOLDS, Verdict.VIOLATED)
 
 
 def test_an_override_replaces_an_action_and_a_disabled_action_gives_a_warning() -> None:
