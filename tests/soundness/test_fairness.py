@@ -18,6 +18,7 @@ from paxiom import (
     Round,
     Send,
     Step,
+    SweepResult,
     UnboundedRounds,
     Vary,
     after_gst,
@@ -293,7 +294,9 @@ def test_the_digest_of_a_swept_configuration_includes_fairness() -> None:
         def model(size: Annotated[int, Vary(1, 2)] = 1) -> Model:
             return machine({"free": {"finish": "done", ("skip", size): "done"}}, strength)
 
-        return [each.claim for each in check(model, sweep=True, workers=1).sweep.exhausted]
+        result = check(model, sweep=True, workers=1)
+        assert isinstance(result, SweepResult)
+        return [each.claim for each in result.sweep.exhausted]
 
     weak = digests(WEAK)
 
