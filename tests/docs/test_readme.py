@@ -22,6 +22,7 @@ WALKTHROUGHS = (
     "docs/how-to/linearizability.md",
     "docs/tutorial/bookkeeper.md",
     "docs/how-to/refinement.md",
+    "docs/how-to/choice.md",
     "docs/how-to/roles.md",
     "docs/how-to/rules.md",
     "docs/how-to/shared-variables.md",

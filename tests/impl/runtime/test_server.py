@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.protocol import SNAPSHOT
+from paxiom.impl.protocol import SNAPSHOT, Step
 from paxiom.impl.raft import AppendEntries, AppendEntriesResponse, RequestVoteResponse
 from paxiom.impl.raft.pre_vote import PreVote
 from paxiom.impl.raft.reads import ReadIndex, ReadIndexResponse
@@ -291,7 +291,7 @@ def test_a_snapshot_leaves_few_large_entries_in_the_log() -> None:
         one.advance()
     driver = one.server.driver
     compacted = driver.protocol.fire(driver.state, SNAPSHOT)
-    assert compacted is not None
+    assert isinstance(compacted, Step)
     log = compacted.state.server.log
     assert len(log) - log.last_included_index == 4
 

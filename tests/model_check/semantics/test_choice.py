@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
 from random import Random
-from typing import Any
+from typing import Annotated, Any
 
 import pytest
 
@@ -16,10 +16,14 @@ from paxiom import (
     Model,
     NodeId,
     Protocol,
+    Round,
     Send,
     Step,
     Subject,
+    UnboundedRounds,
+    Vary,
     Verdict,
+    after_gst,
     always,
     check,
     eventually,
@@ -77,7 +81,7 @@ class Chooser(Protocol[Any, Any]):
 
     def recover(self, node: NodeId, record: Hashable) -> Iterator[Step[Any]]:
         yield Step(0)
-        yield Step(record or 0)
+        yield Step(0 if record is None else record)
 
     def fairness(self, timer: Hashable) -> Fairness:
         return self.strength
@@ -137,7 +141,9 @@ def test_each_alternative_is_a_transition_and_equal_ones_count_once(explore: Exp
 @both_explorers
 def test_a_trace_names_its_initial_state_and_alternatives(explore: Explore) -> None:
     model = digits(7, 5, 6)
-    document = trace_document(model, explore(model).violation)
+    violation = explore(model).violation
+    assert violation
+    document = trace_document(model, violation)
     text = as_text(trace_lines(document, 100))
 
     assert document.initial.nodes[0].alternative == (2, 3)
@@ -178,6 +184,7 @@ def test_an_asymmetric_initial_state_is_rejected_even_if_it_is_not_the_first() -
         engine.explore(model_of(protocol, symmetry=((N1, N2),)))
 
 
+@pytest.mark.thorough
 @both_explorers
 def test_a_limit_stops_the_enumeration_of_initial_states(explore: Explore) -> None:
     protocol = Chooser(lambda _: one_of(*range(10)), nodes=node_ids(12))
@@ -205,6 +212,7 @@ def test_a_search_resumes_among_its_initial_states(gossip: Model, tmp_path: Path
     assert (result.verdict, result.states) == (Verdict.HOLDS, check(gossip).states)
 
 
+@pytest.mark.thorough
 def test_a_checkpoint_of_other_initial_states_is_rejected(tmp_path: Path) -> None:
     check(digits(0, 1), checkpoint=tmp_path, max_states=4)
     model = digits(0, 1)
@@ -252,8 +260,10 @@ def test_strong_fairness_rejects_a_choice_to_stutter(explore: Explore) -> None:
 @pytest.mark.parametrize("stuck", [0, 1, 3])
 def test_eventually_must_hold_from_every_initial_state(explore: Explore, stuck: int) -> None:
     protocol = Chooser(lambda _: one_of(0, 1, 3), lambda s: None if s == stuck else Step(2))
+    violation = explore(model_of(protocol, reaches(2))).violation
 
-    assert explore(model_of(protocol, reaches(2))).violation.trace.initial.locals[0].state == stuck
+    assert violation
+    assert violation.trace.initial.locals[0].state == stuck
 
 
 @both_explorers
@@ -263,6 +273,41 @@ def test_each_pruned_alternative_has_its_own_successor(explore: Explore, goal: i
     model = model_of(protocol, reaches(goal), bounds=(Bound("zero", lambda s: s == 0),))
 
     assert explore(model).verdict is Verdict.INCONCLUSIVE
+
+
+def test_a_trace_keeps_its_alternatives_after_gst() -> None:
+    """Both alternatives give the same state, and only the second sends the fatal message."""
+    protocol = Chooser(then=lambda s: [Step(1, [Send(N1, n)]) for n in (2, 3) if s == 0])
+    violation = check(after_gst(model_of(protocol), reaches(2))).violation
+
+    assert violation
+    assert violation.trace.end.locals[0].state == 3
+
+
+@dataclass(frozen=True)
+class Term:
+    """A state that holds only a round."""
+
+    number: Round
+
+
+@pytest.mark.parametrize("is_shift_invariant", [True, False])
+def test_unbounded_rounds_probe_every_alternative(*, is_shift_invariant: bool) -> None:
+    def advance(state: Term) -> Iterator[Step[Term]]:
+        later = Term(Round(state.number + 1))
+        yield Step(later)
+        yield Step(
+            Term(Round(state.number + 1)), [Persist(is_shift_invariant or state.number > 50)]
+        )
+
+    rounds = UnboundedRounds(current=lambda state: state.number)
+    model = model_of(Chooser(lambda _: Step(Term(Round(0))), advance), rounds=rounds)
+
+    if is_shift_invariant:
+        assert check(model).verdict is Verdict.HOLDS
+    else:
+        with pytest.raises(ModelError, match="compares a round with 50"):
+            check(model)
 
 
 # --- other tools -------------------------------------------------------------------------------
@@ -286,6 +331,17 @@ def test_random_runs_draw_initial_states_and_alternatives(bad: int, length: int)
     assert walked
     assert len(walked.trace) == length
     assert next(filter(None, scheduled)).trace == walked.trace
+
+
+@pytest.mark.thorough
+def test_a_sweep_keeps_the_choices_of_its_counterexample() -> None:
+    def model(base: Annotated[int, Vary(6, 9, 8, 7)] = 6) -> Model:
+        return digits(*range(5, base))
+
+    violation = check(model, sweep=True, workers=1).violation
+
+    assert violation
+    assert violation.trace.end.locals[0].state == 276
 
 
 def test_an_example_may_begin_in_any_initial_state() -> None:

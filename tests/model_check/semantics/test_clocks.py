@@ -173,7 +173,7 @@ def test_a_skew_of_zero_is_rejected() -> None:
 
 def test_a_protocol_without_tick_is_rejected() -> None:
     class Deaf(Stopwatches):
-        tick = Protocol.tick
+        tick = Protocol.tick  # type: ignore[assignment]
 
     model = stopwatches(1, (gains(1),))
     with pytest.raises(ModelError, match=r"it has clocks, but Deaf does not define tick\(state\)"):
