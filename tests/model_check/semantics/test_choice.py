@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
 from random import Random
+from types import SimpleNamespace
 from typing import Annotated, Any
 
 import pytest
@@ -31,7 +32,9 @@ from paxiom import (
     reachable,
     simulate,
 )
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import Persist
+from paxiom.impl.service import Replicated
 from paxiom.model_check.analyses.example_trace import example_trace
 from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore import engine, reference
@@ -296,9 +299,7 @@ def test_unbounded_rounds_probe_every_alternative(*, is_shift_invariant: bool) -
     def advance(state: Term) -> Iterator[Step[Term]]:
         later = Term(Round(state.number + 1))
         yield Step(later)
-        yield Step(
-            Term(Round(state.number + 1)), [Persist(is_shift_invariant or state.number > 50)]
-        )
+        yield Step(later, [Persist(is_shift_invariant or state.number > 50)])
 
     rounds = UnboundedRounds(current=lambda state: state.number)
     model = model_of(Chooser(lambda _: Step(Term(Round(0))), advance), rounds=rounds)
@@ -362,6 +363,18 @@ def test_the_graph_and_the_explorer_offer_every_initial_state() -> None:
     assert [each["after"]["state"] for each in session.starting_at([2]).choices([])] == [30, 31]
     with pytest.raises(PathError):
         session.starting_at([3])
+
+
+def test_a_replicated_service_rejects_a_log_that_chooses() -> None:
+    @dataclass(frozen=True)
+    class Log(Chooser, LogProtocol[Any, Any]):
+        pass
+
+    service: Any = SimpleNamespace(initial=0)
+    replicated = Replicated(log=Log(lambda _: one_of(0, 1)), service=service)
+
+    with pytest.raises(ModelError, match="must be deterministic"):
+        next(initial_states(Model(protocol=replicated, properties=())))
 
 
 # --- bad input ---------------------------------------------------------------------------------
