@@ -9,7 +9,7 @@ from abc import abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, make_dataclass, replace
 from inspect import isgeneratorfunction, signature, unwrap
-from itertools import product
+from itertools import islice, product
 from types import MappingProxyType
 from typing import Any, ClassVar, Never, TypeVar, overload
 
@@ -19,7 +19,9 @@ from paxiom.impl.protocol import Fairness, Protocol, State, Step
 Method = TypeVar("Method", bound=Callable[..., Iterator[Any]])
 Domain = Iterable[Hashable] | Callable[[Any], Iterable[Hashable]]
 
-RESERVED = ("initial", "nodes", "start", "timers", "fire", "fairness", "actions")
+FINAL = ("nodes", "start", "timers", "fire", "fairness")  # the direct search bypasses these
+RESERVED = ("initial", "actions", *FINAL)
+MAX_VALUES = 1_000_000  # a larger domain is taken to be an endless generator
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,11 +88,19 @@ def action(method: Any = None, /, *, fairness: Fairness = Fairness.WEAK, **domai
 
 def _reusable(domain: Domain) -> Domain:
     """Copy a collection or iterator. An enum is a collection, although it is also callable."""
-    if isinstance(domain, Iterable) and not isinstance(domain, str):
-        return frozenset(domain) if isinstance(domain, set | frozenset) else tuple(domain)
-    if not callable(domain):
+    return domain if callable(domain) and not isinstance(domain, Iterable) else _values(domain)
+
+
+def _values(domain: object) -> Iterable[Hashable]:
+    """Copy the values of a parameter; raise TypeError unless they are a finite collection."""
+    if not isinstance(domain, Iterable) or isinstance(domain, str):
         raise TypeError(f"@action: {domain!r} is not a collection, such as range(3) or ('a',)")
-    return domain
+    values = tuple(islice(domain, MAX_VALUES + 1))
+    if len(values) > MAX_VALUES:
+        raise TypeError(
+            f"@action: a parameter has more than {MAX_VALUES:,} values: use a finite, smaller set"
+        )
+    return frozenset(values) if isinstance(domain, set | frozenset) else values
 
 
 def _require_generator(method: Any) -> None:
@@ -108,7 +118,7 @@ class TransitionSystem(Protocol[State, Never]):
     transition system needs no :class:`~paxiom.Subject`: its predicate receives the state.
 
     Raises:
-        TypeError: If ``initial`` is not a generator, or an action or field has a reserved name.
+        TypeError: If ``initial`` is not a generator, or a member has a reserved name.
 
     Example:
         >>> from dataclasses import dataclass
@@ -148,6 +158,12 @@ class TransitionSystem(Protocol[State, Never]):
                 raise TypeError(
                     f"{cls.__name__}.{name}: TransitionSystem uses this name; rename it"
                 )
+        for name in FINAL:
+            if getattr(cls, name) is not getattr(TransitionSystem, name):
+                raise TypeError(
+                    f"{cls.__name__}.{name}: TransitionSystem defines this; rename or remove it, "
+                    "and use initial(), @action and @action(fairness=...)"
+                )
         for name in (*declared, *{"initial"} & vars(cls).keys()):
             _require_generator(getattr(cls, name))
         cls.actions = MappingProxyType(
@@ -169,7 +185,9 @@ class TransitionSystem(Protocol[State, Never]):
     def timers(self, state: State) -> Iterator[Hashable]:
         """Yield every action instance. Those that are disabled have no successor."""
         for each in self.actions.values():
-            domains = (domain(self) if callable(domain) else domain for domain in each.domains)
+            domains = (
+                _values(domain(self)) if callable(domain) else domain for domain in each.domains
+            )
             for values in product(*domains):
                 yield each.instance(*values)
 

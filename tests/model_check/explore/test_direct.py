@@ -303,6 +303,26 @@ def test_wrong_declarations_are_rejected() -> None:
         type("Clash", (Lock,), {"start": action(i=range(2))(start)})
 
 
+@pytest.mark.parametrize("name", ["nodes", "start", "timers", "fire", "fairness"])
+def test_an_override_that_the_direct_search_would_bypass_is_rejected(name: str) -> None:
+    member = {name: ("a", "b") if name == "nodes" else lambda *_: Fairness.STRONG}
+    for bases, members in (((Lock,), member), ((type("Mixin", (), member), Lock), {})):
+        with pytest.raises(TypeError, match=f"Clash.{name}: TransitionSystem defines"):
+            type("Clash", bases, members)
+
+
+@pytest.mark.parametrize(("domain", "complaint"), [(count, "finite"), (lambda: "pq", "collection")])
+def test_a_wrong_domain_is_rejected(domain: Callable[[], Any], complaint: str) -> None:
+    def pick(_self: object, _state: int, i: int) -> Iterator[int]:
+        yield i
+
+    with pytest.raises(TypeError, match=complaint):
+        action(i=domain())(pick)
+    system = type("Picking", (Lock,), {"pick": action(i=lambda _: domain())(pick)})
+    with pytest.raises(ModelError, match=complaint):
+        check(Model(protocol=system(), properties=()))
+
+
 def test_an_action_that_returns_a_state_is_rejected() -> None:
     class Returning(Lock):
         def release(self, holders: frozenset[str]) -> Any:
