@@ -141,9 +141,12 @@ class BreadthFirstSearch:
     def result(self, *, deadlock: bool) -> Result:
         """Check the temporal properties if the search is complete, and return the result."""
         violation, liveness = self.violation(), None
+        if not (violation or self.stopped):
+            try:
+                liveness, violation = self.check_liveness()
+            except KeyboardInterrupt:
+                self.stopped = result.INTERRUPTED
         stopped = None if violation else self.stopped or None
-        if not (violation or stopped):
-            liveness, violation = self.check_liveness()
         goals = [prop for prop in self.model.properties if prop.kind is Kind.REACHABLE]
         examples = {prop.name: self.is_reached(prop) for prop in goals}
         deadlocks = self.deadlocks if not (violation or stopped) else []

@@ -11,6 +11,7 @@ raises or returns something unusual, and each state of a trace. So a counterexam
 full, whereas HOLDS assumes that the model is also pure in the states that were not audited.
 """
 
+import time
 from collections import Counter, deque
 from collections.abc import Callable, Iterable
 from dataclasses import replace
@@ -75,8 +76,11 @@ def explore(
     """Visit every reachable state of a transition system, until a level has a violation."""
     max_memory = max_memory or int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
 
+    start_time = time.monotonic()
+
     def run(*, ordered: bool) -> Result:
         search = DirectSearch(model, on_progress, ordered=ordered)
+        search.start_time, search.max_seconds = start_time, max_seconds  # for both searches
         search.visit_all(max_states, max_seconds, max_memory)
         if model.temporal_properties:
             search.require_memory_for_graph(max_memory)
@@ -88,14 +92,29 @@ def explore(
         # successors prevents that, but is slow, so only a second search does it.
         again = run(ordered=True)
         if again.verdict is result.verdict:
-            return replace(again, seconds=result.seconds + again.seconds)
+            return again
     return result
+
+
+class _OutOfTimeError(Exception):
+    """The time limit was reached during the liveness check."""
+
+
+class _TimedSteps(list[Any]):
+    """The steps of a graph. Each lookup calls ``on_lookup``, which can stop any graph algorithm."""
+
+    on_lookup: Callable[[], None]
+
+    def __getitem__(self, index: Any) -> Any:
+        self.on_lookup()
+        return super().__getitem__(index)
 
 
 class DirectSearch(BreadthFirstSearch):
     """A breadth-first search on the states of a transition system, instead of global states."""
 
     explorer = DIRECT
+    max_seconds: float | None = None
     parents: dict[Any, Any]  # the predecessor of each state; an initial state is its own
 
     def __init__(
@@ -318,9 +337,21 @@ class DirectSearch(BreadthFirstSearch):
         if not self.model.temporal_properties:
             return None, None
         self._report("liveness")
-        graph, states = self._graph()
+        try:
+            return self._check_graph(*self._graph())
+        except _OutOfTimeError as error:
+            self.stopped = str(error)
+            return None, None
 
+    def _require_time(self) -> None:
+        if self.max_seconds and time.monotonic() - self.start_time > self.max_seconds:
+            raise _OutOfTimeError(f"reached {self.max_seconds:g} seconds")
+
+    def _check_graph(
+        self, graph: Graph, states: list[Any]
+    ) -> tuple[LivenessResult | None, Violation | None]:
         def labels(prop: Property, state: Any) -> Labels:
+            self._require_time()
             start = self.holds(prop, prop.after, state) if prop.after else True
             return Labels(goal=self.holds(prop, prop.predicate, state), start=start, down=False)
 
@@ -343,21 +374,21 @@ class DirectSearch(BreadthFirstSearch):
     def _graph(self) -> tuple[Graph, list[Any]]:
         """Return the state graph and its states, followed by those just outside the bounds."""
         numbers = {state: number for number, state in enumerate(self.parents)}
-        steps = [
-            [
-                (numbers.setdefault(after, len(numbers)), action)
-                for action, after in self.moves(each)
-            ]
-            for each in self.parents
-        ]
+        steps: list[Any] = []
+        for each in self.parents:
+            self._require_time()
+            steps.append([(numbers.setdefault(to, len(numbers)), n) for n, to in self.moves(each)])
         beyond = frozenset(range(len(steps), len(numbers)))
+        steps += [()] * len(beyond)
+        if self.max_seconds:
+            steps = _TimedSteps(steps)
+            steps.on_lookup = self._require_time
         strengths = (self.system.fairness(event.timer) for event in self.events)
         fair: dict[Action, Fairness] = {
             number: each for number, each in enumerate(strengths) if each is not Fairness.NONE
         }
         initial = tuple(range(len(self.initial)))
-        graph = Graph([*steps, *[()] * len(beyond)], fair, beyond, initial)
-        return graph, [*numbers]
+        return Graph(steps, fair, beyond, initial), [*numbers]
 
 
 def _initial(system: TransitionSystem[Any]) -> list[Any]:

@@ -1,11 +1,13 @@
 """Transition systems: the direct search against the other explorers, and with the other tools."""
 
 import json
+import math
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Annotated, Any
 
 import pytest
@@ -36,9 +38,10 @@ from paxiom import (
     values,
 )
 from paxiom.model_check.explore import direct, engine
+from paxiom.model_check.explore.liveness.check import check_labels
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.rerun import shrink_violation
-from paxiom.model_check.explore.result import RAISED
+from paxiom.model_check.explore.result import INTERRUPTED, RAISED
 from paxiom.model_check.view.explorer.find import find
 from paxiom.model_check.view.explorer.session import Session
 from paxiom.spec.property import Kind
@@ -337,6 +340,30 @@ def test_limits_stop_the_search_and_the_liveness_check() -> None:
     assert check(counter(lambda n: [n + 1]), max_states=30).stopped == "reached 30 states"
     result = check(replace(lock(), properties=(a_enters,)), max_memory=1)
     assert result.verdict is Verdict.INCOMPLETE
+
+
+def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
+    def check_late(*arguments: Any) -> Any:
+        monkeypatch.setattr(direct, "time", SimpleNamespace(monotonic=lambda: math.inf))
+        return check_labels(*arguments)
+
+    monkeypatch.setattr(direct, "check_labels", check_late)
+    result = check(replace(lock(), properties=(a_enters,)), max_seconds=1000)
+
+    assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "reached 1000 seconds")
+
+
+@pytest.mark.parametrize("reference", [False, True])
+def test_an_interrupted_liveness_check_is_incomplete(*, reference: bool) -> None:
+    def interrupted(number: int) -> bool:
+        if number == LATE:
+            raise KeyboardInterrupt
+        return False
+
+    model = counter(lambda number: [min(number + 1, LATE)])
+    result = check(replace(model, properties=(eventually(interrupted),)), reference=reference)
+
+    assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, INTERRUPTED)
 
 
 # --- the command line ---------------------------------------------------------------------------
