@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum
 from functools import partial, update_wrapper
-from itertools import chain, groupby, product, zip_longest
+from itertools import chain, groupby, islice, product, zip_longest
 from typing import Any, NamedTuple, TypeVar, TypeVarTuple
 
 from paxiom.impl.names import NodeId
@@ -43,6 +43,7 @@ from paxiom.model_check.semantics.budgets import (
 )
 from paxiom.model_check.semantics.dependencies import runs_user_code
 from paxiom.model_check.semantics.purity import (
+    MAX_ALTERNATIVES,
     Choice,
     Invocation,
     call_pure,
@@ -305,7 +306,12 @@ def _checked_timers(
     if isinstance(timers, str) or hasattr(timers, "_fields"):
         kind = "a string" if isinstance(timers, str) else "a named tuple"
         raise TypeError(f"{kind} is not a tuple of timers: write ({timers!r},), with a comma")
-    return frozenset(timers) if isinstance(timers, (set, frozenset)) else tuple(timers)
+    if isinstance(timers, (set, frozenset)):
+        return frozenset(timers)
+    found = timers if type(timers) is tuple else tuple(islice(timers, MAX_ALTERNATIVES + 1))
+    if len(found) > MAX_ALTERNATIVES:
+        raise ValueError(f"more than {MAX_ALTERNATIVES:,} timers: use a finite, smaller set")
+    return found
 
 
 @dataclass(frozen=True, slots=True)

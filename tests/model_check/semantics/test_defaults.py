@@ -4,6 +4,7 @@ import json
 from collections.abc import Hashable
 from dataclasses import dataclass, fields, replace
 from inspect import isfunction
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +16,7 @@ from paxiom.impl.protocol import Protocol, Step, broadcast
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.check import check
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import INTERFACES, Model, after_gst
+from paxiom.model_check.model.model import INTERFACES, Model, ModelError, after_gst
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.spec.properties.consensus import agreement
 from paxiom.spec.property import Subject, always, eventually
@@ -181,3 +182,20 @@ def test_the_reference_lists_the_reserved_names() -> None:
     public = sorted(name for name in methods if not name.startswith("_"))
 
     assert [name for name in public if f"`{name}`" not in page and f"`{name}(" not in page] == []
+
+
+def test_an_endless_generator_of_timers_is_rejected() -> None:
+    class Endless(Protocol[int, None]):
+        nodes = node_ids(1)
+
+        def start(self, node: NodeId) -> Step[int]:
+            return Step(0)
+
+        def timers(self, state: int) -> "count[int]":
+            return count()
+
+        def fire(self, state: int, timer: Hashable) -> None:
+            return None
+
+    with pytest.raises(ModelError, match="timers: use a finite"):
+        reference.explore(Model(protocol=Endless(), properties=()))
