@@ -60,6 +60,8 @@ def fairness(model: Model, step: Transition) -> Fairness:
                     "alternatives changes nothing: remove that alternative, record it in the "
                     "state, or use Fairness.WEAK"
                 )
+            if strength is Fairness.WEAK:
+                model._cache["stuttering timers"][kind_name(timer)] = True
             is_fair = False
         case Deliver(envelope):
             is_fair = not (
@@ -122,6 +124,9 @@ def declared_fairness(model: Model) -> dict[str, Fairness]:
         next((name for name in names[key] if len(strengths[name]) == 1), names[key][-1]): strength
         for key, strength in declared.items()
         if strength is not Fairness.WEAK
+    } | {
+        f"{name} (where it may choose to change nothing)": Fairness.NONE
+        for name in model._cache["stuttering timers"]
     }
 
 
