@@ -978,6 +978,9 @@ def _type_errors(model: Model) -> list[str]:
             else isinstance(value, expected_type)
         ):
             errors.append(f"{name}= takes {name.capitalize()}(...), not {value!r}")
+    monitor: object = model.monitor
+    if not isinstance(monitor, Monitor):
+        errors.append(f"monitor= takes a Monitor, such as CallMonitor(), not {monitor!r}")
     return errors
 
 

@@ -11,6 +11,7 @@ The search is that of Jeannette Wing and Chun Gong, "Testing and Verifying Concu
 
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, replace
+from inspect import isgenerator, ismethod
 from operator import ge
 from typing import Any, Protocol
 
@@ -137,7 +138,7 @@ def linearization(calls: Calls, specification: SequentialObject) -> tuple[Client
             continue
         visited.add((linearized, state))
         for position, call in _allowed_next(clients, linearized):
-            after, value = specification.apply(state, call.operation)
+            after, value = _apply(specification, state, call.operation)
             if call.result is None or call.result.value == value:
                 counts = (
                     *linearized[:position],
@@ -146,6 +147,18 @@ def linearization(calls: Calls, specification: SequentialObject) -> tuple[Client
                 )
                 stack.append(((*order, call), counts, after))
     return None
+
+
+def _apply(specification: SequentialObject, state: Hashable, operation: Hashable) -> Any:
+    """Call ``apply``, which must return a pair: two yielded pairs would also unpack."""
+    answer: object = specification.apply(state, operation)
+    if not (isinstance(answer, tuple) and len(answer) == 2):  # noqa: PLR2004 - a pair
+        shown = "a generator" if isgenerator(answer) else repr(answer)
+        raise TypeError(
+            f"{type(specification).__name__}.apply must return one tuple (next state, result), "
+            f"but gave {shown}: a sequential specification is deterministic"
+        )
+    return answer
 
 
 def _allowed_next(
@@ -196,7 +209,7 @@ def linearizable(specification: SequentialObject) -> Property:
         A property named "linearizability".
 
     Raises:
-        TypeError: If ``specification`` is a class, or lacks ``initial`` or ``apply``.
+        TypeError: If ``specification`` is a class, or lacks ``apply`` or an immutable ``initial``.
 
     Example:
         >>> from paxiom import linearizable
@@ -211,6 +224,11 @@ def linearizable(specification: SequentialObject) -> Property:
         raise TypeError(
             "linearizable() takes an object with an attribute initial and a method "
             f"apply(state, operation), not {given!r}"
+        )
+    if ismethod(specification.initial) or not isinstance(specification.initial, Hashable):
+        raise TypeError(
+            f"{type(given).__name__}.initial must be an immutable state, as in initial = (), "
+            f"not a {type(specification.initial).__name__}"
         )
 
     @always(Subject.HISTORY, explain=_not_linearizable)

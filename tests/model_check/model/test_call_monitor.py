@@ -18,6 +18,7 @@ from paxiom import (
     Send,
     Step,
     Verdict,
+    check,
     linearizable,
     node_ids,
 )
@@ -120,3 +121,29 @@ def test_a_specification_is_an_object_with_initial_and_apply(specification: Any)
 def test_the_register_does_not_take_an_unknown_command_for_a_read() -> None:
     with pytest.raises(TypeError, match=r"Register takes .* not Write\(value=1\)"):
         Register().apply(None, requests.Write(1))
+
+
+@pytest.mark.parametrize("initial", [[], lambda _: 0], ids=["list", "method"])
+def test_the_initial_state_of_a_specification_is_an_immutable_value(initial: Any) -> None:
+    with pytest.raises(TypeError, match="initial must be an immutable state"):
+        linearizable(type("Wrong", (), {"initial": initial, "apply": Tickets.apply})())
+
+
+def test_a_specification_that_yields_alternatives_is_rejected() -> None:
+    """Two alternatives must not pass for a state and a result."""
+
+    class Skipping:
+        initial = 0
+
+        def apply(self, state: int, _operation: object) -> Any:
+            yield state + 1, state
+            yield state + 2, state + 1
+
+    with pytest.raises(ModelError, match="apply must return one tuple"):
+        check(replace(dispenser(1, 1), properties=(linearizable(Skipping()),)), reference=True)
+
+
+@pytest.mark.parametrize("monitor", [None, CallMonitor])
+def test_a_monitor_is_an_instance_of_monitor(monitor: Any) -> None:
+    with pytest.raises(ModelError, match="monitor= takes a Monitor"):
+        replace(dispenser(1, 1), monitor=monitor)
