@@ -2,6 +2,7 @@
 
 from collections.abc import Hashable, Iterable, Iterator
 
+from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.model import Delivery, Model
@@ -31,13 +32,19 @@ def growth_warnings(
                 f"up to {result.max_multiplicity} copies of one message in flight: bound them with "
                 "Network(capacity=...), or use a duplicating network, which stores a message once"
             )
-    initial_sizes = _max_sizes(local.state for node in model.nodes for local in boots(model, node))
+    initial_sizes = _max_sizes(_initial_states(model))
     growth = {
         path: size - initial_sizes.get(path, 0) for path, size in _max_sizes(latest_states).items()
     }
     path = max(growth, key=growth.__getitem__, default="")
     if path and growth[path] > threshold:
         yield f"{path} grew by {growth[path]} in {result.depth} steps: add a Bound on it"
+
+
+def _initial_states(model: Model) -> Iterable[Hashable]:
+    if isinstance(model.protocol, TransitionSystem):  # boots() can take longer than the search
+        return model.protocol.initial()
+    return (local.state for node in model.nodes for local in boots(model, node))
 
 
 def _max_sizes(states: Iterable[Hashable]) -> dict[str, int]:

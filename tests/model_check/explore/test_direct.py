@@ -37,7 +37,7 @@ from paxiom import (
     simulate,
     values,
 )
-from paxiom.model_check.explore import direct, engine
+from paxiom.model_check.explore import direct, engine, growth
 from paxiom.model_check.explore.liveness.check import check_labels
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.rerun import shrink_violation
@@ -340,6 +340,13 @@ def test_limits_stop_the_search_and_the_liveness_check() -> None:
     assert check(counter(lambda n: [n + 1]), max_states=30).stopped == "reached 30 states"
     result = check(replace(lock(), properties=(a_enters,)), max_memory=1)
     assert result.verdict is Verdict.INCOMPLETE
+
+
+def test_a_stopped_search_warns_of_growth_without_booting(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(growth, "boots")
+    result = check(counter(lambda n: [n + 1]), max_states=30)
+
+    assert any("state grew by" in each for each in result.warnings)
 
 
 def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
