@@ -1095,6 +1095,11 @@ def _errors(model: Model) -> list[str]:
     fifo = {each.network.delivery is Delivery.FIFO for each in (model, model.after_gst or model)}
     if len(fifo) > 1 and not model.empty_at_gst:
         errors.append("its network is FIFO on one side of GST only: pass empty_at_gst=True")
+    if model.after_gst and [*model.after_gst.role_of.items()] != [*model.role_of.items()]:
+        errors.append(
+            "its nodes or roles change at GST: give protocol= in after_gst() the same nodes and "
+            "roles, in the same order"
+        )
     if model.skew is not None:
         errors += _clock_errors(model)
     if invalid := {each for pair in model.network.partitioned for each in pair} - set(

@@ -549,3 +549,31 @@ def test_an_unknown_role_exits_with_a_remedy(paxiom: Run) -> None:
     path = write("m.py", FILE.replace('nodes="server"', 'nodes="servers"'))
 
     assert "the roles are client, server" in refused(paxiom("check", path))
+
+
+@dataclass(frozen=True)
+class Idle(Protocol[int, str]):
+    """Nodes that never take a step."""
+
+    nodes: tuple[Any, ...]
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0)
+
+
+@pytest.mark.parametrize(
+    "changed",
+    [
+        Roles(server=Idle(("s", "t")), client=Idle(("c",))),
+        Roles(client=Idle(("c", "s")), server=Idle(("t",))),
+        Roles(client=Idle(("c",)), server=Idle(("t", "s"))),
+        Idle(("c", "s", "t")),
+    ],
+)
+def test_nodes_keep_their_roles_and_order_at_gst(changed: Protocol[Any, Any]) -> None:
+    roles = Roles(client=Idle(("c",)), server=Idle(("s", "t")))
+    model = Model(protocol=roles, properties=())
+
+    assert after_gst(model, protocol=roles).after_gst
+    with pytest.raises(ModelError, match="nodes or roles change at GST"):
+        after_gst(model, protocol=changed)
