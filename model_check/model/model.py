@@ -1021,6 +1021,13 @@ def _role_errors(model: Model) -> list[str]:
         for what, nodes in selections
         if (unknown := [each for each in model.select(nodes) if each not in model.nodes])
     ]
+    errors += [
+        f"{what}=: {name!r} is both a role and a node: rename one of them"
+        for what, nodes in selections
+        if nodes and not isinstance(nodes, str)
+        for name in nodes
+        if _is_role(name) and name in model.nodes and model.select(name) != (name,)
+    ]
     receivers = [node for each in model.workloads for node in model.select(each.nodes)]
     return errors + [
         f"{node} is in two Requests: give it one, with all its commands"

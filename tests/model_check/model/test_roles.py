@@ -577,3 +577,13 @@ def test_nodes_keep_their_roles_and_order_at_gst(changed: Protocol[Any, Any]) ->
     assert after_gst(model, protocol=roles).after_gst
     with pytest.raises(ModelError, match="nodes or roles change at GST"):
         after_gst(model, protocol=changed)
+
+
+def test_a_name_that_could_be_a_role_or_another_set_of_nodes_is_rejected() -> None:
+    def model(*servers: str) -> Model:
+        faults = Faults(crash_stops=1, nodes=("server",))
+        return Model(protocol=Roles(server=Idle(servers)), properties=(), faults=faults)
+
+    assert model("server").fallible == (NodeId("server"),)
+    with pytest.raises(ModelError, match="'server' is both a role and a node"):
+        model("server", "backup")
