@@ -1,6 +1,6 @@
 """Run-time checks of a model's contract: pure handlers, immutable values and well-formed steps."""
 
-from collections.abc import Callable, Generator, Hashable, Iterator
+from collections.abc import Callable, Collection, Generator, Hashable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -237,7 +237,8 @@ def collect(describe_call: Callable[[], str], result: object) -> object:
     if isinstance(result, Step | None) or not (
         isinstance(result, Iterator)
         or (
-            isinstance(result, list | tuple | set | frozenset)
+            isinstance(result, Collection)
+            and not isinstance(result, str | bytes | Mapping)
             and all(isinstance(each, Step) for each in result)
         )
     ):

@@ -402,3 +402,14 @@ def test_a_bad_choice_is_rejected_with_a_remedy(
 
     with pytest.raises(ModelError, match=message):
         next(initial_states(model_of(Chooser(first))))
+
+
+def test_alternatives_may_be_the_values_of_a_dict() -> None:
+    @dataclass(frozen=True)
+    class Table(Protocol[int, str]):
+        nodes: tuple[NodeId, ...] = node_ids(1)
+
+        def start(self, node: NodeId) -> Iterable[Step[int]]:
+            return {"low": Step(0), "high": Step(1)}.values()
+
+    assert check(Model(protocol=Table(), properties=()), reference=True).states == 2
