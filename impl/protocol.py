@@ -9,13 +9,13 @@ dataclasses, enums, tuples, frozensets, frozendicts. No field may hold a list, a
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum
 from inspect import get_annotations, isfunction
 from itertools import islice
-from typing import Final, Generic, TypeAlias, TypeVar
+from typing import Any, Final, Generic, TypeAlias, TypeVar
 
 from paxiom.impl.names import NodeId, Round
 
@@ -196,11 +196,20 @@ class ChoiceError(Exception):
     """A handler offers a choice of steps where only a deterministic node can run."""
 
 
+def _yielded(steps: Any) -> Iterator[Step[Any]]:
+    """Yield ``steps``; raise ChoiceError if it is a generator that also returns a step."""
+    if (returned := (yield from steps)) is not None:
+        raise ChoiceError(
+            f"a handler that yields cannot also return {returned!r}: yield that step, then write "
+            "a bare return"
+        )
+
+
 def at_most_one(steps: Steps[State] | None) -> Step[State] | None:
     """Return the step that a handler offers, if any; raise ChoiceError if it offers several."""
     if steps is None or isinstance(steps, Step):
         return steps
-    offered = [*islice(steps, 2)]
+    offered = [*islice(_yielded(steps), 2)]
     if len(offered) > 1:
         raise ChoiceError(
             "a node that runs in a cluster or a replicated service must be deterministic, but a "

@@ -33,7 +33,7 @@ from paxiom import (
     simulate,
 )
 from paxiom.impl.log_protocol import LogProtocol
-from paxiom.impl.protocol import Persist
+from paxiom.impl.protocol import ChoiceError, Persist, at_most_one
 from paxiom.impl.service import Replicated
 from paxiom.model_check.analyses.example_trace import example_trace
 from paxiom.model_check.analyses.replay import replay
@@ -413,3 +413,12 @@ def test_alternatives_may_be_the_values_of_a_dict() -> None:
             return {"low": Step(0), "high": Step(1)}.values()
 
     assert check(Model(protocol=Table(), properties=()), reference=True).states == 2
+
+
+def test_the_runtime_does_not_drop_a_step_that_a_generator_returns() -> None:
+    def handler() -> Any:
+        yield from ()
+        return Step(1)
+
+    with pytest.raises(ChoiceError, match="cannot also return"):
+        at_most_one(handler())
