@@ -5,7 +5,8 @@ so far. The order of successors is deterministic, so a path can be saved and sha
 has several initial states, a second sequence selects a step of ``start`` for each node.
 """
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from copy import copy
 from functools import lru_cache
 
@@ -13,7 +14,7 @@ import msgspec
 
 from paxiom.model_check.model.json_values import Json, short, to_json
 from paxiom.model_check.model.model import Model, UserError
-from paxiom.model_check.semantics.environment import all_boots
+from paxiom.model_check.semantics.environment import Outcome, all_boots
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -45,10 +46,7 @@ class Session:
 
     def starts(self) -> list[Json]:
         """Return, for each node, the states in which it may start."""
-        return [
-            [short(to_json(boot.local.state)) for boot in all_boots(self.model, node)]
-            for node in self.model.nodes
-        ]
+        return [[*_labels(all_boots(self.model, node))] for node in self.model.nodes]
 
     def starting_at(self, start: Path) -> "Session":
         """Return this session with another initial state: one index into ``starts`` per node."""
@@ -111,3 +109,12 @@ class Session:
             path.append(self._successors(state).index(step))
             state = step.target
         return path
+
+
+def _labels(boots: Sequence[Outcome]) -> Iterator[str]:
+    """Name each way to start by its state, and by its effects if others have the same state."""
+    states = [short(to_json(boot.local.state)) for boot in boots]
+    counts = Counter(states)
+    for state, boot in zip(states, boots, strict=True):
+        effects = ", ".join(short(to_json(each)) for each in boot.executed_effects)
+        yield f"{state}: {effects}" if effects and counts[state] > 1 else state

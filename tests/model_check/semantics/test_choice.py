@@ -422,3 +422,16 @@ def test_the_runtime_does_not_drop_a_step_that_a_generator_returns() -> None:
 
     with pytest.raises(ChoiceError, match="cannot also return"):
         at_most_one(handler())
+
+
+def test_the_explorer_distinguishes_starts_that_differ_only_in_their_messages() -> None:
+    @dataclass(frozen=True)
+    class Sender(Protocol[int, str]):
+        nodes: tuple[NodeId, ...] = node_ids(1)
+
+        def start(self, node: NodeId) -> list[Step[int]]:
+            return [Step(0, (Send(node, vote),)) for vote in ("yes", "no")]
+
+    labels: Any = Session(Model(protocol=Sender(), properties=())).starts()[0]
+
+    assert sorted("yes" in each for each in labels) == [False, True]
