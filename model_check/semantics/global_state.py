@@ -131,6 +131,8 @@ def boots_of(model: Model, state: GlobalState) -> tuple[Outcome, ...] | None:
         has_senders = boot.sent and model.network.senders
         return not has_senders or add_messages(model, frozenset(), boot.sent) <= state.flight
 
+    if len(state.locals) != len(model.nodes):
+        return None
     candidates = (
         filter(may_have_sent, boots(model, node).get(local, ()))
         for node, local in zip(model.nodes, state.locals, strict=True)
