@@ -103,7 +103,7 @@ def test_a_workflow_passes_as_written(repository: Path, tmp_path: Path, service:
     project = shutil.copytree(repository, tmp_path / "project", symlinks=True)
 
     assert exit_codes(script_of(service), project) == [0, 0]
-    assert read((project / "report.xml").read_bytes())[0].get("name") == "my_protocol.py:model"
+    assert read((project / "report.xml").read_bytes())[0].get("name") == "my_protocol.py"
     modules = re.findall(r'classname="(.*?)"', (project / "tests.xml").read_text())
     assert modules == ["test_my_protocol"] * 3
 

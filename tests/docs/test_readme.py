@@ -65,12 +65,12 @@ def readers_files(tmp_path: Path) -> Iterator[None]:
     shutil.copytree(SOURCE / "examples", tmp_path / "examples")
     shutil.copy(SOURCE / "examples" / "two_phase_commit.py", tmp_path / "my_protocol.py")
     (tmp_path / "hasty.py").write_text(python("docs/how-to/byzantine.md")[1])
-    for page in (*WALKTHROUGHS, "docs/tutorial/pytest.md"):
-        for block in python(page):
-            name = FILE_NAME.match(block)
-            assert name, f"{page} has a block without a file name"
-            with (tmp_path / name[1]).open("a") as file:
-                file.write(block)
+    for page in dict.fromkeys((*WALKTHROUGHS, *PAGES)):
+        for block in python(page) if page not in TESTED_ELSEWHERE else ():
+            if name := FILE_NAME.match(block):
+                with (tmp_path / name[1]).open("a") as file:
+                    file.write(block)
+            assert name or page not in WALKTHROUGHS, f"{page} has a block without a file name"
     yield
     for path in tmp_path.glob("*.py"):
         sys.modules.pop(path.stem, None)

@@ -118,7 +118,7 @@ def test_json_has_every_link(paxiom: Run) -> None:
     refinement, spec, axioms, abstraction, own = document["links"]
 
     assert ran.code == 0
-    assert (document["format"], document["version"]) == ("paxiom chain", 3)
+    assert (document["format"], document["version"]) == ("paxiom chain", 4)
     assert (document["spec"], document["verdict"]) == ("FlexiblePaxos", "HOLDS")
     assert refinement["search"]["verdict"] == "HOLDS"
     assert refinement["search"]["states"] >= 10
