@@ -210,7 +210,6 @@ class Outcome:
     error: str | None = None
     raised_at: str | None = None  # its file and line
     alternative: Alternative | None = None  # None unless the handler offers several steps
-    may_stutter: bool = False  # whether the handler could choose to change nothing instead
 
 
 def kind_name(value: object) -> str:
@@ -569,26 +568,10 @@ def _run(
             yield from _take(model, node, local, call, step, ordered=keeps_order)
             return
         steps[step] = keeps_order
-    is_choice = len(steps) > 1
-    may_stutter = is_choice and _is_idle(model, local, call) and Step(local.state) in steps
     for number, step in enumerate(in_order(model, steps), start=1):
-        alternative = Alternative(number, len(steps)) if is_choice else None
+        alternative = Alternative(number, len(steps)) if len(steps) > 1 else None
         for outcome in _take(model, node, local, call, step, ordered=steps[step]):
-            yield replace(outcome, alternative=alternative, may_stutter=may_stutter)
-
-
-def _is_idle(model: Model, local: LocalState, call: HandlerCall) -> bool:
-    """Whether a handler may choose to stutter, by offering the same state and no effects.
-
-    A delivery, a tick or a restart changes the global state in any case. The actions of a
-    transition system have the fairness of TLA+, which ignores their stuttering steps.
-    """
-    return not (
-        isinstance(call.cause, Received)
-        or any(isinstance(op, ClockTick) for op in call.budget_ops)
-        or local.status is not Status.UP
-        or isinstance(model.protocol, TransitionSystem)
-    )
+            yield replace(outcome, alternative=alternative)
 
 
 def _take(

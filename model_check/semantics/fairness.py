@@ -5,10 +5,8 @@ fairness that :meth:`~paxiom.Protocol.fairness` declares. No fairness is assumed
 message losses. Client requests are fair only after GST, and only if clients retry without limit.
 A duplicate need not arrive, and a Byzantine node may withhold any message that it signs or replays.
 
-Fairness applies to an event, never to one of its alternatives. Stuttering steps do not count as
-taken, so an event is not fair in a state in which its handler can choose to stutter: otherwise
-fairness would force the other alternatives. That is exact for weak fairness. Strong fairness would
-need stuttering steps to count, so it is rejected for such a timer.
+Fairness applies to an event, never to one of its alternatives. As in TLA+, a stuttering step counts
+neither as enabled nor as taken.
 
 Deliveries must not be strongly fair: a message that is resent forever would then eventually arrive
 before a timeout. That would hide livelocks such as dueling proposers.
@@ -51,18 +49,7 @@ def fairness(model: Model, step: Transition) -> Fairness:
         case Fire(ClockTimer.TICK):
             is_fair = True
         case Fire(timer):
-            strength = _timer_fairness(model, step.node, timer)
-            if not outcome.may_stutter:
-                return strength
-            if strength is Fairness.STRONG:
-                raise ModelError(
-                    f"the timer {timer!r} at {step.node} is strongly fair, but one of its "
-                    "alternatives changes nothing: remove that alternative, record it in the "
-                    "state, or use Fairness.WEAK"
-                )
-            if strength is Fairness.WEAK:
-                model._cache["stuttering timers"][kind_name(timer)] = True
-            is_fair = False
+            return _timer_fairness(model, step.node, timer)
         case Deliver(envelope):
             is_fair = not (
                 outcome.local.status is Status.BYZANTINE
@@ -73,7 +60,7 @@ def fairness(model: Model, step: Transition) -> Fairness:
             is_fair = model.fair_restarts
         case ClientRequest():
             is_limited = any(isinstance(op, NodeId) for op in outcome.budget_ops)
-            is_fair = model.synchrony is not None and not (is_limited or outcome.may_stutter)
+            is_fair = model.synchrony is not None and not is_limited
         case _:
             is_fair = False
     return Fairness.WEAK if is_fair else Fairness.NONE
@@ -124,9 +111,6 @@ def declared_fairness(model: Model) -> dict[str, Fairness]:
         next((name for name in names[key] if len(strengths[name]) == 1), names[key][-1]): strength
         for key, strength in declared.items()
         if strength is not Fairness.WEAK
-    } | {
-        f"{name} (where it may choose to change nothing)": Fairness.NONE
-        for name in model._cache["stuttering timers"]
     }
 
 

@@ -312,13 +312,3 @@ def test_a_resumed_search_uses_the_current_fairness(
     result = engine.explore(machine(LOCK, resumed), resume=tmp_path)
 
     assert result.verdict.value == ("HOLDS" if resumed is STRONG else "VIOLATED")
-
-
-@default_explorers
-def test_a_result_states_that_a_timer_may_choose_to_stutter(explore: Any) -> None:
-    model = model_of(Choosing({"free": {"try": "free done"}}, lambda _: WEAK), DONE)
-    result = explore(model)
-    assumed = record_of(model, result).model.assumptions["fairness"]
-
-    assert result.violation
-    assert "no fairness for the timer try (where it may choose to change nothing)" in assumed

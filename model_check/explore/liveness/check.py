@@ -153,9 +153,7 @@ def fairness_action(model: Model, step: Transition) -> Action:
     An action consists of the step's node and event, including any message. With unbounded rounds,
     messages or timers that differ only in their rounds belong to the same action.
     """
-    if step.outcome.fault == BYZANTINE or (
-        model.rounds and (step.outcome.fault or step.outcome.may_stutter)
-    ):
+    if step.outcome.fault == BYZANTINE or (model.rounds and step.outcome.fault):
         return step.node, step.outcome.action
     if isinstance(step.event, Fire) and model.rounds:
         return step.node, Fire(without_rounds(step.event.timer))

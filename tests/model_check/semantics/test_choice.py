@@ -240,7 +240,6 @@ def test_partitions_share_the_initial_states(gossip: Model) -> None:
     [
         ({0: [1, 2], 1: [2]}, Verdict.HOLDS),
         ({0: [1, 2], 1: [0]}, Verdict.VIOLATED),
-        ({0: [0, 2]}, Verdict.VIOLATED),
     ],
 )
 def test_fairness_forces_the_event_but_no_alternative(
@@ -252,11 +251,14 @@ def test_fairness_forces_the_event_but_no_alternative(
 
 
 @both_explorers
-def test_strong_fairness_rejects_a_choice_to_stutter(explore: Explore) -> None:
-    protocol = Chooser(then=lambda state: one_of(state, 2), strength=Fairness.STRONG)
+@pytest.mark.parametrize("strength", Fairness)
+def test_a_stuttering_alternative_does_not_satisfy_fairness(
+    explore: Explore, strength: Fairness
+) -> None:
+    """WF and SF of TLA+ are defined on the steps that change the state."""
+    protocol = Chooser(then=lambda state: one_of(state, 2), strength=strength)
 
-    with pytest.raises(ModelError, match="one of its alternatives changes nothing"):
-        explore(model_of(protocol, reaches(2)))
+    assert bool(explore(model_of(protocol, reaches(2)))) is (strength is not Fairness.NONE)
 
 
 @both_explorers
