@@ -1,0 +1,137 @@
+"""The interface of adapters: protocols whose handlers run code that was not written for paxiom.
+
+An adapter represents a node by an immutable *stored state*, from which it restores the node for
+each event. A search is therefore only as good as that representation, and both verdicts are checked
+against it. A counterexample is confirmed on live nodes, which are never stored or restored. Before
+a search reports HOLDS, the adapter audits its stored states for anything that they leave out.
+"""
+
+from abc import ABC, abstractmethod
+from collections.abc import Hashable, Iterable, Sequence
+from typing import Any, NamedTuple
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Effect, Protocol, State, Step
+from paxiom.model_check.model.model import ModelError
+
+
+class AdapterError(ModelError):
+    """An adapter cannot run or capture a node, or a live node contradicts the search.
+
+    This is never a violation, whereas any other exception of a handler is one.
+
+    Example:
+        >>> from paxiom import AdapterError, ModelError
+        >>> issubclass(AdapterError, ModelError)
+        True
+
+    """
+
+
+class LiveEffect(NamedTuple):
+    """An effect of a live node.
+
+    Attributes:
+        effect: The effect as the adapter's handler would return it.
+        payload: For a Send or a Persist, the message or record in the node's own form, as it was
+            at that moment: for example a deep copy, or JSON text. Live nodes receive this payload,
+            possibly more than once, so they must not modify it.
+    """
+
+    effect: Effect
+    payload: object = None
+
+
+class LiveNode(ABC):
+    """One incarnation of a node, from its boot to its crash. It is never stored or restored."""
+
+    @abstractmethod
+    def handle(
+        self, handler: str, arguments: tuple[Any, ...], choices: Sequence[Hashable] = ()
+    ) -> Sequence[LiveEffect]:
+        """Handle one event, and return its effects in the order in which they occurred.
+
+        Args:
+            handler: The name of a method of Protocol. The first event is "start" or "recover";
+                later ones are "receive", "fire", "request", "tick" or "disconnected".
+            arguments: The arguments of that method, without the state: ``(node,)`` for "start",
+                ``(node, record)`` for "recover", ``(source, message)`` for "receive", and so on.
+                A message or record is the ``payload`` of an earlier effect; a missing record is
+                None.
+            choices: The result of :meth:`Adapter.choices` for this event.
+
+        Raises:
+            AdapterError: If the adapter fails. An exception of the node's own code propagates, as
+                it does from the adapter's handler.
+        """
+
+    @abstractmethod
+    def timers(self) -> Iterable[Hashable]:
+        """Return the timers that are set, as the adapter's ``timers`` would."""
+
+    @abstractmethod
+    def view(self) -> Any:
+        """Return what :meth:`Adapter.view` would, but from the node itself."""
+
+    @abstractmethod
+    def difference(self, state: Any) -> str | None:
+        """Return None if the stored ``state`` represents this node; otherwise say what differs.
+
+        For example: ``"raft.term is 2, but the search has 1"``.
+        """
+
+    def close(self) -> None:  # noqa: B027 - most nodes hold no resources
+        """Release the node's resources. Calling this again has no effect."""
+
+
+class Adapter(Protocol[State, Hashable]):
+    """The base class of protocols that run existing code.
+
+    The checker calls a handler of an adapter without the usual purity checks, and does not scan the
+    adapter's own attributes: the adapter is responsible for detecting nondeterminism. It may keep
+    caches in private attributes, which ``__getstate__`` must leave out along with any subprocess.
+
+    Attributes:
+        assumptions: What HOLDS assumes about the nodes, as clauses that can follow "assuming that",
+            such as "nodes with equal dumps behave alike".
+    """
+
+    assumptions: tuple[str, ...] = ()
+
+    @abstractmethod
+    def view(self, state: State) -> Any:
+        """Return what ``observe``, bounds and properties receive in place of a stored state.
+
+        The caller may modify the result, so a mutable view must be a new object on every call.
+        """
+
+    @abstractmethod
+    def launch(self, node: NodeId) -> LiveNode:
+        """Return a fresh live node, which has yet to handle "start" or "recover"."""
+
+    def choices(
+        self, handler: str, arguments: tuple[Any, ...], step: Step[State] | None
+    ) -> Sequence[Hashable]:
+        """Return the nondeterministic choices with which a handler gives ``step``; by default none.
+
+        Args:
+            handler: The name of the handler.
+            arguments: Its arguments in the search, including the stored state.
+            step: One of the very steps that the handler offers for these arguments. If it is None,
+                return choices with which the handler raises, or else ignores the event.
+        """
+        return ()
+
+    @abstractmethod
+    def audit(self, budget: int) -> int:
+        """Test that nodes with equal stored states behave alike, and return the number of checks.
+
+        A check repeats a step that this adapter has computed, on a node that reached the same
+        stored state by other events. The checks must not depend on the hash seed or the clock.
+
+        Args:
+            budget: The maximum number of checks.
+
+        Raises:
+            AdapterError: If a check fails. The message names the event and what differed.
+        """
