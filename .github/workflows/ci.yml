@@ -7,7 +7,7 @@ permissions:
   contents: read
 jobs:
   all:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04  # examples/etcd_raft needs etcd 3.4
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
@@ -17,7 +17,7 @@ jobs:
           python-version: |
             3.14
             3.11
-      - run: sudo apt-get update -qq && sudo apt-get install -y -qq graphviz
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq graphviz golang-go golang-etcd-server-dev
       - run: .ci/run
   docs:
     runs-on: ubuntu-latest

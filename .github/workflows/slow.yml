@@ -7,7 +7,9 @@ permissions:
   contents: read
 jobs:
   slow:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04  # examples/etcd_raft needs etcd 3.4
+    env:
+      PAXIOM_REQUIRE_LIBRARIES: "1"
     timeout-minutes: 350  # GitHub ends a job after six hours; add shards if one comes close
     strategy:
       fail-fast: false
@@ -18,6 +20,7 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: "3.11"
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq golang-go golang-etcd-server-dev
       - run: make tools
       # Without recorded durations, least_duration assigns the cases round-robin.
       - run: >-

@@ -27,3 +27,10 @@ def missing(what: str) -> NoReturn:
     if os.environ.get("PAXIOM_REQUIRE_TOOLS") == "1":
         pytest.fail(what)
     pytest.skip(what)
+
+
+def missing_library(what: str) -> NoReturn:
+    """Like :func:`missing`, for a library that an example checks. CI always requires those."""
+    if os.environ.get("PAXIOM_REQUIRE_LIBRARIES") == "1":
+        pytest.fail(what)
+    missing(what)
