@@ -15,7 +15,7 @@ from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import short, to_json
-from paxiom.model_check.model.model import INTERFACES, Model, Received
+from paxiom.model_check.model.model import INTERFACES, Model, ModelError, Received
 from paxiom.model_check.model.source import (
     FUNCTION_ATTRIBUTES,
     Override,
@@ -59,6 +59,11 @@ def with_coverage(
 
     @wraps(explore)
     def wrapper(model: Model, /, *limits: Limits.args, **keywords: Limits.kwargs) -> Result:
+        if model.timer_budgets and keywords.get("deadlock"):
+            raise ModelError(
+                f"model {model.name!r}: an exhausted timer budget would look like a deadlock: "
+                "replace timer_budgets= with a Bound, or do not search for deadlocks"
+            )
         coverage = _Coverage(model)
         with requiring_purity(model, coverage.record) as log:
             result = explore(replace(model), *limits, **keywords)  # a copy has empty caches
@@ -68,13 +73,16 @@ def with_coverage(
             if coverage.observed_none[identity(observe)] == {True}:
                 reject_empty_observations(model, observe)
         warnings = list(too_many_byzantine(model))
+        if result.verdict is not Verdict.VIOLATED:
+            warnings += coverage.unknown_timers()
         if result.verdict is Verdict.INCOMPLETE and (
             result.liveness is None or result.states_after_gst
         ):
             warnings += growth_warnings(model, result, coverage.latest)
         elif result.verdict is not Verdict.VIOLATED:
             warnings += (*coverage.unchecked(result), *coverage.unused(result))
-        return replace(result, warnings=tuple(warnings))
+        deadlocks = 0 if model.timer_budgets else result.deadlocks
+        return replace(result, warnings=tuple(warnings), deadlocks=deadlocks)
 
     return wrapper
 
@@ -176,6 +184,13 @@ class _Coverage:
             return result
 
         return type(override)(compare) if attribute else compare
+
+    def unknown_timers(self) -> Iterator[str]:
+        """Yield a warning for each timer budget whose timer was never set."""
+        timers = sorted(kind for handler, kind in self.events if handler == "fire")
+        known = f"the timers are {', '.join(timers)}" if timers else "no timer was set"
+        for name in sorted(self.model.timer_budgets.keys() - timers):
+            yield f"timer_budgets= names the unknown timer {name!r}, so it bounds nothing: {known}"
 
     def unchecked(self, result: Result) -> Iterator[str]:
         """Yield a warning for each property that was never evaluated."""

@@ -136,7 +136,8 @@ class Result:
         liveness: The results for any temporal properties, if all states were visited.
         actions: Action coverage: how often each action was taken.
         pruned: The number of steps that each bound pruned.
-        deadlocks: The number of states without a successor, if all states were visited.
+        deadlocks: The number of states without a successor, if all states were visited and no
+            timer has a budget.
         deadlock: A shortest trace to a state without a successor, if requested.
         max_multiplicity: The largest number of copies of one message in flight. On a FIFO
             network, the length of the longest queue.

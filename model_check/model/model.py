@@ -12,6 +12,8 @@ from enum import Enum
 from functools import cached_property
 from typing import Any, TypeGuard, cast
 
+from frozendict import frozendict
+
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import Label, NodeId
@@ -537,6 +539,10 @@ class Model:
             whole state. A narrower observation makes the search faster. With :class:`Roles`, it
             may be a dict with a function for some of the roles.
         bounds: State constraints that make the state space finite.
+        timer_budgets: A bound on how often each node fires a timer, by the timer's name in action
+            coverage: ``{"heartbeat": 2}`` limits ``fire heartbeat``. Timers with the same name
+            share a budget, and a crash does not refill it. An exhausted budget would look like a
+            deadlock, so temporal properties and deadlock detection are rejected.
         symmetry: Sets of interchangeable labels, such as ``(nodes, values)``. The checker rejects a
             protocol whose behaviour changes when a set is permuted. The name of a role stands for
             the set of its nodes.
@@ -583,6 +589,7 @@ class Model:
     monitor: Monitor = field(default_factory=NoMonitor)
     observe: Observe | Mapping[str, Observe] = observe_state
     bounds: tuple[Bound, ...] = ()
+    timer_budgets: Mapping[str, int] = field(default_factory=frozendict)
     symmetry: tuple[tuple[Label, ...] | str, ...] = ()
     rounds: UnboundedRounds | None = None
     skew: int | None = None
@@ -766,7 +773,7 @@ class Model:
             self.after_gst.network.partitioned if self.after_gst else self.network.partitioned
         )
         network = replace(self.network, partitioned=partitioned, capacity=None)
-        return replace(self, network=network, rounds=None)
+        return replace(self, network=network, rounds=None, timer_budgets=frozendict())
 
     @property
     def has_monitor(self) -> bool:
@@ -891,6 +898,7 @@ def after_gst(
         "fair_restarts": True,
         "monitor": model.monitor if reads_history else NoMonitor(),
         "bounds": (),
+        "timer_budgets": frozendict(),
         "symmetry": (),
         "expected_actions": (),
         "synchrony": PartialSynchrony(
@@ -1059,6 +1067,7 @@ def _system_errors(model: Model) -> list[str]:
         "requests=": model.requests,
         "monitor= or a refinement mapping": model.has_monitor,
         "skew=": model.skew is not None,
+        "timer_budgets=": model.timer_budgets,
         "after_gst()": model.after_gst or model.synchrony,
     }
     errors = [
@@ -1119,7 +1128,26 @@ def _errors(model: Model) -> list[str]:
         f"it has client requests, but {each} does not define request(state, command)"
         for each in _lacking(model, model.requests_at, "request")
     ]
-    return errors + _property_errors(model)
+    return errors + _timer_budget_errors(model) + _property_errors(model)
+
+
+def _timer_budget_errors(model: Model) -> list[str]:
+    """List the errors in ``model.timer_budgets``, and the checks that they would falsify."""
+    budgets: object = model.timer_budgets
+    if not isinstance(budgets, Mapping) or not all(
+        type(name) is str and type(limit) is int and 0 <= limit <= MAX_COUNT
+        for name, limit in budgets.items()
+    ):
+        example = "{'heartbeat': 2} for the action 'fire heartbeat'"
+        return [f"timer_budgets= maps names to counts, such as {example}; not {budgets!r}"]
+    if budgets and model.synchrony:
+        return ["timer_budgets= cannot apply after GST, when timers must keep firing: remove it"]
+    return [
+        f"{prop.name!r} is a temporal property, which an exhausted timer budget could violate: "
+        "replace timer_budgets= with a Bound, or check the property in after_gst()"
+        for prop in model.temporal_properties
+        if budgets
+    ]
 
 
 def _property_errors(model: Model) -> list[str]:

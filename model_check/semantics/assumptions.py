@@ -9,6 +9,8 @@ from paxiom.model_check.model.model import Delivery, Ignored, Model
 from paxiom.model_check.semantics.environment import kind_name
 from paxiom.spec.property import Kind, Subject
 
+TIMER_BOUND = "timer bound"  # the topic under which timer budgets are stated
+
 
 def assumptions(model: Model, timers: Mapping[str, Fairness] | None = None) -> dict[str, str]:
     """Return the assumptions of ``model`` by topic, as printed in results and reports.
@@ -18,6 +20,7 @@ def assumptions(model: Model, timers: Mapping[str, Fairness] | None = None) -> d
     if isinstance(model.protocol, TransitionSystem):
         return _of_system(model, model.protocol)
     topics = {
+        TIMER_BOUND: _timer_budgets(model),
         "fairness": _fairness(model, timers),
         "deadlock": _deadlock(model),
         "reachability": _reachability(model),
@@ -28,6 +31,12 @@ def assumptions(model: Model, timers: Mapping[str, Fairness] | None = None) -> d
         "rounds": _rounds(model),
     }
     return {topic: text for topic, parts in topics.items() if (text := "; ".join(parts))}
+
+
+def _timer_budgets(model: Model) -> Iterator[str]:
+    for name, limit in sorted(model.timer_budgets.items()):
+        times = "once" if limit == 1 else f"{limit:,} times"
+        yield f"each node fires {name} at most {times}{' before GST' * bool(model.after_gst)}"
 
 
 def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""Budgets: how many more faults, message losses and client requests a behaviour may have.
+"""Budgets: how many more faults, message losses, timeouts and requests a behaviour may have.
 
 The budgets also hold the clocks, whose skew is bounded, and a few markers that record past events.
 """
@@ -12,6 +12,14 @@ from paxiom.model_check.model.model import BYZANTINE, Fault, Model
 @dataclass(frozen=True, slots=True)
 class Loss:
     """Consumes one unit of the budget for message losses, if losses are limited."""
+
+
+@dataclass(frozen=True, slots=True)
+class Firing:
+    """Consumes one unit of the budget that ``node`` has for the timers with this name."""
+
+    node: NodeId
+    name: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,10 +59,20 @@ class SenderGuard:
     byzantine: bool
 
 
-# An operation by which a step reads or updates the budgets. Fault, Loss and NodeId each consume one
-# unit of a budget; a NodeId stands for a client request to that node. ClockTick, FirstStep,
-# TimedOut and BecameByzantine record an event. SenderGuard tests a condition.
-BudgetOp = Fault | Loss | NodeId | ClockTick | FirstStep | TimedOut | BecameByzantine | SenderGuard
+# An operation by which a step reads or updates the budgets. Fault, Loss, Firing and NodeId each
+# consume one unit of a budget; a NodeId stands for a client request to that node. ClockTick,
+# FirstStep, TimedOut and BecameByzantine record an event. SenderGuard tests a condition.
+BudgetOp = (
+    Fault
+    | Loss
+    | Firing
+    | NodeId
+    | ClockTick
+    | FirstStep
+    | TimedOut
+    | BecameByzantine
+    | SenderGuard
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,5 +131,7 @@ def initial_budgets(model: Model) -> Budgets:
     if model.network.drops:
         left[Loss()] = model.network.drops
     left |= {node: each.per_node for node, each in model.requests_at.items() if each.per_node}
+    for name, limit in model.timer_budgets.items():
+        left |= {Firing(node, name): limit for node in model.nodes if limit}
     clocks = model.skew and Clocks(model.skew, frozenset((node, 0) for node in model.nodes))
     return Budgets(frozenset(left.items()), clocks or None)

@@ -37,6 +37,7 @@ from paxiom.model_check.semantics.budgets import (
     BecameByzantine,
     BudgetOp,
     ClockTick,
+    Firing,
     FirstStep,
     Loss,
     SenderGuard,
@@ -421,8 +422,11 @@ def handler_call_for(
             )
         case Fire(timer):
             verb = "" if isinstance(protocol, TransitionSystem) else "fire "
-            action = verb + kind_name(timer)
-            return HandlerCall(action, protocol.fire, (state, timer), may_ignore=True)
+            name = kind_name(timer)
+            cost = (Firing(node, name),) if name in model.timer_budgets else ()
+            return HandlerCall(
+                verb + name, protocol.fire, (state, timer), budget_ops=cost, may_ignore=True
+            )
         case ClientRequest(command) if requests and command in requests.commands:
             cause: MonitorEvent = Requested(node, command)
             handler = protocol.request

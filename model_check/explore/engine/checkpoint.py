@@ -50,6 +50,7 @@ def fingerprint(model: Model, *, symmetric: bool) -> str:
         {name: each for name, each in protocol.items() if not name.startswith("$")},
         to_json((model.network, model.faults, model.requests, model.skew)),
         [bound.name for bound in model.bounds],
+        sorted(model.timer_budgets.items()),
         to_json(model.symmetry_sets if symmetric else ()),
     )
     return hashlib.sha256(json.dumps(parts).encode()).hexdigest()

@@ -12,6 +12,7 @@ from paxiom.model_check.analyses.record import ResultRecord, Walks
 from paxiom.model_check.explore.result import DIRECT, Verdict
 from paxiom.model_check.model.json_values import Json, plain, short
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Delivery
+from paxiom.model_check.semantics.assumptions import TIMER_BOUND
 from paxiom.model_check.traces.causal_analysis import ending
 from paxiom.model_check.traces.format import ModelSummary, NetworkSummary
 from paxiom.model_check.view.text.layout import (
@@ -277,7 +278,7 @@ def _search(result: ResultRecord) -> Iterator[Row]:
                 "deadlocks",
                 f"{count(deadlocks, 'state')} with no enabled step; --deadlock shows one",
             )
-        elif result.reduced:
+        elif result.reduced and TIMER_BOUND not in result.model.assumptions:
             yield "deadlocks", "not counted; --deadlock looks for one"
         load_seconds = result.compile_seconds
         loading = f", after {duration(load_seconds)} to load the kernel" if load_seconds else ""
