@@ -140,7 +140,7 @@ def read_json(content: bytes) -> Json:
             content.decode("utf-8-sig"),
             parse_constant=_parse_finite,
             parse_float=_parse_finite,
-            object_pairs_hook=_object_with_unique_keys,
+            object_pairs_hook=object_with_unique_keys,
         )
     except UnicodeDecodeError as error:
         raise ValueError(f"not UTF-8 text: {error}") from None
@@ -161,7 +161,7 @@ def _parse_finite(text: str) -> float:
     raise ValueError(f"{text[:20]} is not a JSON number, or too large")
 
 
-def _object_with_unique_keys(pairs: list[tuple[str, Json]]) -> dict[str, Json]:
+def object_with_unique_keys(pairs: list[tuple[str, Json]]) -> dict[str, Json]:
     """Build a JSON object; reject duplicate keys, which ``json`` would silently overwrite."""
     members = dict(pairs)
     if len(members) < len(pairs):

@@ -82,6 +82,9 @@ from .spec.property import (
 from .model_check.semantics.environment import Envelope as Envelope
 from .spec.properties.linearizability import linearizable as linearizable
 
+# Existing code
+from .model_check.adapters.processes import Processes as Processes
+
 # Checking
 from .model_check.view.display import check as check, simulate as simulate
 from .model_check.explore.result import Result as Result, Verdict as Verdict, Violation as Violation

@@ -1,0 +1,1 @@
+"""Adapters: protocols that run code which was not written for paxiom."""

@@ -1,0 +1,155 @@
+"""A subprocess that answers lines with lines, within a time limit, and dies with its parent."""
+
+import os
+import select
+import shlex
+import signal
+import time
+import weakref
+from collections.abc import Sequence
+from contextlib import ExitStack, suppress
+from subprocess import DEVNULL, PIPE, Popen, TimeoutExpired
+
+from paxiom.model_check.model.json_values import plain_lines
+from paxiom.model_check.semantics.adapter import AdapterError
+
+MAX_OUTPUT = 2**26  # bytes in answer to one exchange
+MAX_QUOTED = 2000  # bytes of standard error, or of a line, in an error message
+CHUNK = 2**16
+# The leader of the child's process group. Its input ends when this process does, even by SIGKILL.
+WATCHDOG = ("/bin/sh", "-c", "read line; kill -s KILL 0")
+
+
+class ExitError(AdapterError):
+    """The child has exited, or closed one of its pipes."""
+
+
+class Child:
+    """A running program. It has its own process group, so that its descendants end with it.
+
+    Attributes:
+        close: Kills the group. Garbage collection and the interpreter's exit also call it.
+    """
+
+    def __init__(self, command: Sequence[str], timeout: float) -> None:
+        self.name, self.timeout = shlex.join(command), timeout
+        self._stderr = self._last_line = b""
+        if os.name != "posix":
+            raise AdapterError("Processes needs a POSIX system: on Windows, use WSL")
+        stack = ExitStack()
+        self.close = weakref.finalize(self, stack.close)
+        try:
+            leader = Popen(WATCHDOG, stdin=PIPE, stdout=DEVNULL, stderr=DEVNULL, process_group=0)  # noqa: S603
+            stack.enter_context(leader)
+            self._process = stack.enter_context(
+                Popen(command, stdin=PIPE, stdout=PIPE, stderr=PIPE, process_group=leader.pid)  # noqa: S603
+            )
+        except OSError as error:
+            self.close()
+            raise AdapterError(
+                f"cannot run {self.name}: {error.strerror}. Build the program, make it executable, "
+                f"and give its path, either absolute or relative to {os.getcwd()}"  # noqa: PTH109
+            ) from None
+        stack.callback(self._process.kill)  # in case it has left the group
+        stack.callback(_kill_group, leader.pid)
+        pipes = self._process.stdin, self._process.stdout, self._process.stderr
+        self._in, self._out, self._err = (each.fileno() for each in pipes if each)
+        for each in (self._in, self._err):
+            os.set_blocking(each, False)
+        self._poll = select.poll()
+        self._poll.register(self._out, select.POLLIN)
+        self._poll.register(self._err, select.POLLIN)
+
+    def exchange(self, lines: Sequence[bytes]) -> list[bytes]:
+        """Send lines, and return the answer to each; without any, return the program's first line.
+
+        Raises:
+            AdapterError: If the program exits, hangs or writes too much. It is then closed.
+        """
+        try:
+            return self._exchange(lines)
+        except BaseException:  # after Ctrl-C too, since the answers would be out of step
+            self.close()
+            raise
+
+    def _exchange(self, lines: Sequence[bytes]) -> list[bytes]:
+        self._last_line = lines[-1] if lines else b""
+        unsent, output = self._write(b"\n".join([*lines, b""])), bytearray()
+        missing, deadline = len(lines) or 1, time.monotonic() + self.timeout
+        while missing > 0:
+            if unsent:
+                self._poll.register(self._in, select.POLLOUT)
+            ready = dict(self._poll.poll(min(max(deadline - time.monotonic(), 0), 1) * 1000))
+            if unsent:
+                self._poll.unregister(self._in)
+                unsent = self._write(unsent)
+            if self._err in ready and not self._read_stderr():
+                self._poll.unregister(self._err)
+            if self._out in ready:
+                if not (chunk := os.read(self._out, CHUNK)):
+                    raise self._exited()
+                output += chunk
+                missing -= chunk.count(b"\n")
+                if len(output) > MAX_OUTPUT:
+                    raise self.error(f"wrote more than {MAX_OUTPUT >> 20} MiB in one reply")
+            elif not ready and self._process.poll() is not None:  # a descendant holds the pipes
+                raise self._exited()
+            if missing > 0 and time.monotonic() > deadline:
+                raise self.error(
+                    f"did not {'reply' if lines else 'state its version'} within "
+                    f"{self.timeout:g} s. End the line and flush it, or raise timeout="
+                )
+        *answers, rest = bytes(output).split(b"\n")
+        if missing or rest or unsent:
+            raise self.error(
+                "wrote more than one line for an event. Write logs to standard error",
+                f"output: {quoted(bytes(output))}",
+            )
+        return answers
+
+    def _write(self, data: bytes) -> bytes:
+        """Write as much as the pipe accepts, and return the rest."""
+        try:
+            return data[os.write(self._in, data) :]
+        except BlockingIOError:
+            return data
+        except BrokenPipeError:
+            raise self._exited() from None
+
+    def _read_stderr(self) -> bool:
+        """Keep the end of standard error; return False at the end of the file."""
+        with suppress(BlockingIOError):
+            chunk = os.read(self._err, CHUNK)
+            self._stderr = (self._stderr + chunk)[-MAX_QUOTED:]
+            return bool(chunk)
+        return True
+
+    def _exited(self) -> ExitError:
+        try:
+            status = self._process.wait(min(self.timeout, 1))
+            what = f"exited with status {status}" if status >= 0 else f"died of signal {-status}"
+        except TimeoutExpired:
+            what = "closed its standard input or output"
+        remedy = 'To report a failure of the code under test, reply with {"error": "..."}'
+        return ExitError(*self.error(f"{what}. {remedy}" if self._last_line else what).args)
+
+    def error(self, problem: str, *details: str) -> AdapterError:
+        """Close the program, and return an error with the last event and its standard error."""
+        if self.close.alive:
+            self._read_stderr()
+        self.close()
+        stderr = self._stderr.decode(errors="replace").strip().replace("\n", "\n    ")
+        context = f"last event: {quoted(self._last_line) or 'none'}", f"stderr: {stderr or 'empty'}"
+        return AdapterError(
+            plain_lines("\n  ".join([f"{self.name} {problem}", *details, *context]))
+        )
+
+
+def quoted(line: bytes) -> str:
+    """Return the beginning of a line, for an error message."""
+    return line[:MAX_QUOTED].decode(errors="replace") + "..." * (len(line) > MAX_QUOTED)
+
+
+def _kill_group(leader: int) -> None:
+    with suppress(ProcessLookupError, PermissionError):  # macOS refuses to signal zombies
+        os.killpg(leader, signal.SIGKILL)

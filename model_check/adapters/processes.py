@@ -1,0 +1,416 @@
+"""Nodes in any language, which speak the protocol of ``docs/reference/node-protocol.md``."""
+
+import os
+from collections import deque
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from hashlib import blake2b
+from itertools import islice
+from numbers import Real
+from typing import Any, ClassVar, TypeAlias
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Apply, Decide, Effect, Lead, Persist, Reply, Send, Step
+from paxiom.model_check.adapters.child import Child, ExitError, quoted
+from paxiom.model_check.adapters.known_steps import KnownSteps
+from paxiom.model_check.adapters.wire import encode, exact, frozen, parse
+from paxiom.model_check.model.json_values import Json
+from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.semantics.adapter import Adapter, AdapterError, LiveEffect, LiveNode
+from paxiom.model_check.semantics.values import HashedOnce
+
+VERSION = 1
+MANUAL = "See docs/reference/node-protocol.md"
+REPEAT_EVERY = 32  # to detect nondeterminism early, the first executions and a sample run twice
+MAX_CHOICES, MAX_ALTERNATIVES = 100, 10_000  # in one event
+MAX_RUNNING = 4  # programs that are kept between events; a sweep builds many adapters
+EXCERPT = 60  # characters on either side of a difference
+# For each handler, the type of its event and the keys of its arguments.
+EVENTS = {
+    "start": ("init", "node_id"),
+    "recover": ("init", "node_id", "disk"),
+    "receive": ("receive", "src", "body"),
+    "fire": ("fire", "timer"),
+    "request": ("request", "command"),
+    "disconnected": ("disconnected", "peer"),
+}
+
+
+class NodeError(Exception):
+    """A node has reported a panic or a failed assertion. This is a violation."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProcessState(HashedOnce):
+    """What the checker keeps of a node. ``dump`` is a hash of the node's name and its dump."""
+
+    show: Hashable
+    timers: tuple[str, ...]
+    dump: str
+
+    __hash__ = HashedOnce.__hash__
+
+
+# A reply is a step, the text of an error, or the number of alternatives of a choice.
+Result: TypeAlias = Step[ProcessState] | str | int
+
+
+class Processes(Adapter[ProcessState]):
+    """Runs nodes that are written in any language, as subprocesses that exchange lines of JSON.
+
+    The program speaks the :doc:`node protocol </reference/node-protocol>`. It is started at the
+    first event, and ends at the latest with this process. ``observe``, bounds and properties
+    receive the ``show`` of its replies.
+
+    Args:
+        command: The program and its arguments. No shell is involved.
+        nodes: The names of the nodes.
+        timeout: The seconds that the program may take to start, or to reply.
+
+    Raises:
+        ModelError: If an argument is invalid. A search raises :class:`~paxiom.AdapterError` if the
+            program is missing, exits, hangs, breaks the protocol or is nondeterministic.
+
+    Example:
+        >>> from paxiom import Processes, node_ids
+        >>> Processes(["./node", "--quorum", "2"], node_ids(3)).nodes
+        (n1, n2, n3)
+
+    """
+
+    assumptions = ("nodes with equal dumps behave alike",)
+
+    def __init__(
+        self,
+        command: Sequence[str | os.PathLike[str]],
+        nodes: Iterable[NodeId],
+        *,
+        timeout: float = 10.0,
+    ) -> None:
+        """Check the arguments, without starting the program."""
+        words = [*command] if isinstance(command, list | tuple) else []
+        if not words or not all(isinstance(each, str | os.PathLike) for each in words):
+            raise ModelError(f'command must be a list of strings, like ["./node"], not {command!r}')
+        if isinstance(nodes, str) or not isinstance(nodes, Iterable):
+            raise ModelError(f"nodes must be names, such as node_ids(3), not {nodes!r}")
+        if not (isinstance(timeout, Real) and timeout > 0):
+            raise ModelError(f"timeout must be a positive number of seconds, not {timeout!r}")
+        self.command, self.nodes, self.timeout = tuple(map(os.fspath, words)), (*nodes,), timeout
+        self._program: _Program = _Program(self.command, self.nodes, timeout)
+
+    def start(self, node: NodeId) -> list[Step[ProcessState]]:
+        """Boot a node without a record."""
+        return self._steps("start", node)
+
+    def recover(self, node: NodeId, record: Hashable) -> list[Step[ProcessState]]:
+        """Boot a node with its last record."""
+        return self._steps("recover", node, record)
+
+    def receive(
+        self, state: ProcessState, source: NodeId, message: Hashable
+    ) -> list[Step[ProcessState]]:
+        """Deliver a message."""
+        return _unless_ignored(state, self._steps("receive", state, source, message))
+
+    def request(self, state: ProcessState, command: Hashable) -> list[Step[ProcessState]]:
+        """Submit a client's command."""
+        return _unless_ignored(state, self._steps("request", state, command))
+
+    def disconnected(self, state: ProcessState, peer: NodeId) -> list[Step[ProcessState]]:
+        """Report that the connection to ``peer`` was reset."""
+        return self._steps("disconnected", state, peer)
+
+    def timers(self, state: ProcessState) -> tuple[str, ...]:
+        """Return the timers of the node's last reply."""
+        return state.timers
+
+    def fire(self, state: ProcessState, timer: Hashable) -> list[Step[ProcessState]]:
+        """Fire a timer."""
+        return self._steps("fire", state, timer)
+
+    def view(self, state: ProcessState) -> Any:
+        """Return the ``show`` of the node's last reply."""
+        return state.show
+
+    def launch(self, node: NodeId) -> LiveNode:
+        """Start a process that plays only ``node``."""
+        return _LiveProcess(self._program, node)
+
+    def choices(
+        self, handler: str, arguments: tuple[Any, ...], step: Step[ProcessState] | None
+    ) -> Sequence[Hashable]:
+        """Return the ``choices`` of the event that gives ``step``, or else an error."""
+        found = [*self._program.alternatives(handler, arguments)]
+        wanted = (c for c, result in found if result == step or isinstance(result, str))
+        return next(wanted, found[0][0])
+
+    def audit(self, budget: int) -> int:
+        """Repeat known events after other histories with the same dump; return their number."""
+        checks = 0
+        for history, state, event in islice(self._program.known.checks(), budget):
+            self._program.check(history, state, event)
+            checks += 1
+        return checks
+
+    def _steps(self, handler: str, *arguments: Any) -> list[Step[ProcessState]]:
+        steps = []
+        for _, result in self._program.alternatives(handler, arguments):
+            if isinstance(result, str):
+                raise NodeError(result)
+            steps.append(result)
+        return steps
+
+
+def _unless_ignored(state: ProcessState, steps: list[Step[Any]]) -> list[Step[Any]]:
+    return steps if any(each.effects or each.state != state for each in steps) else []
+
+
+class _Program:
+    """One process that plays every node in turn, and its results. An adapter's copies share it."""
+
+    running: ClassVar[deque[Child]] = deque()
+
+    def __init__(self, command: tuple[str, ...], nodes: tuple[NodeId, ...], timeout: float) -> None:
+        self.command, self.nodes, self.timeout = command, nodes, timeout
+        self.known = KnownSteps[bytes]()
+        self.executions = 0
+        self._parsed: dict[tuple[bytes, bytes], Result] = {}  # by node, and the hash of the reply
+        self._child: Child | None = None
+        self._failure: AdapterError | None = None
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _Program, (self.command, self.nodes, self.timeout)
+
+    def spawn(self) -> Child:
+        """Start the program, and check its version."""
+        child = Child(self.command, self.timeout)
+        (line,) = child.exchange([])
+        if b"".join(line.split()) != b'{"protocol":%d}' % VERSION:
+            problem = f'must begin with the line {{"protocol": {VERSION}}}. {MANUAL}'
+            raise child.error(problem, f"first line: {quoted(line)}")
+        return child
+
+    @property
+    def child(self) -> Child:
+        """The running program, which is started if necessary."""
+        if not (self._child and self._child.close.alive):
+            self._child = self.spawn()
+            self.running.append(self._child)
+            if len(self.running) > MAX_RUNNING:
+                self.running.popleft().close()
+        return self._child
+
+    def event(self, handler: str, texts: Iterable[str], choices: Sequence[Hashable]) -> bytes:
+        """Return the line for a handler call, given the JSON of its arguments."""
+        kind, *keys = EVENTS[handler]
+        members = dict(zip(keys, texts, strict=True))
+        if kind == "init":
+            members |= {"node_ids": encode(self.nodes), "disk": members.get("disk", "null")}
+        if choices:
+            members["choices"] = encode(choices)
+        rest = "".join(f',"{key}":{text}' for key, text in members.items())
+        return f'{{"type":"{kind}"{rest}}}'.encode()
+
+    def alternatives(
+        self, handler: str, arguments: tuple[Any, ...]
+    ) -> Iterator[tuple[tuple[int, ...], Step[ProcessState] | str]]:
+        """Yield each complete list of choices for a handler call, with its result."""
+        state, *inputs = (None, *arguments) if EVENTS[handler][0] == "init" else arguments
+        texts, pending, count = [*map(_argument, inputs)], list[tuple[int, ...]]([()]), 1
+        while pending:
+            event = self.event(handler, texts, choices := pending.pop())
+            result: Any = self.known.results[state].get(event)
+            if result is None:
+                result = self._execute(state, event)
+            if not isinstance(result, int):
+                yield choices, result
+            elif len(choices) == MAX_CHOICES or (count := count + result - 1) > MAX_ALTERNATIVES:
+                raise AdapterError(
+                    f"{self.child.name} asks for more than {MAX_CHOICES} choices or "
+                    f"{MAX_ALTERNATIVES:,} alternatives in one event. Choose from a smaller set, "
+                    f"and take the answers from the event's choices\n  event: {quoted(event)}"
+                )
+            else:
+                pending += ((*choices, each) for each in reversed(range(result)))
+
+    def _execute(self, state: ProcessState | None, event: bytes) -> Result:
+        if self._failure:
+            raise self._failure
+        history = self.known.histories[state]
+        self.executions += 1
+        try:
+            line, result = self._run(history, event)
+            if self.executions < REPEAT_EVERY or self.executions % REPEAT_EVERY == 0:
+                again, repeated = self._run(history, event)
+                if repeated != result:
+                    raise self._nondeterministic(history, _difference(line, again))
+        except AdapterError as error:
+            # The engine ignores errors when it tries a message that may never arrive. That is right
+            # for an exit, but it must not forget a mismatch, or wait for one timeout after another.
+            self._failure = None if isinstance(error, ExitError) or not self._child else error
+            raise
+        self.known.add(state, event, result)
+        return result
+
+    def check(self, history: Sequence[bytes], state: ProcessState, event: bytes) -> None:
+        """Raise AdapterError unless ``event`` has its known result after ``history``."""
+        line, result = self._run(history, event)
+        if result == (expected := self.known.results[state][event]):
+            return
+        first = self.known.histories[state]
+        original, repeated = self._run(first, event)
+        if repeated != expected:
+            raise self._nondeterministic(first, "the reply differs from that during the search")
+        if self._run(history, event)[1] != result or history == first:
+            raise self._nondeterministic(history, "the reply varies")
+        raise self.child.error(
+            "has state that its dump leaves out: after two histories with equal dumps, it replies "
+            "differently to the last event. Add the missing state to the dump",
+            _difference(original, line),
+            _listed("first history", first),
+            _listed("second history", history),
+        )
+
+    def _nondeterministic(self, history: Sequence[bytes], difference: str) -> AdapterError:
+        return self.child.error(
+            "is not deterministic: the same events gave two different replies. Fake its clock and "
+            "random numbers, sort what comes from hash maps, and reset everything at init",
+            difference,
+            _listed("history", history),
+        )
+
+    def _run(self, history: Sequence[bytes], event: bytes) -> tuple[bytes, Result]:
+        """Replay a history, and return the reply to ``event``, both as a line and parsed."""
+        child, node = self.child, (*history, event)[0].partition(b',"node_id":')[2]
+        node = node.partition(b',"')[0]  # a JSON string has no unescaped quotation mark
+        *replayed, line = child.exchange([*(b'{"quiet":true,' + e[1:] for e in history), event])
+        for each in replayed:
+            if each.strip() != b"{}" and not isinstance(self.result(child, node, each), Step):
+                raise self._nondeterministic(history, f"a repeated event gave {quoted(each)}")
+        return line, self.result(child, node, line)
+
+    def result(self, child: Child, node: bytes, line: bytes) -> Result:
+        """Parse a reply of the node whose name has the JSON text ``node``."""
+        if (key := (node, blake2b(line, digest_size=16).digest())) not in self._parsed:
+            try:
+                self._parsed[key] = self._result(node, parse(line.decode()))
+            except (ValueError, RecursionError) as error:
+                problem = f"wrote a malformed reply: {error}. {MANUAL}"
+                raise child.error(problem, f"reply: {quoted(line)}") from None
+        return self._parsed[key]
+
+    def _result(self, node: bytes, reply: Json) -> Result:
+        match reply:
+            case {"error": str(text), **rest} if not rest:
+                return text
+            case {"choose": int(count), **rest} if not rest and count > 0 and count is not True:
+                return count
+            case {"dump": dump} if reply.keys() <= {"effects", "timers", "show", "dump"}:
+                effects, timers = _array(reply, "effects", dict), _array(reply, "timers", str)
+                digest = blake2b(node + repr(dump).encode(), digest_size=10).hexdigest()
+                state = ProcessState(exact(reply.get("show")), (*sorted({*timers}),), digest)
+                return Step(state, [*map(self._effect, effects)])
+        raise ValueError(
+            'expected an object with "dump" and optionally "effects", "timers" and "show", or with '
+            'only a string "error", or with only a positive integer "choose"'
+        )
+
+    def _effect(self, effect: Json) -> Effect:
+        match effect:
+            case {"type": "send", "dest": to, "body": body, **rest} if not rest:
+                if to not in self.nodes:
+                    raise ValueError(
+                        f"dest is {encode(to)}, but the nodes are {encode(self.nodes)}"
+                    )
+                return Send(self.nodes[self.nodes.index(to)], exact(body))
+            case {"type": "persist", "record": record, **rest} if not rest:
+                return Persist(exact(record))
+            case {"type": "decide", "value": value, **rest} if not rest:
+                return Decide(frozen(value))
+            case {"type": "reply", "value": value, **rest} if not rest:
+                return Reply(frozen(value))
+            case {"type": "lead", "term": int(term), **rest} if not rest:
+                return Lead(term)
+            case {"type": "apply", "index": int(i), "entry": entry, "term": int(term), **rest} if (
+                not rest
+            ):
+                return Apply(i, frozen(entry), term)
+        raise ValueError(f"{quoted(encode(effect).encode())} is not an effect")
+
+
+class _LiveProcess(LiveNode):
+    """A process that plays one node, and sees each of its events exactly once."""
+
+    def __init__(self, program: _Program, node: NodeId) -> None:
+        self._program, self._node, self._child = program, encode(node).encode(), program.spawn()
+        self._state = ProcessState(None, (), "")
+
+    def handle(
+        self, handler: str, arguments: tuple[Any, ...], choices: Sequence[Hashable] = ()
+    ) -> list[LiveEffect]:
+        (line,) = self._child.exchange(
+            [self._program.event(handler, map(_argument, arguments), choices)]
+        )
+        result = self._program.result(self._child, self._node, line)
+        if isinstance(result, str):
+            raise NodeError(result)
+        if isinstance(result, int):
+            raise self._child.error("asks for a choice that it did not ask for during the search")
+        self._state = result.state
+        # Payloads bypass the conversion to records, so that the confirmation covers it too.
+        written = parse(line.decode()).get("effects") or ()
+        return [
+            LiveEffect(effect, each.get("body", each.get("record")))
+            for effect, each in zip(result.effects, written, strict=True)
+        ]
+
+    def timers(self) -> tuple[str, ...]:
+        return self._state.timers
+
+    def view(self) -> Any:
+        return self._state.show
+
+    def difference(self, state: ProcessState) -> str | None:
+        for name in ("show", "timers"):
+            live, stored = (encode(getattr(each, name)) for each in (self._state, state))
+            if live != stored:
+                return f"{name} is {live}, but the search has {stored}"
+        return None if state == self._state else "its dump differs from that in the search"
+
+    def close(self) -> None:
+        self._child.close()
+
+
+def _array(reply: dict[str, Json], key: str, kind: type) -> list[Json]:
+    """Return an optional array. Null counts as empty, since Go writes an empty slice that way."""
+    items = [] if reply.get(key) is None else reply[key]
+    if not (isinstance(items, list) and all(isinstance(each, kind) for each in items)):
+        raise ValueError(f"{key} must be an array of {'strings' if kind is str else 'objects'}")
+    return items
+
+
+def _argument(value: object) -> str:
+    try:
+        return encode(value)
+    except TypeError as error:
+        raise AdapterError(
+            f"cannot send {value!r} to a process ({error}): use strings, numbers and tuples"
+        ) from None
+
+
+def _difference(*lines: bytes) -> str:
+    """Describe the first difference between two valid replies."""
+    one, other = (parse(line.decode()) for line in lines)
+    keys = "error", "choose", "effects", "show", "timers", "dump"
+    parts = ((key, encode(one.get(key)), encode(other.get(key))) for key in keys)
+    key, first, second = next(each for each in parts if each[1] != each[2])
+    at = len(os.path.commonprefix([first, second]))  # noqa: RUF071 - these are not paths
+    start, end = max(at - EXCERPT, 0), at + EXCERPT
+    excerpts = (
+        "..." * bool(start) + t[start:end] + "..." * (len(t) > end) for t in (first, second)
+    )
+    return "\n    ".join([f"the replies differ in {key}:", *excerpts])
+
+
+def _listed(title: str, history: Sequence[bytes]) -> str:
+    return "\n    ".join([f"{title}:", *map(quoted, history or [b"none"])])
