@@ -23,6 +23,7 @@ WALKTHROUGHS = (
     "docs/tutorial/bookkeeper.md",
     "docs/how-to/refinement.md",
     "docs/how-to/choice.md",
+    "docs/reference/node-protocol.md",
     "docs/how-to/roles.md",
     "docs/how-to/rules.md",
     "docs/how-to/shared-variables.md",
