@@ -65,6 +65,7 @@ class SearchCounts(Struct, frozen=True, kw_only=True):
     local_states: int
     components: int
     deadlocks: int
+    audit_checks: int | None = None
 
 
 class ResultRecord(SearchCounts, frozen=True, kw_only=True):
@@ -92,6 +93,9 @@ def record_of(model: Model, result: Result) -> ResultRecord:
         else None
     )
     summary = summary_of(model, result.liveness.timers if result.liveness else None)
+    if (checks := result.audit_checks) is not None:
+        audit = f"no hidden state found in {checks:,} check{'s' * (checks != 1)}"
+        summary = structs.replace(summary, assumptions=summary.assumptions | {"audit": audit})
     trace = _trace(model, result)
     return ResultRecord(
         **counts,

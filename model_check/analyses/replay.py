@@ -6,6 +6,7 @@ the correct protocol shows the purpose of the mutated rule.
 
 from dataclasses import dataclass, replace
 
+from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.rerun import Rerun, ScheduledStep, TraceMismatchError, rerun
 from paxiom.model_check.explore.result import RAISED, Verdict, Violation
@@ -54,6 +55,7 @@ def replay(model: Model, recorded: TraceDocument) -> Violation | None:
         raise TraceMismatchError(mismatch_text(model, recorded, result.mismatch))
     if result.changed:
         raise TraceMismatchError(result.changed)
+    confirm(model, result.violation)
     return result.violation
 
 

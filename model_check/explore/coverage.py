@@ -23,6 +23,7 @@ from paxiom.model_check.model.source import (
     map_layers,
     overrides,
 )
+from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.dependencies import identity
 from paxiom.model_check.semantics.environment import kind_name
 from paxiom.model_check.semantics.hidden_state import (
@@ -55,7 +56,10 @@ RECENT_STATES = 1000  # how many recent local states are examined for unbounded 
 def with_coverage(
     explore: Callable[Concatenate[Model, Limits], Result],
 ) -> Callable[Concatenate[Model, Limits], Result]:
-    """Decorate an explorer to reject impure models and to add coverage warnings to its result."""
+    """Decorate an explorer to reject impure models and to add coverage warnings to its result.
+
+    With adapters, the result is also confirmed or audited.
+    """
 
     @wraps(explore)
     def wrapper(model: Model, /, *limits: Limits.args, **keywords: Limits.kwargs) -> Result:
@@ -105,8 +109,12 @@ class _Coverage:
         self.events: dict[tuple[str, str], bool] = {}
         # Whether each override ever differed from the original; None if it was never called.
         self.rules: dict[Override, bool | None] = dict.fromkeys(
-            rule for layer in layers(model.protocol) for rule in overrides(type(layer))
+            rule
+            for layer in layers(model.protocol)
+            if not isinstance(layer, Adapter)
+            for rule in overrides(type(layer))
         )
+        self.handled = 0  # the number of messages, timers and requests given to handlers
         self.latest = deque[Any](maxlen=RECENT_STATES)
         self.called = set[tuple[int, int]]()  # the identities of the functions that were called
         self.handlers = {
@@ -129,6 +137,7 @@ class _Coverage:
             self.calls.append((role, name, call))
         if name not in NO_EFFECT:
             return
+        self.handled += 1
         state, inputs = call.arguments[0], call.arguments[1:]
         event = name, short(to_json(inputs[0])) if name == "request" else kind_name(inputs[-1])
         self.events.setdefault(event, False)
@@ -157,7 +166,7 @@ class _Coverage:
 
     def _with_comparisons(self, layer: Any) -> Any:
         rules = {rule.name: self._with_comparison(rule) for rule in overrides(type(layer))}
-        return _with_methods(layer, rules) if rules else layer
+        return _with_methods(layer, rules) if rules and not isinstance(layer, Adapter) else layer
 
     def _with_comparison(self, rule: Override) -> Any:
         """Wrap a rule to record whether it ever differs from the rule that it overrides.
@@ -244,9 +253,10 @@ def _unused_handlers(model: Model) -> list[str]:
 
 
 def _defines(model: Model, handler: str) -> bool:
-    """Whether the protocol of some role defines an optional handler."""
+    """Whether the protocol of some role defines an optional handler; adapters define them all."""
     default = getattr(Protocol, handler)
-    return any(getattr(type(each), handler) is not default for each in model.protocols)
+    protocols = (each for each in model.protocols if not isinstance(each, Adapter))
+    return any(getattr(type(each), handler) is not default for each in protocols)
 
 
 def _with_methods(protocol: Any, methods: dict[str, Any]) -> Any:

@@ -157,6 +157,8 @@ class Result:
         evaluations: The number of evaluations of properties other than temporal ones.
         local_states: The number of distinct local states.
         components: The number of distinct components of global states.
+        audit_checks: The number of checks for hidden state in existing code, all of which passed.
+            It is None unless the model has an adapter and every state was visited.
         display: Renders the result for ``print`` and for notebooks.
 
     Example:
@@ -198,6 +200,7 @@ class Result:
     evaluations: int = 0
     local_states: int = 0
     components: int = 0
+    audit_checks: int | None = None
     display: Display | None = field(default=None, compare=False)
 
     def __repr__(self) -> str:

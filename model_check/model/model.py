@@ -423,7 +423,9 @@ class Entered:
 
     Attributes:
         node: The node.
-        state: The new state itself, not its observation.
+        state: The new state itself, not its observation. The state of an adapter is opaque, so for
+            an adapter it is the observation. The event then follows the effects of each
+            uninterrupted step that changes the observation.
 
     Example:
         >>> from paxiom import Entered, NodeId

@@ -11,10 +11,18 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Decide, Lead, Reply
 from paxiom.impl.requests import Read, Request, Write
 from paxiom.impl.service import Response, SessionExpired, read_only
-from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent, OutOfOrder, Requested
+from paxiom.model_check.model.model import (
+    Emitted,
+    Entered,
+    Monitor,
+    MonitorEvent,
+    OutOfOrder,
+    Requested,
+)
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.consensus import ConsensusHistory
+from paxiom.spec.properties.raft import RaftReplica
 
 
 class ConsensusMonitor(Monitor):
@@ -103,6 +111,47 @@ class LogMonitor(Monitor):
                 return replace(history, misapplied=replication.Misapplied(node, index, expected))
             case _:
                 return history
+
+
+class RaftMonitor(LogMonitor):
+    """Derives the history of a replicated log from the observations of existing code.
+
+    The model's protocol is an adapter, and ``observe`` returns the result of
+    :func:`~paxiom.spec.properties.raft.raft_replica`. A node counts as a leader once it is observed
+    to lead, and an entry as committed once a node's commit index covers it. The nodes need not emit
+    :class:`~paxiom.Lead` or :class:`~paxiom.Apply`, but only Apply reveals the order in which they
+    apply entries.
+
+    Args:
+        observe_entry: Maps the entry of an Apply to the entry as ``observe`` shows it.
+        initial_commands: Commands that clients sent before the initial state.
+
+    Example:
+        >>> from paxiom import Entered, NodeId, RaftMonitor
+        >>> from paxiom.spec.properties.raft import raft_replica
+        >>> monitor, leader = RaftMonitor(), raft_replica(term=2, leads=True, log=[], commit=0)
+        >>> monitor.record(monitor.initial(), Entered(NodeId("n1"), leader)).leaders
+        frozenset({(2, n1)})
+
+    """
+
+    watches_states = True
+
+    def watches(self, event: MonitorEvent) -> bool:
+        if not isinstance(event, Entered):
+            return super().watches(event)
+        if not isinstance(event.state, RaftReplica):
+            raise TypeError("RaftMonitor needs an adapter, and observe= must return raft_replica()")
+        return event.state.leads or event.state.commit > 0
+
+    def record(self, history: Hashable, event: MonitorEvent) -> replication.LogHistory:
+        history = super().record(history, event)
+        if isinstance(event, Entered) and isinstance(replica := event.state, RaftReplica):
+            if replica.leads:
+                history = history.lead(replica.term, event.node)
+            for index, entry in enumerate(replica.log[: replica.commit], start=1):
+                history = history.apply(index, entry, replica.term)
+        return history
 
 
 class LoggedCallMonitor(Monitor):

@@ -8,11 +8,13 @@ a search reports HOLDS, the adapter audits its stored states for anything that t
 
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable, Sequence
-from typing import Any, NamedTuple
+from contextlib import closing
+from dataclasses import dataclass, field
+from typing import Any, ClassVar, NamedTuple
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Protocol, State, Step
-from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.model.model import Model, ModelError
 
 
 class AdapterError(ModelError):
@@ -94,9 +96,12 @@ class Adapter(Protocol[State, Hashable]):
     Attributes:
         assumptions: What HOLDS assumes about the nodes, as clauses that can follow "assuming that",
             such as "nodes with equal dumps behave alike".
+        has_immutable_views: Whether views are immutable values. A view is then the default
+            observation, and steps that leave it unchanged can be reduced.
     """
 
     assumptions: tuple[str, ...] = ()
+    has_immutable_views: ClassVar[bool] = False
 
     @abstractmethod
     def view(self, state: State) -> Any:
@@ -108,6 +113,10 @@ class Adapter(Protocol[State, Hashable]):
     @abstractmethod
     def launch(self, node: NodeId) -> LiveNode:
         """Return a fresh live node, which has yet to handle "start" or "recover"."""
+
+    def payload(self, message: Hashable) -> object:
+        """Convert a message from a node of another kind of protocol to the form of a payload."""
+        return message
 
     def choices(
         self, handler: str, arguments: tuple[Any, ...], step: Step[State] | None
@@ -135,3 +144,49 @@ class Adapter(Protocol[State, Hashable]):
         Raises:
             AdapterError: If a check fails. The message names the event and what differed.
         """
+
+
+def adapters(model: Model) -> list[Adapter[Any]]:
+    """Return the distinct adapters among the protocols of a model, before and after GST."""
+    protocols = *model.protocols, *(model.after_gst.protocols if model.after_gst else ())
+    return [*{id(each): each for each in protocols if isinstance(each, Adapter)}.values()]
+
+
+LiveEvent = tuple[str, tuple[Any, ...], Sequence[Hashable]]  # the arguments of LiveNode.handle
+
+
+@dataclass(frozen=True, slots=True)
+class LiveState:
+    """Takes the place of a stored state: a live node after the events since its last boot."""
+
+    node: NodeId
+    step: int  # the number of the step that ends with the last of these events
+    events: tuple[LiveEvent, ...] = field(compare=False, repr=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Viewed:
+    """An immutable stand-in for the view of a state, which may be mutable and cannot be cached."""
+
+    role: int
+    state: Hashable
+
+
+def with_views(model: Model, values: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Replace each :class:`Viewed` in ``values``, or in a tuple among them, by a new view."""
+
+    def view(value: Any) -> Any:
+        if isinstance(value, tuple) and any(isinstance(each, Viewed) for each in value):
+            return type(value)(map(view, value))
+        if not isinstance(value, Viewed):
+            return value
+        adapter = model.protocols[value.role]
+        assert isinstance(adapter, Adapter)
+        if not isinstance(value.state, LiveState):
+            return adapter.view(value.state)
+        with closing(adapter.launch(value.state.node)) as node:
+            for event in value.state.events:
+                node.handle(*event)
+            return node.view()
+
+    return tuple(map(view, values))

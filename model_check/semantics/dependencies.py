@@ -26,6 +26,7 @@ from types import (
 )
 from typing import Any
 
+from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.user_code import (
     ARGUMENTS,
     NO_ARGUMENTS,
@@ -216,6 +217,8 @@ class Dependencies:
         ``reader`` is None if the object is a root, or if library code reads it.
         """
         if value is None or type(value) in (bool, int, float, str, bytes):
+            return
+        if Adapter in type(value).__mro__:  # an adapter checks the code that it runs
             return
         if impurity := _impurity_of(value):
             self.sources.append(impurity_message(reader or value, impurity, name))

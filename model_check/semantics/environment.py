@@ -32,7 +32,10 @@ from paxiom.model_check.model.model import (
     Received,
     Requested,
     Status,
+    observe_nothing,
+    observe_state,
 )
+from paxiom.model_check.semantics.adapter import Adapter, Viewed, with_views
 from paxiom.model_check.semantics.budgets import (
     BecameByzantine,
     BudgetOp,
@@ -276,13 +279,14 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
         ordered = False
         return Counter(timers)
 
-    pure = partial(call_pure, convert=_checked_timers, unordered=unordered)
+    once = is_adapted(model, local)
+    pure = partial(call_pure, convert=_checked_timers, unordered=unordered, once=once)
     timers: Iterable[Hashable] = call_user_code(
         describe_call, pure, describe_call, model.protocols[local.role].timers, local.state
     )
     for timer in timers:
         intern(model._cache["timer"], lambda: f"{describe_call()}: the timer", timer)
-    return timers if ordered and isinstance(timers, tuple) else in_order(model, timers)
+    return timers if ordered and not once and isinstance(timers, tuple) else in_order(model, timers)
 
 
 def in_order(model: Model, values: Iterable[Value]) -> list[Value]:
@@ -474,6 +478,8 @@ def boots(model: Model, node: NodeId) -> dict[LocalState, list[Outcome]]:
     cache: dict[NodeId, dict[LocalState, list[Outcome]]] = model._cache["boot"]
     if node in cache:
         return cache[node]
+    if isinstance(model.protocol_of(node), Adapter):
+        _require_supported(model, node)
     found = dict[LocalState, list[Outcome]]()
     call = HandlerCall("start", model.protocol_of(node).start, (node,), may_ignore=True)
     for start in _run(model, node, LocalState(Status.DOWN, None, role=model.role_of[node]), call):
@@ -508,13 +514,67 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
     # The cache is keyed by id(). Each entry holds a reference to its state, so the id stays valid.
     cache: dict[tuple[int, int], tuple[Any, str | None]] = model._cache["bound"]
     if (key := (id(local.state), local.role)) not in cache:
+        state, views = local.state, None
+        if is_adapted(model, local):
+            state, views = Viewed(local.role, state), partial(with_views, model)
         exceeded = (
             bound.name
             for bound in model.bounds_of(local.role)
-            if not evaluate(lambda: f"a bound on {local.state!r}", bound.within, local.state)
+            if not evaluate(lambda: f"a bound on {local.state!r}", bound.within, state, views=views)
         )
         cache[key] = local.state, next(exceeded, None)
     return cache[key][1]
+
+
+# --- adapters ----------------------------------------------------------------------------------
+
+
+def is_adapted(model: Model, local: LocalState) -> bool:
+    """Whether a node runs existing code through an :class:`Adapter`."""
+    return Adapter in type(model.protocols[local.role]).__mro__  # faster than isinstance on an ABC
+
+
+def is_viewed_lazily(model: Model, role: int) -> bool:
+    """Whether the observations of a role are :class:`Viewed`, so that properties need views."""
+    adapter, is_default = model.protocols[role], model.observers[role] is observe_state
+    return is_default and isinstance(adapter, Adapter) and not adapter.has_immutable_views
+
+
+def adapted_observation(model: Model, local: LocalState) -> Hashable:
+    """Return the observation of a running node of an adapter."""
+    viewed, observe = Viewed(local.role, local.state), model.observers[local.role]
+    if observe is observe_nothing:
+        return None
+    if is_viewed_lazily(model, local.role):
+        return viewed
+
+    def where() -> str:
+        return f"observe({local.state!r})"
+
+    cache: dict[Viewed, Hashable] = model._cache["adapted observation"]
+    if viewed not in cache:
+        pure = partial(call_pure, views=partial(with_views, model))
+        observed = call_user_code(where, pure, where, observe, viewed)
+        known = model._cache["observation", local.role]
+        cache[viewed] = intern(known, lambda: "the result of observe=", observed)
+    return cache[viewed]
+
+
+def _require_supported(model: Model, node: NodeId) -> None:
+    """Raise ModelError if a model uses a feature that the adapter of ``node`` cannot support."""
+    kind, role = type(model.protocol_of(node)).__name__, model.role_of[node]
+    if model.rounds or (model.after_gst and model.after_gst.rounds):
+        raise ModelError(
+            f"{kind} does not support rounds=, which would have to renumber the rounds inside "
+            "existing code: limit them with a Bound"
+        )
+    if model.monitor.watches_states and (
+        model.observers[role] is observe_nothing or is_viewed_lazily(model, role)
+    ):
+        raise ModelError(
+            f"{type(model.monitor).__name__} watches states, so with {kind} it receives "
+            "observations: pass observe="
+        )
 
 
 # --- executing a step --------------------------------------------------------------------------
@@ -547,7 +607,7 @@ def _run(
             *call.arguments,
             convert=partial(collect, describe_call),
             unordered=unordered,
-            once=once,
+            once=once or is_adapted(model, local),
         )
     except (ModelError, KeyboardInterrupt):
         raise
@@ -592,6 +652,8 @@ def _take(
     disk, sent, watched = _execute(model, node, local, effects, causes, ordered=ordered)
     applied = (each.index for each in reversed(effects) if isinstance(each, Apply | Restore))
     up = LocalState(Status.UP, step.state, disk, next(applied, local.applied), local.role)
+    if model.monitor.watches_states and is_adapted(model, local):
+        watched += _newly_observed(model, node, local, up)
     yield Outcome(call.action, up, sent, watched, call.budget_ops, effects)
     if call.action == "start":
         return
@@ -618,8 +680,17 @@ def _take(
 def _entered(model: Model, node: NodeId, local: LocalState, state: Any) -> Entered | None:
     """Return the event that a node enters ``state``, if that is new and the monitor sees states."""
     if model.monitor.watches_states and (local.status is Status.DOWN or state != local.state):
-        return Entered(node, state)
+        return None if is_adapted(model, local) else Entered(node, state)
     return None
+
+
+def _newly_observed(
+    model: Model, node: NodeId, before: LocalState, after: LocalState
+) -> MonitorEvents:
+    """Return the event that an adapter's node has a new observation, if the monitor watches it."""
+    event = Entered(node, adapted_observation(model, after))
+    is_new = before.status is Status.DOWN or event.state != adapted_observation(model, before)
+    return (event,) if is_new and is_watched(model, event) else ()
 
 
 def _batches(effects: Iterable[Effect]) -> Iterator[tuple[Effect, ...]]:

@@ -6,7 +6,7 @@ This is the reference semantics: the engine must agree with it, and every trace 
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, partial
 from itertools import product
 from typing import Any, cast
 
@@ -20,6 +20,7 @@ from paxiom.model_check.model.model import (
     MonitorEvent,
     Status,
 )
+from paxiom.model_check.semantics.adapter import Viewed, with_views
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
 from paxiom.model_check.semantics.dependencies import describe, runs_user_code
 from paxiom.model_check.semantics.environment import (
@@ -33,11 +34,14 @@ from paxiom.model_check.semantics.environment import (
     MonitorEvents,
     OptionalEnvelope,
     Outcome,
+    adapted_observation,
     all_boots,
     boots,
     cached_outcomes,
     canonical,
     interleaved,
+    is_adapted,
+    is_viewed_lazily,
     local_events,
     memoized,
     remaining_duplicate,
@@ -53,7 +57,7 @@ from paxiom.model_check.semantics.partial_synchrony import (
     is_election_timeout,
     record_election_timeout,
 )
-from paxiom.model_check.semantics.purity import call_pure, call_user_code, evaluate, intern
+from paxiom.model_check.semantics.purity import Views, call_pure, call_user_code, evaluate, intern
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.values import HashedOnce
 from paxiom.spec.property import DOWN, Kind, Observations, Property, Subject, visible
@@ -496,11 +500,29 @@ def observation(model: Model, local: LocalState) -> Hashable:
         def where() -> str:
             return f"observe({local.state!r})"
 
-        observed = call_user_code(where, call_pure, where, model.observers[local.role], local.state)
+        if is_adapted(model, local):
+            observed = adapted_observation(model, local)
+        else:
+            observe = model.observers[local.role]
+            observed = call_user_code(where, call_pure, where, observe, local.state)
         known = model._cache["observation", local.role]
         observed = intern(known, lambda: "the result of observe=", observed)
         cache[key] = local.state, observed
     return cache[key][1]
+
+
+def shown(model: Model, local: LocalState) -> Hashable:
+    """Return the observation of a node as traces show it: a stored state stands for its view."""
+    observed = observation(model, local)
+    return observed.state if isinstance(observed, Viewed) else visible(observed)
+
+
+def views_of(model: Model) -> Views | None:
+    """Return the function that prepares the arguments of properties, if they need views."""
+    cache: dict[None, bool] = model._cache["needs views"]
+    if not cache:
+        cache[None] = any(is_viewed_lazily(model, role) for role in range(len(model.protocols)))
+    return partial(with_views, model) if cache[None] else None
 
 
 _READS_ALL_NODES = Subject.NODES, Subject.ALL, Subject.NETWORK
@@ -527,7 +549,9 @@ def named(model: Model, prop: Property, arguments: Iterable[Any]) -> tuple[Any, 
 def evaluate_property(model: Model, prop: Property, *observed: Any) -> bool:
     """Evaluate a property on observations."""
     arguments = named(model, prop, observed)
-    return evaluate(lambda: f"property {prop.name!r}", prop.predicate, *arguments)
+    return evaluate(
+        lambda: f"property {prop.name!r}", prop.predicate, *arguments, views=views_of(model)
+    )
 
 
 def satisfied(model: Model, state: GlobalState, prop: Property) -> bool:

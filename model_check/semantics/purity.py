@@ -23,6 +23,7 @@ from paxiom.model_check.semantics.values import difference
 from paxiom.spec.property import truth
 
 MAX_LOGGED = 100_000  # the most calls to the user's code that are repeated after a search
+MAX_LOGGED_VIEWS = 1_000  # the same for calls that need views, which are slow to restore
 MAX_ALTERNATIVES = 1_000_000  # a handler that yields more is taken to be an endless generator
 
 Result = TypeVar("Result")
@@ -66,17 +67,22 @@ def _unchanged(result: object) -> object:
     return result
 
 
+Views = Callable[[tuple[Any, ...]], tuple[Any, ...]]  # replaces stored states by their views
+
+
 class Invocation(NamedTuple):
     """A model function with its arguments; ``convert`` turns its result into a comparable value."""
 
     function: Callable[..., Any]
     arguments: tuple[Any, ...]
     convert: Callable[[Any], Any]
+    views: Views | None = None
 
     def __call__(self) -> Any:
         """Call the function, and return its result or, if it raises, a :class:`Raised`."""
+        arguments = self.views(self.arguments) if self.views else self.arguments
         try:
-            return self.convert(self.function(*self.arguments))
+            return self.convert(self.function(*arguments))
         except (ModelError, KeyboardInterrupt):
             raise
         except BaseException as error:  # noqa: BLE001 - the caller interprets it
@@ -108,13 +114,18 @@ def logging_to(log: CallLog | None) -> Iterator[None]:
 
 
 def evaluate(
-    describe_subject: Callable[[], str], predicate: Callable[..., bool], *arguments: Any
+    describe_subject: Callable[[], str],
+    predicate: Callable[..., bool],
+    *arguments: Any,
+    views: Views | None = None,
 ) -> bool:
     """Evaluate a predicate of the model, which must return True or False."""
     once = not runs_user_code(predicate)
     result: bool = call_user_code(
         describe_subject,
-        lambda: call_pure(describe_subject, predicate, *arguments, convert=truth, once=once),
+        lambda: call_pure(
+            describe_subject, predicate, *arguments, convert=truth, once=once, views=views
+        ),
     )
     return result
 
@@ -126,6 +137,7 @@ def call_pure(
     convert: Callable[[Any], Any] = _unchanged,
     unordered: Callable[[Any], Any] = _unchanged,
     once: bool = False,
+    views: Views | None = None,
 ) -> Any:
     """Call a function of the model, then repeat the call with its sets and mappings reordered.
 
@@ -136,20 +148,22 @@ def call_pure(
         convert: Applied to each result, for example to exhaust a generator.
         unordered: Applied to results that differ, to discard any ordering that does not matter.
         once: If true, the call is not repeated.
+        views: Applied to the arguments before each call. Such a call is not repeated in other
+            orders, because the order of a dict is part of a live node's state.
 
     Raises:
         ModelError: The results differ, or the function modified its arguments.
     """
-    call, log, digest = Invocation(function, arguments, convert), _log.get(), hash(arguments)
+    call, log, digest = Invocation(function, arguments, convert, views), _log.get(), hash(arguments)
     result, is_user_defined = call(), runs_user_code(function)
     if log and log.listener:
         log.listener(call, result)
-    if log and is_user_defined and len(log.calls) < MAX_LOGGED:
+    if log and is_user_defined and len(log.calls) < (MAX_LOGGED_VIEWS if views else MAX_LOGGED):
         first, _ = log.calls.setdefault((identity(function), digest), (call, result))
         once |= first is not call and unordered is _unchanged and first.arguments == arguments
     if (is_user_defined or not once) and hash(arguments) != digest:
         raise ModelError(f"{describe_call()} modified its arguments: use frozen dataclasses")
-    if not once:
+    if not (once or views):
         _require_same_result(describe_call, call, result, unordered)
     if isinstance(result, Raised):
         raise result.error

@@ -24,6 +24,7 @@ import hypothesis
 from hypothesis import HealthCheck, Phase, event, given, reject, settings
 from hypothesis import strategies as st
 
+from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.walks.schedule import Schedule
@@ -213,6 +214,7 @@ class Machine:
         """Shrink the trace of the final failure, and save it under a name unique to ``test``."""
         if shrink:
             failure.violation = shrink_violation(failure.model, failure.violation)
+        confirm(failure.model, failure.violation)
         if self.directory:
             stem = trace_file.file_stem(failure.model.name, f"{test} {_name(self.models)}")
             failure.path = self.directory / f"{stem}.json"

@@ -8,7 +8,7 @@ the protocol, encoded as described in :mod:`paxiom.model_check.model.json_values
 from importlib.metadata import PackageNotFoundError, version
 from typing import Annotated, Final, Literal
 
-from msgspec import UNSET, Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.json_values import Change, Json
@@ -254,6 +254,7 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     cycle: CycleRecord | None = None
     bound: str | None = None  # the bound that the last step exceeds
     gst: int | None = None  # the step after which GST occurs
+    confirmed: bool | UnsetType = UNSET  # true if live nodes of existing code reproduced the trace
 
     def __post_init__(self) -> None:
         """Check constraints that the types cannot express; ``msgspec`` adds the location."""

@@ -18,10 +18,12 @@ from paxiom.impl.protocol import Fairness, Send
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.impl.roles import Roles
 from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
 from paxiom.model_check.explore.result import RAISED, Violation
 from paxiom.model_check.model.json_values import Json, changes, sort_key, to_json
 from paxiom.model_check.model.model import FAULTS, Delivery, Model, ModelError, Status
+from paxiom.model_check.semantics.adapter import adapters, with_views
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.model_check.semantics.environment import (
     Deliver,
@@ -30,6 +32,7 @@ from paxiom.model_check.semantics.environment import (
     LocalState,
     Lose,
     Outcome,
+    is_adapted,
     outcomes,
 )
 from paxiom.model_check.semantics.global_state import (
@@ -44,6 +47,7 @@ from paxiom.model_check.semantics.global_state import (
     network_events,
     observation,
     satisfied,
+    shown,
     step_argument,
     step_group,
     violated_by_state,
@@ -77,11 +81,12 @@ from paxiom.model_check.traces.format import (
     ViolatedProperty,
     paxiom_version,
 )
-from paxiom.spec.property import Kind, Property, Subject, visible
+from paxiom.spec.property import Kind, Property, Subject
 
 
 def trace_document(model: Model, violation: Violation, *, shortest: bool = True) -> TraceDocument:
-    """Return a counterexample as a trace document."""
+    """Return a counterexample as a trace document; with adapters, confirm it first."""
+    confirm(model, violation)
     return _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
 
 
@@ -125,6 +130,7 @@ def _document(
         cycle=None if end.cycle_start is None else _cycle(end_model, end, len(trace) - len(end)),
         bound=trace.steps[-1].pruned_by if trace.steps else None,
         gst=trace.gst,
+        confirmed=True if verdict == "VIOLATED" and adapters(model) else UNSET,
     )
 
 
@@ -197,7 +203,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
                 status=local.status,
                 state=to_json(local.state),
                 disk=to_json(local.disk),
-                shows=to_json(visible(observation(model, local))),
+                shows=to_json(shown(model, local)),
                 alternative=boots[at].alternative if boots else None,
             )
             for at, (node, local) in enumerate(zip(model.nodes, trace.initial.locals, strict=True))
@@ -238,7 +244,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
                 after=_local(outcome.local) if after else None,
                 flight=_flight(model, flight),
                 history=to_json(state.history),
-                shows=to_json(visible(observation(model, outcome.local))),
+                shows=to_json(shown(model, outcome.local)),
                 quorums=_quorums(model, local, step),
                 violates=_violated(phases, before, step),
                 examples=_first_satisfied(model, state, unreached),
@@ -412,6 +418,8 @@ class _RecordingQuorums:
 
 def _quorums(model: Model, local: LocalState, step: Transition) -> list[FoundQuorumRecord]:
     """Call the handler once more, and record the quorums that it finds."""
+    if is_adapted(model, local):
+        return []
     found: dict[tuple[str, frozenset[NodeId]], None] = {}
     protocol = copy.copy(model.protocols[local.role])
     for name, system in _quorum_systems(protocol):
@@ -463,8 +471,8 @@ def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[Evidenc
     evidence = [
         read(
             str(model.nodes[index]),
-            visible(observation(model, before.locals[index])),
-            visible(observation(model, after.locals[index])),
+            shown(model, before.locals[index]),
+            shown(model, after.locals[index]),
         )
         for index in sorted({each for each in indexes if each is not None})
     ]
@@ -483,7 +491,10 @@ def _explanation(
     nodes = tuple(None if index is None else model.nodes[index] for index in indexes)
     names = () if prop.subject is Subject.HISTORY else (nodes,)
     explanation = call_user_code(
-        lambda: f"explain of {prop.name!r}", prop.explain, *names, *named(model, prop, arguments)
+        lambda: f"explain of {prop.name!r}",
+        prop.explain,
+        *names,
+        *with_views(model, named(model, prop, arguments)),
     )
     return explanation.description, to_json(explanation.parts)
 

@@ -5,7 +5,7 @@ Algorithm (Extended Version)" (2014), Figure 3. The invariants on indices catch 
 etcd, PySyncObj, RaftOS and WRaft; see docs/reference/zoo.md.
 """
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
 from dataclasses import dataclass
 
 from paxiom.spec.properties import replicated_log as replication
@@ -62,6 +62,42 @@ class RaftReplica(replication.LogReplica):
     def leads(self) -> bool:
         """Whether the node is the leader of its term."""
         return self.progress is not None
+
+
+def raft_replica(
+    *,
+    term: int,
+    leads: bool,
+    log: Iterable[tuple[int, Hashable]],
+    commit: int,
+    applied: int | None = None,
+    progress: Iterable[tuple[Hashable, int, int]] = (),
+) -> RaftReplica:
+    """Return the observation of a node of any implementation of Raft.
+
+    With this observation and a :class:`~paxiom.RaftMonitor`, the properties in ``SAFETY`` apply.
+
+    Args:
+        term: The node's current term.
+        leads: Whether the node is the leader of that term.
+        log: The term and the command of each entry, from index 1. The command of a no-op is None.
+        commit: The commit index.
+        applied: The index of the last entry applied; by default, the commit index.
+        progress: For each peer of a leader, its name, next index and match index. Without them,
+            the properties of those indexes hold vacuously.
+
+    Example:
+        >>> commit_within_log(raft_replica(term=1, leads=True, log=[(1, "a")], commit=2))
+        False
+
+    """
+    return RaftReplica(
+        term,
+        tuple(Entry(*each) for each in log),
+        commit,
+        commit if applied is None else applied,
+        frozenset(PeerProgress(*each) for each in progress) if leads else None,
+    )
 
 
 # --- logs -----------------------------------------------------------------------------------------
@@ -165,6 +201,23 @@ SAFETY = (
     sound_commit_index,
     applied_in_order,
 )
+
+
+def _commits_older_term(names: Names, _: RaftReplica, after: RaftReplica) -> Explanation:
+    return Explanation(
+        f"{names[0]}, leader of term {after.term}, advanced its commit index to {after.commit}, "
+        f"where it has {entry_at(after.log, after.commit)}."
+    )
+
+
+# This is the rule of section 5.4.2, not a guarantee, so it is not in SAFETY. Breaking it takes far
+# fewer steps and nodes than losing an entry as in Figure 8.
+@step(Subject.NODE, explain=_commits_older_term)
+def commits_in_own_term(before: RaftReplica | None, after: RaftReplica | None) -> bool:
+    """A leader advances its commit index only to an entry of its own term."""
+    if before is None or after is None or not after.leads or after.commit <= before.commit:
+        return True
+    return after.commit <= len(after.log) and after.log[after.commit - 1].term == after.term
 
 
 @always_eventually(Subject.NODES)

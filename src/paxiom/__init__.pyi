@@ -60,6 +60,7 @@ from .model_check.model.model import (
 from .model_check.model.monitors import (
     ConsensusMonitor as ConsensusMonitor,
     LogMonitor as LogMonitor,
+    RaftMonitor as RaftMonitor,
     CallMonitor as CallMonitor,
 )
 

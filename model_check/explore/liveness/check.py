@@ -32,6 +32,7 @@ from paxiom.model_check.semantics.global_state import (
     observation,
     pruned_successor,
     round_free_key,
+    views_of,
 )
 from paxiom.model_check.semantics.purity import evaluate
 from paxiom.model_check.semantics.rounds import without_rounds
@@ -258,7 +259,10 @@ def labels_of(
 
     def holds(predicate: Callable[..., bool]) -> bool:
         return evaluate(
-            lambda: f"property {prop.name!r}", predicate, *named(model, prop, arguments)
+            lambda: f"property {prop.name!r}",
+            predicate,
+            *named(model, prop, arguments),
+            views=views_of(model),
         )
 
     start = holds(prop.after) if prop.after else prop.kind is not Kind.EVENTUALLY

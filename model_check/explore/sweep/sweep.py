@@ -15,6 +15,7 @@ from dataclasses import replace
 from functools import partial
 from math import inf
 
+from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.engine.compiling import prepare
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
@@ -303,4 +304,7 @@ class Sweep:
             stopped = self.stopped or (unfinished if missing else None)
             result = self.tally.result(stopped, is_repeat=self.repeat is not None)
             return replace(result, seconds=self.seconds, workers=self.workers)
-        return self.tally.violated(*self.violating, self.last_search)
+        point, violation = self.violating
+        with self.space.naming_errors(point):
+            confirm(self.space.valid_model(point), violation)
+        return self.tally.violated(point, violation, self.last_search)

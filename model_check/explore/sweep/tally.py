@@ -77,6 +77,7 @@ class Tally:
         verdict = (
             Verdict.UNREACHED if is_finished and not all(examples.values()) else Verdict.PASSED
         )
+        audits = [each.audit_checks for each in self._results if each.audit_checks is not None]
         return SweepResult(
             model=model.name,
             explorer="sweep",
@@ -86,6 +87,7 @@ class Tally:
             transitions=sum(each.transitions for each in self._results),
             depth=max((each.depth for each in self._results), default=0),
             examples=examples,
+            audit_checks=sum(audits) if audits else None,
             warnings=tuple(self._warnings()),
             sweep=summary,
             instance=model,

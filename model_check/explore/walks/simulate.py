@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 import psutil
 
+from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.engine.compiling import prepare
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
@@ -133,7 +134,9 @@ def simulate(
         simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, on_progress)
         with interruptible(simulator), simulator.pool:
             simulator.run()
-    return simulator.result(compile_seconds)
+    result = simulator.result(compile_seconds)
+    confirm(model, result.violation)
+    return result
 
 
 class Simulator:

@@ -18,13 +18,12 @@ from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
     initial_states,
-    observation,
+    shown,
     successors,
     violated_by_state,
     violated_by_step,
 )
 from paxiom.model_check.view.text.layout import count
-from paxiom.spec.property import visible
 
 MAX_STATES = 2000  # a larger picture is unreadable
 ALERT = "#b00020"
@@ -71,7 +70,7 @@ def _attributes(model: Model, state: GlobalState) -> dict[str, str]:
     for node, local in zip(model.nodes, state.locals, strict=True):
         is_up = local.status is Status.UP
         attributes[plain(node)] = (
-            short(to_json(visible(observation(model, local)))) if is_up else local.status.value
+            short(to_json(shown(model, local))) if is_up else local.status.value
         )
     if state.history is not None:
         attributes["history"] = short(to_json(state.history))

@@ -22,7 +22,7 @@ from paxiom.model_check.model.source import SourceLocation
 from paxiom.model_check.view.text.chain import link_lines
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text, count
 from paxiom.model_check.view.text.proofs import failure_lines, theorem_lines
-from paxiom.model_check.view.text.result import checked, visited
+from paxiom.model_check.view.text.result import adapter_rows, checked, visited
 from paxiom.model_check.view.text.sweep import sections
 from paxiom.model_check.view.text.trace import trace_lines
 
@@ -129,7 +129,7 @@ def _metadata(result: ResultRecord, location: SourceLocation | None) -> dict[str
             kind, _, total = title.partition(": ")
             metadata[kind.lower()] = "\n".join([total, *(f"{options}" for _, options in body)])
         metadata |= {"reproduce": sweep.command} if sweep.command else {}
-    for label, text in () if sweep and not result.trace else checked(result):
+    for label, text in adapter_rows(result) if sweep and not result.trace else checked(result):
         previous = metadata.get(f"{label}") if label in {"bound", "scope"} else None
         metadata[f"{label}"] = f"{previous}; {text}" if previous else f"{text}"
     if result.stopped:

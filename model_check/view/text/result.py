@@ -55,6 +55,8 @@ def result_lines(result: ResultRecord, width: int, view: View = DEFAULT) -> list
     verdicts = _properties_by_verdict(result) if result.sweep else _properties(result)
     properties = [Text("Properties", HEAD), *rows(verdicts, width)]
     if result.sweep and not result.trace:
+        if assumed := adapter_rows(result):
+            lines += [Text("Checked", HEAD), *rows(assumed, width), Text()]
         return [*lines, *properties, Text(), *sweep_lines(result.sweep, width)]
     lines += [Text("Checked", HEAD), *rows(checked(result), width), Text(), *properties]
     if result.sweep and result.trace:
@@ -148,6 +150,11 @@ def checked(result: ResultRecord) -> Iterator[Row]:
     yield from model.assumptions.items()
     if result.explorer == DIRECT:
         yield "purity", "checked in a sample of states and along traces; --reference checks all"
+
+
+def adapter_rows(result: ResultRecord) -> list[Row]:
+    """Describe what is assumed about existing code, and how far that was audited."""
+    return [row for row in result.model.assumptions.items() if row[0] in ("assumed", "audit")]
 
 
 def _nodes(model: ModelSummary) -> Iterator[Row]:

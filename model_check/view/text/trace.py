@@ -107,6 +107,8 @@ def _title(document: TraceDocument, width: int) -> Iterator[Text]:
     yield from hang("", title, width)
     if prop.description:
         yield from hang("  ", Text(plain(prop.description), "italic"), width)
+    if document.confirmed:
+        yield from hang("  ", "Confirmed on fresh live nodes.", width)
 
 
 def _initial_state(document: TraceDocument, width: int) -> Iterator[Text]:
