@@ -79,6 +79,7 @@ class Processes(Adapter[ProcessState]):
     """
 
     assumptions = ("nodes with equal dumps behave alike",)
+    has_immutable_views = True
 
     def __init__(
         self,

@@ -33,8 +33,8 @@ from paxiom.model_check.semantics.environment import (
     Envelope,
     HandlerCall,
     LocalState,
-    Lose,
     Outcome,
+    Recover,
     handler_call_for,
     in_order,
     sort_concurrent,
@@ -139,9 +139,8 @@ class _Cluster:
         node, event, after = step.node, step.event, step.outcome.local
         self.steps += 1
         local = self.state.locals[self.model.nodes.index(node)]
-        is_handled = local.status is Status.UP or after.status is Status.UP or step.outcome.fault
         call = handler_call_for(self.model, node, local, event)
-        if call and (is_handled or step.outcome.error) and not isinstance(event, Lose):
+        if call and (local.status is Status.UP or isinstance(event, Recover)):
             envelope = event.envelope if isinstance(event, Deliver) else None
             self._handle(node, call, step.outcome, envelope)
         if after.status is not Status.UP and node in self.nodes:

@@ -12,6 +12,7 @@ from typing import Any, Concatenate, ParamSpec, get_args, get_origin
 
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.explore.confirmation import vetted
 from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import short, to_json
@@ -86,7 +87,8 @@ def with_coverage(
         elif result.verdict is not Verdict.VIOLATED:
             warnings += (*coverage.unchecked(result), *coverage.unused(result))
         deadlocks = 0 if model.timer_budgets else result.deadlocks
-        return replace(result, warnings=tuple(warnings), deadlocks=deadlocks)
+        result = replace(result, warnings=tuple(warnings), deadlocks=deadlocks)
+        return vetted(model, result, coverage.handled)
 
     return wrapper
 

@@ -6,6 +6,7 @@ from typing import Any
 from paxiom.impl.protocol import Fairness, Protocol
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.model import Delivery, Ignored, Model
+from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.environment import kind_name
 from paxiom.spec.property import Kind, Subject
 
@@ -21,6 +22,7 @@ def assumptions(model: Model, timers: Mapping[str, Fairness] | None = None) -> d
         return _of_system(model, model.protocol)
     topics = {
         TIMER_BOUND: _timer_budgets(model),
+        "assumed": iter({each: None for one in adapters(model) for each in one.assumptions}),
         "fairness": _fairness(model, timers),
         "deadlock": _deadlock(model),
         "reachability": _reachability(model),

@@ -167,7 +167,7 @@ function titleOf({ property, steps, model, shortest, verdict }) {
   return `${kind} to ${plain(property.name)}: ${subject}`;
 }
 
-function summary({ property, origin, model }) {
+function summary({ property, origin, model, confirmed }) {
   const bug = origin?.bug;
   const text = (value) => plain(String(value).replace(/\s+/g, " "));
   const isShown = ([name]) =>
@@ -189,6 +189,7 @@ function summary({ property, origin, model }) {
     "div",
     {},
     property && h("p", { class: "description" }, plain(property.description)),
+    confirmed && h("p", {}, "Confirmed on fresh live nodes."),
     bug && h("p", {}, h("b", {}, text(bug.number)), ` ${text(bug.title)} (${text(bug.source)})`),
     bug &&
       h("p", {}, "It mutates the rule ", h("code", {}, text(bug.rule)), `: ${text(bug.rule_doc)}`),
