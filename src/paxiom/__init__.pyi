@@ -48,6 +48,7 @@ from .model_check.model.model import (
     UserError as UserError,
 )
 from .model_check.model.ranges import Vary as Vary
+from .model_check.semantics.adapter import AdapterError as AdapterError
 
 # Monitors
 from .model_check.model.model import (
