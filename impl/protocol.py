@@ -350,6 +350,15 @@ class Protocol(ABC, Generic[State, Message]):
         """
         raise NotImplementedError
 
+    def disconnected(self, state: State, peer: NodeId) -> Steps[State] | None:
+        """Learn that the connection to ``peer`` has broken, or return None to do nothing.
+
+        Any suffix of the earlier messages in each direction may be lost. Messages that this step
+        sends use the next connection. Only the checker calls this method, and only in models that
+        set ``Network(resets=...)``.
+        """
+        return None
+
     def others(self, node: NodeId) -> tuple[NodeId, ...]:
         """Return all nodes except ``node``."""
         return tuple(each for each in self.nodes if each != node)

@@ -21,7 +21,7 @@ from paxiom.model_check.semantics.trace import Trace
 AXES = (
     *("nodes", "ballots", "terms", "views", "rounds", "max-log", "values", "requests"),
     *("proposers", "learners", *(fault.plural.replace("_", "-") for fault in FAULTS)),
-    *("lossy", "drops", "capacity"),
+    *("lossy", "drops", "resets", "capacity"),
 )
 MAX_VALUES = 20  # per bound
 

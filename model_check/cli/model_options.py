@@ -21,8 +21,10 @@ ARGUMENT = re.compile(r"^    (\w+): (.+(?:\n {8}.+)*)", re.MULTILINE)  # an entr
 ENVIRONMENT = (
     "Fault budgets: --crashes (crash-recovery), --crash-stops (permanent), --disk-losses (restart "
     "with an empty disk) and --byzantine (nodes that are Byzantine from the start). A --lossy "
-    "network loses up to --drops messages (default: any number). --capacity limits the messages in "
-    "flight to each node. With --no-senders, messages do not carry their sender."
+    "network loses up to --drops messages (default: any number). On a FIFO network, --resets "
+    "breaks up to that many connections, and makes a crash break the node's connections too. "
+    "--capacity limits the messages in flight to each node. With --no-senders, messages do not "
+    "carry their sender."
 )
 
 

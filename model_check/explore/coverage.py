@@ -48,6 +48,7 @@ HANDLERS = (
     "fairness",
     "tick",
     "recover",
+    "disconnected",
     "byzantine_messages",
     "byzantine_receive",
 )
@@ -250,6 +251,7 @@ def _unused_handlers(model: Model) -> list[str]:
         "request": model.requests,
         "recover": model.faults.allow_recovery,
         "tick": model.skew,
+        "disconnected": model.network.resets is not None,
     }
     return [name for name, used in handlers.items() if not used and _defines(model, name)]
 

@@ -36,8 +36,10 @@ from paxiom.model_check.semantics.environment import (
     Event,
     Fire,
     LocalState,
+    Notice,
     Outcome,
     Recover,
+    Reset,
     local_events,
     outcomes,
     violated_bound,
@@ -245,6 +247,8 @@ def _describe_handler(model: Model, node: NodeId, event: Event) -> str:
         Fire: "fire",
         ClientRequest: "request",
         Recover: "recover",
+        Reset: "disconnected",
+        Notice: "disconnected",
     }
     name = names.get(type(event))
     return f"{type(model.protocol_of(node)).__name__}.{name} of {event!r}" if name else repr(event)

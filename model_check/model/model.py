@@ -81,7 +81,7 @@ class Delivery(Enum):
     Attributes:
         ONCE: Unordered; each message is delivered at most once.
         DUPLICATING: Unordered; each message may be delivered any number of times.
-        FIFO: In order between each pair of nodes, at most once, as over TCP.
+        FIFO: In order between each pair of nodes, at most once. For TCP, also set ``resets``.
 
     Example:
         >>> from paxiom import Delivery, Network
@@ -103,6 +103,11 @@ class Network:
         delivery: Whether messages may be reordered or duplicated.
         lossy: Whether messages may be lost.
         drops: The maximum number of messages that a lossy network loses; None for no limit.
+        resets: Joins each pair of nodes by a connection like TCP's, and limits how many times in
+            all a connection is reset. A crash also breaks the node's connections, at no cost to
+            this budget, even if it is 0. Each direction then loses a suffix of its messages, and
+            each end learns of it through :meth:`Protocol.disconnected`. Requires a FIFO network
+            that is not lossy. With None there are no connections: messages outlive crashes.
         capacity: A bound on the messages in flight to one node; steps that exceed it are pruned.
             On a duplicating network, only distinct messages count. However, if the model has
             temporal properties, a message that is resent after its delivery counts twice.
@@ -123,13 +128,14 @@ class Network:
     delivery: Delivery = Delivery.ONCE
     lossy: bool = False
     drops: int | None = None
+    resets: int | None = None
     capacity: int | None = None
     senders: bool = True
     partitioned: tuple[tuple[NodeId, NodeId], ...] = ()
 
     def __post_init__(self) -> None:
         """Validate the options."""
-        require_counts("Network", 0, drops=self.drops)
+        require_counts("Network", 0, drops=self.drops, resets=self.resets)
         require_counts("Network", 1, capacity=self.capacity)
         if not isinstance(self.delivery, Delivery):
             raise ModelError(
@@ -138,6 +144,12 @@ class Network:
             )
         if self.drops is not None and not self.lossy:
             raise ModelError(f"Network(drops={self.drops}) requires lossy=True")
+        if self.resets is not None and (self.lossy or self.delivery is not Delivery.FIFO):
+            raise ModelError(
+                f"Network(resets={self.resets}) requires delivery=Delivery.FIFO and lossy=False "
+                "(--network fifo --no-lossy): a connection keeps its messages in order, and loses "
+                "them only when it breaks"
+            )
         if self.delivery is Delivery.FIFO and not self.senders:
             raise ModelError(
                 "Network(senders=False) cannot be FIFO: FIFO order is per sender, so "
@@ -685,6 +697,15 @@ class Model:
         return self.select(self.faults.nodes)
 
     @cached_property
+    def peers(self) -> Mapping[NodeId, frozenset[NodeId]]:
+        """For each node, the other nodes from which it is not partitioned."""
+        cut = {frozenset(pair) for pair in self.network.partitioned}
+        return {
+            node: frozenset(each for each in self.protocol.others(node) if {node, each} not in cut)
+            for node in self.nodes
+        }
+
+    @cached_property
     def workloads(self) -> tuple[Requests, ...]:
         """The client workloads, as a tuple."""
         return (
@@ -1117,6 +1138,11 @@ def _errors(model: Model) -> list[str]:
         errors.append(
             "its nodes or roles change at GST: give protocol= in after_gst() the same nodes and "
             "roles, in the same order"
+        )
+    if model.network.resets is not None and (model.after_gst or model.synchrony):
+        errors.append(
+            "after_gst() does not cover connections that are still broken at GST: put the temporal "
+            "properties in properties=, or remove Network(resets=...)"
         )
     if model.skew is not None:
         errors += _clock_errors(model)

@@ -12,18 +12,19 @@ def unbounded(model: Model, steps: int) -> Model:
     """Return ``model`` without its bounds, for behaviours of up to ``steps`` steps.
 
     This lifts the state constraints, the network's capacity, and the limits on requests, timers,
-    message loss and crash-recovery faults. The limits on other faults stay, because they are
-    assumptions of the protocol. A fault that the model excludes stays excluded.
+    message loss, resets and crash-recovery faults. The limits on other faults stay, because they
+    are assumptions of the protocol. A fault that the model excludes stays excluded.
     """
     limits: dict[str, Any] = {
         fault.plural: max(steps, limit) if fault.keeps_disk else limit
         for fault, limit in model.faults.limits.items()
     }
+    resets = model.network.resets and max(steps, model.network.resets)
     return replace(
         model,
         bounds=(),
         timer_budgets=frozendict(),
         faults=replace(model.faults, **limits),
-        network=replace(model.network, drops=None, capacity=None),
+        network=replace(model.network, drops=None, resets=resets, capacity=None),
         requests=tuple(replace(each, per_node=None) for each in model.workloads),
     )

@@ -52,6 +52,8 @@ def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[s
         weak, unfair = ["each message delivery"], list[str]()
         if phase.skew:
             weak.append("clock ticks")
+        if phase.network.resets is not None:
+            weak.append("noticing a broken connection")
         if model.faults.allow_recovery:
             (weak if phase.fair_restarts else unfair).append("restarts")
         for each in phase.workloads:
@@ -61,6 +63,7 @@ def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[s
         optional = {
             "faults": phase.faults.limits,
             "message loss": phase.network.lossy,
+            "connection resets": phase.network.resets,
             "duplicates": phase.tracks_optional,
             "messages from Byzantine nodes": phase.faults.byzantine,
         }

@@ -59,20 +59,41 @@ class SenderGuard:
     byzantine: bool
 
 
-# An operation by which a step reads or updates the budgets. Fault, Loss, Firing and NodeId each
-# consume one unit of a budget; a NodeId stands for a client request to that node. ClockTick,
-# FirstStep, TimedOut and BecameByzantine record an event. SenderGuard tests a condition.
-BudgetOp = (
-    Fault
-    | Loss
-    | Firing
-    | NodeId
-    | ClockTick
-    | FirstStep
-    | TimedOut
-    | BecameByzantine
-    | SenderGuard
-)
+@dataclass(frozen=True, slots=True)
+class Breakage:
+    """Consumes one unit of the budget for connection resets."""
+
+
+@dataclass(frozen=True, slots=True)
+class Unnoticed:
+    """Counts the connections to ``node`` that ``peer`` has closed, but ``node`` has not."""
+
+    node: NodeId
+    peer: NodeId
+
+
+@dataclass(frozen=True, slots=True)
+class Close:
+    """Records that ``node`` closes its end of its connection to each of ``peers``."""
+
+    node: NodeId
+    peers: frozenset[NodeId]
+
+
+@dataclass(frozen=True, slots=True)
+class UnnoticedGuard:
+    """Tests whether some of ``peers`` has closed a connection that ``node`` still has open."""
+
+    node: NodeId
+    peers: frozenset[NodeId]
+    expected: bool
+
+
+# An operation by which a step reads or updates the budgets. It consumes one unit of a budget,
+# records an event, or tests a condition. A NodeId stands for a client request to that node.
+Cost = Fault | Loss | Breakage | Firing | NodeId
+Marker = ClockTick | FirstStep | TimedOut | BecameByzantine | Close | Unnoticed
+BudgetOp = Cost | Marker | SenderGuard | UnnoticedGuard
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,8 +136,10 @@ class Budgets:
                 left.pop(BYZANTINE, None)
             elif isinstance(op, BecameByzantine):
                 left[op] = 1
-            elif isinstance(op, SenderGuard):
-                if (BecameByzantine(op.node) in left) != op.byzantine:
+            elif isinstance(op, Close):
+                _close(left, op)
+            elif isinstance(op, SenderGuard | UnnoticedGuard):
+                if not _is_met(left, op):
                     return None
             elif left.get(op):
                 left[op] -= 1
@@ -125,11 +148,29 @@ class Budgets:
         return Budgets(frozenset((op, count) for op, count in left.items() if count), clocks)
 
 
+def _close(left: dict[BudgetOp, int], op: Close) -> None:
+    """Update ``left``: the first end to close a connection leaves the other end to notice it."""
+    for peer in op.peers:
+        own, other = Unnoticed(op.node, peer), Unnoticed(peer, op.node)
+        if left.get(own):
+            left[own] -= 1
+        else:
+            left[other] = left.get(other, 0) + 1
+
+
+def _is_met(left: dict[BudgetOp, int], guard: SenderGuard | UnnoticedGuard) -> bool:
+    if isinstance(guard, SenderGuard):
+        return (BecameByzantine(guard.node) in left) == guard.byzantine
+    return any(left.get(Unnoticed(guard.node, peer)) for peer in guard.peers) == guard.expected
+
+
 def initial_budgets(model: Model) -> Budgets:
     """Return the budgets that a model starts with."""
     left = dict[BudgetOp, int](model.faults.limits.items())
     if model.network.drops:
         left[Loss()] = model.network.drops
+    if model.network.resets:
+        left[Breakage()] = model.network.resets
     left |= {node: each.per_node for node, each in model.requests_at.items() if each.per_node}
     for name, limit in model.timer_budgets.items():
         left |= {Firing(node, name): limit for node in model.nodes if limit}

@@ -38,12 +38,15 @@ from paxiom.model_check.model.model import (
 from paxiom.model_check.semantics.adapter import Adapter, Viewed, with_views
 from paxiom.model_check.semantics.budgets import (
     BecameByzantine,
+    Breakage,
     BudgetOp,
     ClockTick,
+    Close,
     Firing,
     FirstStep,
     Loss,
     SenderGuard,
+    UnnoticedGuard,
 )
 from paxiom.model_check.semantics.dependencies import runs_user_code
 from paxiom.model_check.semantics.purity import (
@@ -75,6 +78,9 @@ class LocalState(HashedOnce):
     ``applied`` is a ghost variable: the index of the last Apply or Restore since the node started.
     The variable does not enlarge the state space if the node also keeps that index in its state, as
     the built-in logs do. ``role`` is the number of the node's role, which never changes.
+
+    ``draining`` belongs to the network, so it survives a crash. For each peer, it counts the
+    connections that the node has closed, but whose :class:`EndOfStream` has yet to arrive.
     """
 
     __hash__ = HashedOnce.__hash__
@@ -84,6 +90,7 @@ class LocalState(HashedOnce):
     disk: Hashable = None
     applied: int = 0
     role: int = field(default=0, repr=False)
+    draining: frozenset[tuple[NodeId, int]] = field(default=frozenset(), repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,6 +131,11 @@ class DeferredEnvelope:
     """A message sent after GST, which is delivered only after the messages already in flight."""
 
     envelope: Envelope
+
+
+@dataclass(frozen=True, slots=True)
+class EndOfStream:
+    """In a FIFO queue, separates the messages of one connection from those of the next."""
 
 
 class ClockTimer(Enum):
@@ -184,7 +196,22 @@ class Recover:
     """A crashed node restarts."""
 
 
-Event = Deliver | Lose | Fire | ClientRequest | Fail | Recover
+@dataclass(frozen=True, slots=True)
+class Reset:
+    """The connection to ``peer`` is reset, and this end is the first to learn of it."""
+
+    peer: NodeId
+
+
+@dataclass(frozen=True, slots=True)
+class Notice:
+    """A node learns that its connection to ``peer`` has broken, after the other end has."""
+
+    peer: NodeId
+
+
+Event = Deliver | Lose | Fire | ClientRequest | Fail | Recover | Reset | Notice
+RESET, NOTICE = "reset connection", "notice disconnection"  # the actions of these two events
 
 # Messages that are sent to several nodes at once. Each receiver has one ordered sequence of
 # messages, but there is no order between receivers.
@@ -255,6 +282,9 @@ def local_events(model: Model, local: LocalState) -> Iterator[Event]:
         yield Fire(ClockTimer.TICK)
     if local.status is Status.DOWN:
         yield Recover()
+    if model.network.resets is not None and local.status is not Status.STOPPED:
+        yield from map(Notice, model.nodes)
+        yield from map(Reset, model.nodes if model.network.resets else ())
     if local.status is not Status.UP:
         return
     for timer in dict.fromkeys(_timers(model, local)):
@@ -341,6 +371,15 @@ def outcomes(
     Handlers are called repeatedly to check that they are pure, unless ``once`` is set. In that case
     the caller is responsible for comparing results.
     """
+    if model.network.resets is None:
+        return _node_outcomes(model, node, local, event, once=once)
+    return _connection_outcomes(model, node, local, event, once=once)
+
+
+def _node_outcomes(
+    model: Model, node: NodeId, local: LocalState, event: Event, *, once: bool
+) -> Iterator[Outcome]:
+    """Yield the outcomes of ``event``, without its effects on connections."""
     match event:
         case Lose(Envelope(message=message)):
             budget_ops = () if model.network.drops is None else (Loss(),)
@@ -438,6 +477,11 @@ def handler_call_for(
             return HandlerCall(
                 "request", handler, (state, command), cause, budget_ops, may_ignore=True
             )
+        case Reset(peer) | Notice(peer) if local.status is Status.UP:
+            action = RESET if isinstance(event, Reset) else NOTICE
+            return HandlerCall(action, protocol.disconnected, (state, peer), may_ignore=True)
+        case Deliver(envelope) if bypasses_handler(local, envelope):
+            return None
         case Deliver(Envelope(source, _, message)) if local.status is Status.UP:
             action, cause = f"receive {kind_name(message)}", Received(node, source, message)
             return HandlerCall(
@@ -821,6 +865,57 @@ def is_watched(model: Model, event: MonitorEvent) -> bool:
 def _state_after_fault(fault: Fault, disk: Hashable, role: int) -> LocalState:
     """Return the state of a node after ``fault``."""
     return LocalState(fault.status, None, disk if fault.keeps_disk else None, role=role)
+
+
+# --- connections -------------------------------------------------------------------------------
+# docs/reference/connections.md defines resets, and explains why this encoding is exact.
+
+
+def bypasses_handler(local: LocalState, envelope: Envelope) -> bool:
+    """Whether a message is an EndOfStream, or belongs to a connection that the node has closed."""
+    return isinstance(envelope.message, EndOfStream) or (
+        bool(local.draining) and envelope.source in dict(local.draining)
+    )
+
+
+def _connection_outcomes(
+    model: Model, node: NodeId, local: LocalState, event: Event, *, once: bool
+) -> Iterator[Outcome]:
+    """Yield the outcomes of ``event`` on a network of connections."""
+    draining, peers = Counter(dict(local.draining)), model.peers[node]
+    if isinstance(event, Deliver) and bypasses_handler(local, event.envelope):
+        source, message = event.envelope.source, event.envelope.message
+        # An EndOfStream blocks its queue until the node has closed its own end too.
+        if local.status is Status.UP and draining[source]:
+            draining -= Counter([source] if isinstance(message, EndOfStream) else [])
+            after = replace(local, draining=frozenset(draining.items()))
+            yield Outcome(f"discard {kind_name(message)}", after)
+        return
+    found = _node_outcomes(model, node, local, event, once=once)
+    closed, budget_ops = frozenset[NodeId](), list[BudgetOp]()
+    if isinstance(event, Reset | Notice):
+        if event.peer not in peers:
+            return
+        closed, is_first = frozenset({event.peer}), isinstance(event, Reset)
+        budget_ops += [Breakage()] if is_first else []
+        budget_ops += UnnoticedGuard(node, closed, expected=not is_first), Close(node, closed)
+        # The end is closed even if the node is down, or its handler ignores the event.
+        found = iter([*found] or [Outcome(RESET if is_first else NOTICE, local)])
+    elif isinstance(event, Recover):  # a new incarnation inherits no broken connection
+        budget_ops.append(UnnoticedGuard(node, peers, expected=False))
+
+    def ends(to: frozenset[NodeId]) -> tuple[Envelope, ...]:
+        return tuple(Envelope(node, each, EndOfStream()) for each in model.nodes if each in to)
+
+    for outcome in found:
+        crashed = peers if outcome.fault else frozenset()
+        counts = draining + Counter([*closed, *crashed])
+        yield replace(
+            outcome,
+            local=replace(outcome.local, draining=frozenset(counts.items())),
+            sent=(*ends(closed), *outcome.sent, *ends(crashed)),
+            budget_ops=(*budget_ops, *outcome.budget_ops, *[Close(node, crashed)] * bool(crashed)),
+        )
 
 
 # --- Byzantine nodes ---------------------------------------------------------------------------

@@ -4,6 +4,7 @@ Deliveries are weakly fair: a continuously enabled delivery eventually occurs. E
 fairness that :meth:`~paxiom.Protocol.fairness` declares. No fairness is assumed for faults or
 message losses. Client requests are fair only after GST, and only if clients retry without limit.
 A duplicate need not arrive, and a Byzantine node may withhold any message that it signs or replays.
+A connection need never be reset, but once it has broken, each end eventually notices.
 
 Fairness applies to an event, never to one of its alternatives. As in TLA+, a stuttering step counts
 neither as enabled nor as taken.
@@ -29,6 +30,7 @@ from paxiom.model_check.semantics.environment import (
     ClockTimer,
     Deliver,
     Fire,
+    Notice,
     OptionalEnvelope,
     Recover,
     cached_outcomes,
@@ -46,7 +48,7 @@ def fairness(model: Model, step: Transition) -> Fairness:
     if outcome.fault:
         return Fairness.NONE
     match event:
-        case Fire(ClockTimer.TICK):
+        case Fire(ClockTimer.TICK) | Notice():
             is_fair = True
         case Fire(timer):
             return _timer_fairness(model, step.node, timer)

@@ -8,7 +8,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
 from paxiom.model_check.model.model import Delivery, Model
-from paxiom.model_check.semantics.environment import Envelope, in_order
+from paxiom.model_check.semantics.environment import EndOfStream, Envelope, in_order
 from paxiom.spec.property import Property, Subject
 
 
@@ -32,6 +32,8 @@ def observed_messages(model: Model, envelopes: Iterable[Envelope]) -> tuple[Enve
         }
     if model.network.delivery is not Delivery.FIFO:
         envelopes = in_order(model, envelopes)
+    if model.network.resets is not None:
+        envelopes = (each for each in envelopes if not isinstance(each.message, EndOfStream))
     position = {None: 0} | {node: index for index, node in enumerate(model.nodes)}
     return tuple(sorted(envelopes, key=lambda each: (position[each.to], position[each.source])))
 

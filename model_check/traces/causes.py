@@ -3,7 +3,7 @@
 The causes of a step are its immediate predecessors (Lamport, "Time, Clocks, and the Ordering of
 Events in a Distributed System", CACM 21(7), 1978): the last step that changed the same node; the
 step that sent the received message; and, on a FIFO channel, the step that removed the previous
-message from the channel.
+message from the channel. A node notices a broken connection after the other end has closed it.
 """
 
 from collections.abc import Iterable, Mapping
@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Delivery
 from paxiom.model_check.traces.format import LocalRecord, TraceDocument
-from paxiom.model_check.traces.messages import Message, TransitEnd
+from paxiom.model_check.traces.messages import END_OF_STREAM, Message, TransitEnd, closed_peer
 
 
 def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[int, set[int]]:
@@ -35,7 +35,19 @@ def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[in
             causes |= {last_change[step.node]} if step.node in last_change else set()
             if step.after and _content(step.after) != contents.get(step.node):
                 contents[step.node], last_change[step.node] = _content(step.after), step.number
+        if peer := closed_peer(step):
+            last_change[step.node] = step.number
+            # Both ends close their connections in the same order.
+            earlier = sum(each < step.number for each in _closings(messages, step.node, peer))
+            matching = _closings(messages, peer, step.node)[earlier : earlier + 1]
+            causes |= {each for each in matching if each < step.number}
     return by_step
+
+
+def _closings(messages: tuple[Message, ...], node: str, peer: str) -> list[int]:
+    """Return the steps at which ``node`` closes a connection to ``peer``."""
+    wanted = node, peer, END_OF_STREAM
+    return [each.sent[0] for each in messages if (each.source, each.to, each.body) == wanted]
 
 
 def _predecessor_ends(messages: tuple[Message, ...]) -> dict[int, tuple[TransitEnd, ...]]:

@@ -43,6 +43,7 @@ class NetworkSummary(Struct, frozen=True, kw_only=True, omit_defaults=True):
     lossy: bool
     drops: int | None
     senders: bool
+    resets: int | None = None
     newest: bool = False
     partitioned: list[list[str]] = []
 

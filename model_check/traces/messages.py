@@ -5,12 +5,14 @@ from collections import defaultdict, deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from paxiom.model_check.model.json_values import Json
+from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.model import Delivery
+from paxiom.model_check.semantics.environment import EndOfStream
 from paxiom.model_check.traces.files import TraceFileError
-from paxiom.model_check.traces.format import EventRecord, StepRecord, TraceDocument
+from paxiom.model_check.traces.format import EventRecord, ModelSummary, StepRecord, TraceDocument
 
 Route = tuple[str | None, str, str]  # source, receiver, message as text
+END_OF_STREAM = to_json(EndOfStream())
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,11 +55,11 @@ def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Step
     for each in document.initial.flight:
         for _ in range(each.copies):
             network.send(0, each.source, each.to, each.message)
-    by_step, resets = [], summary.delivery is Delivery.FIFO and document.model.empty_at_gst
+    by_step, drains = [], summary.delivery is Delivery.FIFO and document.model.empty_at_gst
     for step in document.steps:
-        if resets and document.gst == step.number - 1:
+        if drains and document.gst == step.number - 1:
             network.in_flight.clear()  # see semantics.global_state.reconnected
-        by_step.append(_apply_step(network, step))
+        by_step.append(_apply_step(network, document.model, step))
     return tuple(each.message() for each in network.messages), by_step
 
 
@@ -138,7 +140,7 @@ def _route(source: str | None, to: str, body: Json) -> Route:
     return source, to, json.dumps(body, sort_keys=True)
 
 
-def _apply_step(network: _Network, step: StepRecord) -> StepMessages:
+def _apply_step(network: _Network, model: ModelSummary, step: StepRecord) -> StepMessages:
     received = None
     if (kind := step.event.get("$")) in ("Deliver", "Lose"):
         outcome = "lost" if kind == "Lose" else "discarded" if discards(step) else "delivered"
@@ -150,11 +152,23 @@ def _apply_step(network: _Network, step: StepRecord) -> StepMessages:
             remaining = (_route(each.source, each.to, each.message) for each in step.flight)
             if route in remaining:
                 network.in_flight[route].append(network.messages[number - 1])
-    sent = dict.fromkeys(network.send(step.number, *each) for each in _sends(step))
+    sent = dict.fromkeys(network.send(step.number, *each) for each in _sends(model, step))
     return StepMessages(received, tuple(sent))
 
 
-def _sends(step: StepRecord) -> Iterator[tuple[str, str, Json]]:
+def closed_peer(step: EventRecord) -> str | None:
+    """Return the peer, if the step's node learns that their connection has broken."""
+    match step.event:
+        case {"$": "Reset" | "Notice", "peer": str(peer)}:
+            return peer
+        case _:
+            return None
+
+
+def _sends(model: ModelSummary, step: StepRecord) -> Iterator[tuple[str, str, Json]]:
+    """Yield the messages of a step, and an EndOfStream for each connection that it closes."""
+    if (peer := closed_peer(step)) and step.after:
+        yield step.node, peer, END_OF_STREAM
     for effect in step.effects:
         match effect:
             case {"$": "Send", "to": str(to), "message": message}:
@@ -163,3 +177,7 @@ def _sends(step: StepRecord) -> Iterator[tuple[str, str, Json]]:
                 yield source, to, message
             case _:
                 pass
+    if step.fault and model.network.resets is not None:
+        cut = [{step.node}, *map(set, model.network.partitioned)]
+        peers = (to for to in model.nodes if {step.node, to} not in cut)
+        yield from ((step.node, to, END_OF_STREAM) for to in peers)

@@ -38,8 +38,10 @@ from paxiom.model_check.semantics.environment import (
     Fire,
     LocalState,
     Lose,
+    Notice,
     Outcome,
     Recover,
+    Reset,
     all_boots,
     cached_outcomes,
     local_events,
@@ -72,6 +74,8 @@ class Move(StrEnum):
     TIMER = "timer"
     REQUEST = "request"
     RECOVER = "recover"
+    RESET = "reset"
+    NOTICE = "notice"  # the second end learns that a connection has broken
     PARTITION = "partition"  # split the nodes into two groups, or heal the network
 
 
@@ -81,6 +85,8 @@ MOVES: dict[type[Event], str] = {
     Fire: Move.TIMER,
     ClientRequest: Move.REQUEST,
     Recover: Move.RECOVER,
+    Reset: Move.RESET,
+    Notice: Move.NOTICE,
 }
 # A run draws the weight of each kind of event from these. A delivery has weight 1.
 WEIGHTS: dict[str, tuple[float, ...]] = {
@@ -90,6 +96,8 @@ WEIGHTS: dict[str, tuple[float, ...]] = {
     Move.TIMER: (0.003, 0.03, 0.3, 3),
     Move.REQUEST: (0.03, 0.3, 1),
     Move.RECOVER: (0.1, 1, 10),
+    Move.RESET: (0.003, 0.03, 0.3),
+    Move.NOTICE: (0.1, 1, 10),
     Move.PARTITION: (0, 0.03, 0.1),  # the probability before each step
 }
 FAULT_WEIGHTS = (0, 0, 0.01, 0.03, 0.1)  # the probability that the fault strikes in or after a step
@@ -189,7 +197,7 @@ class Schedule:
         step = next((each for each in steps if each and each.target != self.state), None)
         if step is None:
             return False
-        fault = self._fault() if step.target else None
+        fault, taken = self._fault() if step.target else None, len(self.steps)
         interrupted = fault and self.rng.random() < INTERRUPTING and self._fail(index, event, fault)
         if not interrupted:
             self._take(step, candidate.move)
@@ -200,7 +208,7 @@ class Schedule:
             candidate.weight = self._weight(Move.DUPLICATE) * self._priority()
         else:
             del self.known[index][event]
-        sent = (*step.outcome.sent, *(self.steps[-1].outcome.sent if interrupted else ()))
+        sent = [envelope for each in (step, *self.steps[taken:]) for envelope in each.outcome.sent]
         for envelope in step.outcome.sent:  # a message that is sent again is no longer a duplicate
             self.known[self.model.nodes.index(envelope.to)].pop(Deliver(envelope), None)
         receivers = (self.model.nodes.index(each.to) for each in sent)

@@ -26,7 +26,7 @@ from paxiom.model_check.explore.engine.tables.native import larger
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.engine.tracing import compose_state
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
-from paxiom.model_check.semantics.environment import all_boots
+from paxiom.model_check.semantics.environment import RESET, all_boots
 from paxiom.model_check.semantics.global_state import GlobalState, has_several_starts
 
 # The capacity of a walker's list of enabled steps. If the chosen step does not fit in the list, the
@@ -46,10 +46,10 @@ def never() -> bool:
 
 
 def is_fault(action: str) -> bool:
-    """Whether an action injects a fault or loses a message."""
+    """Whether an action injects a fault, loses a message or resets a connection."""
     *_, last = action.split(", ")
     faults = {fault.label for fault in FAULTS if fault != BYZANTINE}
-    return action.startswith("lose ") or last in faults
+    return action.startswith(("lose ", RESET)) or last in faults
 
 
 class Fingerprints:

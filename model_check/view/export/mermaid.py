@@ -89,6 +89,10 @@ def _label(step: StepRecord) -> str:
             return short(instance)  # an action of a transition system
         case {"$": "Fire", "timer": timer}:
             return f"timer {short(timer)}"
+        case {"$": "Reset", "peer": peer}:
+            return f"loses its connection to {short(peer)}"
+        case {"$": "Notice", "peer": peer}:
+            return f"notices that its connection to {short(peer)} is broken"
         case {"$": "Recover"}:
             return "restarts"
         case {"$": "Fail"} if step.fault:

@@ -5,7 +5,8 @@ import { $, h, put, section } from "./dom.js";
 import { Viewer } from "./viewer.js";
 import { plain } from "./values.js";
 
-const ORDER = ["ClientRequest", "Fire", "Deliver", "Recover", "Fail", "Lose"]; // of the choice list
+// The order of the choice list.
+const ORDER = ["ClientRequest", "Fire", "Deliver", "Notice", "Recover", "Fail", "Reset", "Lose"];
 
 /** Send a request to the server; throw an Error with the reason if it fails. */
 async function request(name, body) {

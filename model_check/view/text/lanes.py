@@ -125,7 +125,7 @@ class Lanes:
         lost = kind == "Lose"
         if step.source in self.columns and kind in ("Deliver", "Lose"):
             self._arrow(cells, self.columns[step.source] * self.spacing, column, lost=lost)
-        if step.fault is not None or step.error is not None:
+        if step.fault is not None or step.error is not None or kind == "Reset":
             cells[column] = glyphs.fault, FAULT
         elif kind == "Recover":
             cells[column] = glyphs.restart, LANE

@@ -126,7 +126,7 @@ def _no_faults_note(result: ResultRecord, width: int) -> Iterator[Text]:
     """Point out that a distributed protocol holds in an environment in which nothing fails."""
     model, network = result.model, result.model.network
     loses_messages = (network.lossy and network.drops != 0) or network.partitioned or network.newest
-    has_faults = loses_messages or any(model.faults.values())
+    has_faults = loses_messages or network.resets or any(model.faults.values())
     if result.verdict is Verdict.HOLDS and len(model.nodes) > 1 and not has_faults:
         note = "no node failed and no message was lost; use --sweep to try faults"
         yield from hang("note: ", note, width)
@@ -213,6 +213,9 @@ def _network(network: NetworkSummary) -> str:
     lost = "none" if not network.lossy else "any" if drops is None else f"up to {drops}"
     senders = "" if network.senders else "; senders are anonymous"
     partitions = "".join(f"; no link between {_names(pair)}" for pair in network.partitioned)
+    if network.resets is not None:
+        resets = f"up to {count(network.resets, 'reset')}" if network.resets else "no resets"
+        return f"{delivery}, over connections that a crash breaks; {resets}{partitions}"
     return f"{delivery}, {lost} lost{senders}{partitions}"
 
 

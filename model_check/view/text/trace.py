@@ -24,7 +24,7 @@ from paxiom.model_check.traces.format import (
     TraceDocument,
     ViolatedProperty,
 )
-from paxiom.model_check.traces.messages import discards
+from paxiom.model_check.traces.messages import END_OF_STREAM, discards
 from paxiom.model_check.view.text.lanes import UNICODE, Glyphs, Lanes
 from paxiom.model_check.view.text.layout import count, hang, packed, rows
 from paxiom.spec.property import Kind
@@ -229,7 +229,8 @@ def _step_lines(
 
 def _irregular_deliveries(causal_step: CausalStep, analysis: CausalAnalysis) -> Iterator[Text]:
     """Describe messages that do not arrive, or arrive more than once."""
-    messages = [analysis.messages[number - 1] for number in causal_step.sent]
+    sent = (analysis.messages[number - 1] for number in causal_step.sent)
+    messages = [each for each in sent if each.body != END_OF_STREAM]
     irregular = [
         each for each in messages if each.sent[0] == causal_step.number and each.fate != "delivered"
     ]
@@ -281,6 +282,8 @@ def event_text(step: EventRecord) -> Text:
     match step.event:
         case {"$": "ClientRequest", "command": command}:
             return Text.assemble(node, " receives client request ", (short(command), "bold"))
+        case {"$": "Deliver"} if step.message == END_OF_STREAM:
+            return Text.assemble(node, f" has drained its old connection to {short(step.source)}")
         case {"$": "Deliver"}:
             sender = "itself" if step.source == step.node else short(step.source)
             verb = "discards" if discards(step) else "receives"
@@ -294,6 +297,10 @@ def event_text(step: EventRecord) -> Text:
             return Text.assemble(node, ": ", (short(record), "bold"))
         case {"$": "Fire", "timer": timer}:
             return Text.assemble("timer ", (short(timer), "bold"), " fires at ", node)
+        case {"$": "Reset", "peer": peer}:
+            return Text.assemble(node, " ", (f"loses its connection to {short(peer)}", BAD))
+        case {"$": "Notice", "peer": peer}:
+            return Text.assemble(node, f" notices that its connection to {short(peer)} is broken")
         case {"$": "Recover"}:
             return Text.assemble(node, " restarts")
         case _:

@@ -82,7 +82,7 @@ def test_paxos_holds_and_most_runs_decide(storms: RunStats) -> None:
 @pytest.mark.thorough
 def test_every_allowed_kind_of_fault_occurs(storms: RunStats) -> None:
     """Faults also occur between the effects of a step. Excluded faults never occur."""
-    assert all(storms.moves[move] >= 5 for move in {*Move, "crash"})
+    assert all(storms.moves[move] >= 5 for move in {*Move, "crash"} - {Move.RESET, Move.NOTICE})
     assert storms.moves["crash-stop"] == storms.moves["disk loss"] == 0
     assert any(name.startswith("receive ") and name.endswith("crash") for name in storms.actions)
     assert storms.moves["crash"] == sum(

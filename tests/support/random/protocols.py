@@ -62,6 +62,7 @@ class Event(Enum):
     TICK = "tick"
     POKE = "poke"
     ASK = "ask"
+    DISCONNECT = "disconnect"
 
 
 class Recipient(Enum):
@@ -203,6 +204,10 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
         assert isinstance(command, Value)
         return self._react(Event.ASK, state, state.id, command)
 
+    def disconnected(self, state: Node, peer: NodeId) -> Steps[Node] | None:
+        """Look up the reaction to a broken connection."""
+        return self._react(Event.DISCONNECT, state, peer, state.kept)
+
     def _table(self, node: NodeId) -> int:
         return self.nodes.index(node) if len(self.tables) > 1 else 0
 
@@ -297,7 +302,7 @@ def tables(whom: tuple[Recipient, ...]) -> st.SearchStrategy[Table]:
     """Draw a table: reactions to some events, with exceptions."""
     event = st.sampled_from(Event)
     case = st.tuples(event, st.integers(0, PHASES - 1), st.booleans())
-    rules = st.dictionaries(event, reactions(whom), min_size=3, max_size=5)
+    rules = st.dictionaries(event, reactions(whom), min_size=4, max_size=6)
     exceptions = st.dictionaries(case, st.none() | reactions(whom), max_size=5)
     return st.builds(lambda general, special: {**general, **special}, rules, exceptions)
 
@@ -326,9 +331,10 @@ def protocols(
 
 
 def networks() -> st.SearchStrategy[Network]:
-    """Draw a network: its delivery order, losses, loss budget, and whether senders are known."""
+    """Draw a network: its delivery order, losses or resets, and whether senders are known."""
     lossy = st.sampled_from([(False, None), (False, None), (True, None), (True, 1)])
-    return st.builds(
+    connections = st.builds(Network, delivery=st.just(Delivery.FIFO), resets=st.integers(0, 2))
+    channels = st.builds(
         lambda delivery, loss, senders: Network(
             delivery=delivery,
             lossy=loss[0],
@@ -339,6 +345,7 @@ def networks() -> st.SearchStrategy[Network]:
         lossy,
         st.sampled_from([True, True, False]),
     )
+    return st.sampled_from([channels, channels, channels, connections]).flatmap(lambda each: each)
 
 
 def faults() -> st.SearchStrategy[Faults]:

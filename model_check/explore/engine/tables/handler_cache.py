@@ -36,6 +36,7 @@ from paxiom.model_check.semantics.environment import (
     Event,
     LocalState,
     Lose,
+    bypasses_handler,
     is_watched,
     kind_name,
     local_events,
@@ -249,6 +250,7 @@ class HandlerCache:
                 isinstance(event, Deliver)
                 and local.status is Status.UP
                 and not self._encoder.is_temporal
+                and not bypasses_handler(local, event.envelope)
             ):
                 if not first or first.action.startswith("discard "):
                     effects = ()
