@@ -55,6 +55,5 @@ class Roles(Protocol[Any, Any]):
         names = ", ".join(name for name, _ in self.roles)
         raise TypeError(f"Roles has no handlers: use the protocol of one of its roles ({names})")
 
-    start = receive = timers = fire = fairness = request = tick = recover = disconnected = (
-        _no_handler
-    )
+    start = receive = timers = fire = fairness = request = tick = recover = _no_handler
+    disconnected = _no_handler
