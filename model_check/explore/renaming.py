@@ -114,8 +114,8 @@ class Renaming:
             raise self.error(message)
         return value
 
-    def _set_renamed(self, value: frozenset[Any]) -> frozenset[Any]:
-        members = frozenset(map(self._renamed, value))
+    def _set_renamed(self, value: Any) -> Any:
+        members = type(value)(map(self._renamed, value))
         return value if members == value else members
 
     def _tuple_renamed(self, value: Any) -> Any:
@@ -171,7 +171,7 @@ def shape(kind: type) -> Shape:
     if is_dataclass(kind):
         frozen = kind.__dataclass_params__.frozen  # type: ignore[attr-defined]
         return Shape.RECORD if frozen else Shape.UNKNOWN
-    if kind is frozenset:
+    if kind is frozenset or (issubclass(kind, frozenset) and hasattr(kind, "_make")):
         return Shape.SET
     if kind is tuple or (issubclass(kind, tuple) and hasattr(kind, "_make")):
         return Shape.TUPLE

@@ -220,7 +220,7 @@ class Dependencies:
             return
         if Adapter in type(value).__mro__:  # an adapter checks the code that it runs
             return
-        if impurity := _impurity_of(value):
+        if impurity := impurity_of(value):
             self.sources.append(impurity_message(reader or value, impurity, name))
             return
         parts = _contents(value) if reader or not isinstance(value, CONTAINERS) else []
@@ -340,7 +340,7 @@ class Dependencies:
                     return
                 break
             if attribute == NO_ARGUMENTS:
-                if impurity := _impurity_of(value, NO_ARGUMENTS):
+                if impurity := impurity_of(value, NO_ARGUMENTS):
                     self.sources.append(impurity_message(reader, impurity, f"{name}()"))
                 break
             if isinstance(value, ModuleType) and is_user_defined(value):
@@ -390,11 +390,11 @@ def _sources_in(owner: type | ModuleType) -> Iterator[tuple[str, object]]:
     """Yield the attributes of a library's module or class that lead to randomness or time."""
     for name in dir(owner) if isinstance(owner, type) else [*vars(owner)]:
         value = getattr(owner, name, None)
-        if name in ("random", "datetime", "date") or _impurity_of(value):
+        if name in ("random", "datetime", "date") or impurity_of(value):
             yield name, value
 
 
-def _impurity_of(value: Any, call: str = "") -> tuple[str, str] | None:
+def impurity_of(value: Any, call: str = "") -> tuple[str, str] | None:
     """Return the kind of impurity that using a library object causes, if any."""
     owner = getattr(value, "__self__", value) if callable(value) else value
     if isinstance(owner, random.Random) or module_of(type(owner)).startswith("numpy.random"):

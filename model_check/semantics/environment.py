@@ -310,7 +310,7 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
         return Counter(timers)
 
     once = is_adapted(model, local)
-    pure = partial(call_pure, convert=_checked_timers, unordered=unordered, once=once)
+    pure = partial(call_pure, convert=checked_timers, unordered=unordered, once=once)
     timers: Iterable[Hashable] = call_user_code(
         describe_call, pure, describe_call, model.protocols[local.role].timers, local.state
     )
@@ -332,9 +332,10 @@ def in_order(model: Model, values: Iterable[Value]) -> list[Value]:
     return sorted(values, key=key)
 
 
-def _checked_timers(
+def checked_timers(
     timers: Iterable[Hashable] | None,
 ) -> tuple[Hashable, ...] | frozenset[Hashable]:
+    """Exhaust the result of ``timers``; raise TypeError or ValueError if it is invalid."""
     if timers is None:
         return ()
     if isinstance(timers, str) or hasattr(timers, "_fields"):

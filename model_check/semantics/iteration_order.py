@@ -26,6 +26,7 @@ from typing import Any
 from paxiom.impl.protocol import Protocol
 from paxiom.model_check.semantics.user_code import (
     definition,
+    is_standard,
     is_user_defined,
     module_of,
     nested_code,
@@ -72,6 +73,7 @@ class Rotation(threading.local):
     collections = 0  # the number of collections seen in the arguments
     orders = 0  # the number of rotations needed to bring every member to the front once
     unseeded = False  # whether a random generator was created without a seed
+    libraries = False  # whether the functions of installed libraries are copied too
 
 
 rotation = Rotation()
@@ -173,7 +175,7 @@ def rotating(function: Any) -> Any:
     if kind is MethodType:
         return MethodType(rotating(function.__func__), function.__self__)
     if kind is FunctionType or kind is type:
-        return _stand_in(function)
+        return _stand_in(function, libraries=rotation.libraries)
     if kind is MEMOIZED:
         return _memoized_copy(function, rotation.offset)
     if kind is partial:
@@ -191,7 +193,7 @@ def rotating(function: Any) -> Any:
 
 
 @lru_cache(4096)
-def _stand_in(function: Any) -> Any:
+def _stand_in(function: Any, *, libraries: bool) -> Any:
     """Return the stand-in for a class or a Python function."""
     if function is type:
         return lambda *arguments: (
@@ -203,12 +205,30 @@ def _stand_in(function: Any) -> Any:
     if function in ITERATING_CLASSES or package in ITERATING_MODULES:
         return partial(_iterate, function)
     if isinstance(function, type):
-        return partial(_iterate, function) if package in MAPPING_MODULES else function
+        if package in MAPPING_MODULES:
+            return partial(_iterate, function)
+        is_plain = function.__new__ is object.__new__ and not field_names(function)
+        is_copied = _is_copied(function, libraries=libraries)
+        return partial(_construct, function) if is_plain and is_copied else function
     if package in MAPPING_MODULES and function.__name__ == "fromkeys":
         return lambda kind, keys, *value: function(kind, _iterable(keys), *value)
     if module_of(function) == "functools" and hasattr(function, "dispatch"):
         return partial(_dispatch, function, ())
-    return _copy(function)
+    return _copy(function) if _is_copied(function, libraries=libraries) else function
+
+
+def _is_copied(code: object, *, libraries: bool) -> bool:
+    module = module_of(code)
+    is_library = libraries and not is_standard(module)
+    return is_library or is_user_defined(code) or module.startswith("paxiom.impl.")
+
+
+def _construct(kind: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    if not isinstance(kind.__init__, FunctionType):
+        return kind(*arguments, **keywords)
+    instance = object.__new__(kind)
+    rotating(kind.__init__)(instance, *arguments, **keywords)
+    return instance
 
 
 def _dispatch(generic: Any, owner: tuple[object, ...], /, *arguments: Any, **keywords: Any) -> Any:
@@ -323,12 +343,7 @@ def _memoized_copy(function: Any, _offset: int) -> Callable[..., Any]:
 
 
 def _copy(function: FunctionType) -> FunctionType:
-    """Return a copy of ``function`` with hooks.
-
-    Return the function itself if it comes from a library or its source is unavailable.
-    """
-    if not (is_user_defined(function) or module_of(function).startswith("paxiom.impl.")):
-        return function
+    """Return a copy of ``function`` with hooks, or the function if its source is unavailable."""
     code = _code_with_hooks(function.__code__)
     cells = HOOKS | dict(
         zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)

@@ -39,6 +39,14 @@ def is_user_defined(value: object) -> bool:
     return _is_user_package(module_of(value).partition(".")[0])
 
 
+def is_standard(module: str) -> bool:
+    """Whether a module belongs to paxiom or to the standard library."""
+    package = module.partition(".")[0]
+    return package == "paxiom" or (
+        package in sys.stdlib_module_names and not _is_user_package(package)
+    )
+
+
 @cache
 def _is_user_package(name: str) -> bool:
     """Whether a top-level package is user code.

@@ -85,6 +85,8 @@ from .model_check.semantics.environment import Envelope as Envelope
 from .spec.properties.linearizability import linearizable as linearizable
 
 # Existing code
+from .model_check.adapters.objects import Node as Node, Objects as Objects
+from .model_check.adapters.clock import FakeClock as FakeClock
 from .model_check.adapters.processes import Processes as Processes
 
 # Checking

@@ -1,0 +1,100 @@
+"""A fake clock for mutable nodes. Stored states hold its readings relative to the current time."""
+
+import threading
+from dataclasses import dataclass
+
+EPOCH = 1_000_000.0  # far from 0, which code commonly uses to mean "long ago"
+DIGITS = 6  # times are rounded to microseconds, so that their sums do not depend on the epoch
+
+
+class Now(threading.local):
+    """The time at the node that is running."""
+
+    seconds = EPOCH
+
+
+now = Now()
+
+
+class Instant(float):
+    """A reading of the fake clock. Adding or subtracting a duration gives a :class:`Deadline`."""
+
+    __slots__ = ()
+
+    def __add__(self, seconds: float) -> float:
+        return Deadline(round(float(self) + float(seconds), DIGITS))
+
+    __radd__ = __add__
+
+    def __sub__(self, other: float) -> float:
+        result = round(float(self) - float(other), DIGITS)
+        return result if isinstance(other, Instant) else Deadline(result)
+
+
+class Deadline(Instant):
+    """A time that was computed from a reading of the fake clock."""
+
+    __slots__ = ()
+
+
+@dataclass(frozen=True, slots=True)
+class RelativeTime:
+    """The stored form of an :class:`Instant`: its distance from the current time."""
+
+    seconds: float
+    is_deadline: bool
+
+    @classmethod
+    def of(cls, instant: Instant, horizon: float) -> "RelativeTime":
+        """Store an instant, as at most ``horizon`` seconds old. An expired deadline stays so."""
+        is_deadline = isinstance(instant, Deadline)
+        seconds = max(float(instant) - now.seconds, -horizon - is_deadline * 10**-DIGITS)
+        return cls(round(seconds, DIGITS) + 0.0, is_deadline)  # -0.0 + 0.0 is 0.0
+
+    def instant(self) -> Instant:
+        """Return the instant at this distance from the current time."""
+        kind = Deadline if self.is_deadline else Instant
+        return kind(round(now.seconds + self.seconds, DIGITS))
+
+    def __str__(self) -> str:
+        return f"now{self.seconds:+g}" if self.seconds else "now"
+
+
+class FakeClock:
+    """A stand-in for the module ``time``, for the code inside a :class:`~paxiom.Node`.
+
+    Each node has its own time, which passes only when the node calls :meth:`sleep`, typically in
+    ``fire``. A node may keep readings, add durations to them, and subtract or compare them. They
+    are stored relative to the current time, so nodes that differ only in their age are equal.
+
+    Install it in a library with ``library.time = FakeClock`` or
+    ``library.monotonic = FakeClock.monotonic``, once, when the model is imported.
+
+    Example:
+        >>> from paxiom import FakeClock, Node, Objects, node_ids
+        >>> class Lease(Node):
+        ...     def __init__(self, name, nodes, disk):
+        ...         self.expiry = FakeClock.monotonic() + 5
+        ...     def fire(self, timer):
+        ...         FakeClock.sleep(2)
+        >>> leases = Objects(Lease, node_ids(1))
+        >>> [booted] = leases.start(leases.nodes[0])
+        >>> [later] = leases.fire(booted.state, "wait")
+        >>> print(booted.state.expiry, later.state.expiry)
+        now+5 now+3
+
+    """
+
+    @staticmethod
+    def monotonic() -> float:
+        """Return the node's current time, in seconds."""
+        return Instant(now.seconds)
+
+    time = perf_counter = monotonic
+
+    @staticmethod
+    def sleep(seconds: float) -> None:
+        """Advance the node's time; raise ValueError if ``seconds`` is negative."""
+        if seconds < 0:
+            raise ValueError("sleep length must be non-negative")
+        now.seconds = round(now.seconds + seconds, DIGITS)
