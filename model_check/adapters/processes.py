@@ -226,10 +226,9 @@ class _Program:
             if not isinstance(result, int):
                 yield choices, result
             elif len(choices) == MAX_CHOICES or (count := count + result - 1) > MAX_ALTERNATIVES:
-                raise AdapterError(
-                    f"{self.child.name} asks for more than {MAX_CHOICES} choices or "
-                    f"{MAX_ALTERNATIVES:,} alternatives in one event. Choose from a smaller set, "
-                    f"and take the answers from the event's choices\n  event: {quoted(event)}"
+                raise self.child.error(
+                    f"asks for more than {MAX_CHOICES} choices or {MAX_ALTERNATIVES:,} "
+                    'alternatives in one event. Offer fewer, and read the answers from "choices"'
                 )
             else:
                 pending += ((*choices, each) for each in reversed(range(result)))

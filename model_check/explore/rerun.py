@@ -252,7 +252,10 @@ def _same_step(
             candidates.append(((event != scheduled.event, *_distance(outcome, scheduled)), step))
     if not candidates:
         return None
-    distance, step = min(candidates, key=lambda each: each[0])
+    # Unlike ==, repr tells apart messages that differ only as 1 and True do, or in the order of keys.
+    distance, step = min(
+        candidates, key=lambda each: (each[0], repr(_json(each[1].event)) != repr(scheduled.event))
+    )
     event_differs, result_differs, alternative_differs, effects_differ = distance
     interrupted = scheduled.fault is not None and not isinstance(step.event, Fail)
     is_exact = not (
