@@ -42,7 +42,7 @@ class NodeError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class ProcessState(HashedOnce):
-    """What the checker keeps of a node. ``dump`` is a hash of the node's name and its dump."""
+    """What the checker keeps of a node. ``dump`` is a hash of its name, ``show`` and dump."""
 
     show: Hashable
     timers: tuple[str, ...]
@@ -307,8 +307,9 @@ class _Program:
                 return count
             case {"dump": dump} if reply.keys() <= {"effects", "timers", "show", "dump"}:
                 effects, timers = _array(reply, "effects", dict), _array(reply, "timers", str)
-                digest = blake2b(node + repr(dump).encode(), digest_size=10).hexdigest()
-                state = ProcessState(exact(reply.get("show")), (*sorted({*timers}),), digest)
+                show = reply.get("show")  # hashed too, since == takes True for 1
+                digest = blake2b(repr((node, show, dump)).encode(), digest_size=10).hexdigest()
+                state = ProcessState(frozen(show), (*sorted({*timers}),), digest)
                 return Step(state, [*map(self._effect, effects)])
         raise ValueError(
             'expected an object with "dump" and optionally "effects", "timers" and "show", or with '
@@ -317,12 +318,10 @@ class _Program:
 
     def _effect(self, effect: Json) -> Effect:
         match effect:
-            case {"type": "send", "dest": to, "body": body, **rest} if not rest:
-                if to not in self.nodes:
-                    raise ValueError(
-                        f"dest is {encode(to)}, but the nodes are {encode(self.nodes)}"
-                    )
-                return Send(self.nodes[self.nodes.index(to)], exact(body))
+            case {"type": "send", "dest": str(to), "body": body, **rest} if not rest:
+                # With Roles, the receiver may have another protocol. The checker rejects the rest.
+                receiver = next((each for each in self.nodes if each == to), NodeId(to))
+                return Send(receiver, exact(body))
             case {"type": "persist", "record": record, **rest} if not rest:
                 return Persist(exact(record))
             case {"type": "decide", "value": value, **rest} if not rest:

@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import make_dataclass
 from functools import cache, lru_cache
 from keyword import iskeyword
@@ -38,8 +38,11 @@ class JsonObject:
     def __getitem__(self, key: str) -> Any:
         return getattr(self, self._attributes[key])
 
-    def __iter__(self) -> Any:
+    def __iter__(self) -> Iterator[str]:
         return iter(self._attributes)
+
+    def __len__(self) -> int:
+        return len(self._attributes)
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, JsonObject) and self._text == other._text
@@ -79,9 +82,9 @@ def encode(value: object) -> str:
             return value._text  # noqa: SLF001 - public names belong to the record's keys
         case list() | tuple():
             return f"[{','.join(map(encode, value))}]"
-        case dict() if all(isinstance(key, str) for key in value):
+        case Mapping() if all(isinstance(key, str) for key in value):
             return "{" + ",".join(f"{encode(k)}:{encode(v)}" for k, v in value.items()) + "}"
-        case dict():
+        case Mapping():
             raise TypeError("the keys of a JSON object must be strings")
         case _:
             return json.dumps(value)
