@@ -80,6 +80,7 @@ class Processes(Adapter[ProcessState]):
 
     assumptions = ("nodes with equal dumps behave alike",)
     has_immutable_views = True
+    supports_symmetry = False
 
     def __init__(
         self,

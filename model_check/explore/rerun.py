@@ -252,7 +252,7 @@ def _same_step(
             candidates.append(((event != scheduled.event, *_distance(outcome, scheduled)), step))
     if not candidates:
         return None
-    # Unlike ==, repr tells apart messages that differ only as 1 and True do, or in the order of keys.
+    # Unlike ==, repr tells 1 from True, and one order of keys from another.
     distance, step = min(
         candidates, key=lambda each: (each[0], repr(_json(each[1].event)) != repr(scheduled.event))
     )

@@ -30,6 +30,7 @@ from paxiom.model_check.explore.renaming import (
     ordered_class_message,
 )
 from paxiom.model_check.model.model import INTERFACES, Model, ModelError
+from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
     Deliver,
@@ -259,6 +260,9 @@ def _describe_handler(model: Model, node: NodeId, event: Event) -> str:
 
 def _problems(model: Model) -> Iterable[str]:
     """List the problems with the sets of labels of ``model``, most basic first."""
+    for each in adapters(model):
+        if model.symmetry and not each.supports_symmetry:
+            yield f"{type(each).__name__} cannot rename nodes or values: remove symmetry="
     seen_labels: set[tuple[type, str]] = set()
     nodes = {key(node) for node in model.nodes}
     declared: Any = model.symmetry_sets

@@ -98,10 +98,12 @@ class Adapter(Protocol[State, Hashable]):
             such as "nodes with equal dumps behave alike".
         has_immutable_views: Whether views are immutable values. A view is then the default
             observation, and steps that leave it unchanged can be reduced.
+        supports_symmetry: Whether the checker can rename the labels in a stored state.
     """
 
     assumptions: tuple[str, ...] = ()
     has_immutable_views: ClassVar[bool] = False
+    supports_symmetry: ClassVar[bool] = True
 
     @abstractmethod
     def view(self, state: State) -> Any:

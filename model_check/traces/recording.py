@@ -21,9 +21,9 @@ from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
 from paxiom.model_check.explore.result import RAISED, Violation
-from paxiom.model_check.model.json_values import Json, changes, sort_key, to_json
+from paxiom.model_check.model.json_values import Change, Json, changes, sort_key, to_json
 from paxiom.model_check.model.model import FAULTS, Delivery, Model, ModelError, Status
-from paxiom.model_check.semantics.adapter import adapters, with_views
+from paxiom.model_check.semantics.adapter import Adapter, adapters, with_views
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.model_check.semantics.environment import (
     Deliver,
@@ -238,9 +238,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
                 error=outcome.error,
                 raised_at=outcome.raised_at,
                 alternative=outcome.alternative,
-                changes=changes(to_json(local.state), to_json(outcome.local.state))
-                if both_up
-                else [],
+                changes=_changes(model, local, outcome.local) if both_up else [],
                 after=_local(outcome.local) if after else None,
                 flight=_flight(model, flight),
                 history=to_json(state.history),
@@ -342,6 +340,14 @@ def _violated(phases: Iterable[Model], before: GlobalState, step: Transition) ->
             *violated_by_step(model, before, step),
         )
     ]
+
+
+def _changes(model: Model, before: LocalState, after: LocalState) -> list[Change]:
+    """Compare two states, or their views if those are values: the rest is then opaque."""
+    protocol, states = model.protocols[before.role], [before.state, after.state]
+    if isinstance(protocol, Adapter) and protocol.has_immutable_views:
+        states = [*map(protocol.view, states)]
+    return changes(*map(to_json, states))
 
 
 def _local(local: LocalState) -> LocalRecord:

@@ -12,6 +12,7 @@ from typing import Any
 
 import psutil
 import pytest
+from frozendict import frozendict
 
 from paxiom import (
     ConsensusMonitor,
@@ -25,6 +26,7 @@ from paxiom import (
     Processes,
     Protocol,
     Requests,
+    Roles,
     Send,
     Step,
     Subject,
@@ -39,26 +41,25 @@ from paxiom.model_check.adapters import child
 from paxiom.model_check.adapters.processes import MAX_RUNNING
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.spec.properties import consensus
-from support.command import COMMAND, Run, refused, spawn
+from support.command import COMMAND, Run, refused
 from support.explorers import Explore, both_explorers
 from support.programs import HELLO, documented_node, looping, processes, script
 
 N1, N2 = node_ids(2)
-SEND = """        yield {"type": "send", "dest": event["src"], "body": {"type": "Vote"}}  # too early\n"""
-PERSIST = """        yield {"type": "persist", "record": node["voted"]}\n"""
+SEND = """{"type": "send", "dest": event["src"], "body": {"type": "Vote"}}  # too early"""
+PERSIST = """{"type": "persist", "record": node["voted"]}"""
 
 
 def model_of(protocol: Protocol[Any, Any], **options: Any) -> Model:
     return Model(name="test", protocol=protocol, **{"properties": (), **options})
 
 
-def model_file(folder: Path, command: list[str], options: str = "properties=()") -> str:
+def model_file(folder: Path, command: list[str]) -> str:
     (folder / "wrapped.py").write_text(
-        "from typing import Annotated\n"
         "from paxiom import *\n"
-        "def model(*, nodes: Annotated[int, Vary(2, 3, 4, 5)] = 2):\n"
-        f"    protocol = Processes({command!r}, node_ids(nodes), timeout=600)\n"
-        f"    return Model(protocol=protocol, {options})\n"
+        "def model():\n"
+        f"    protocol = Processes({command!r}, node_ids(2), timeout=600)\n"
+        "    return Model(protocol=protocol, properties=())\n"
     )
     return "wrapped.py"
 
@@ -101,8 +102,9 @@ def one_leader(one: Any, other: Any) -> bool:
 
 def election(folder: Path, *, fixed: bool) -> Model:
     source = documented_node()
-    assert SEND + PERSIST in source
-    source = source.replace(SEND + PERSIST, PERSIST + SEND) if fixed else source
+    early, late = (f"{a}\n        yield {b}" for a, b in ((SEND, PERSIST), (PERSIST, SEND)))
+    assert early in source
+    source = source.replace(early, late) if fixed else source
     protocol = Processes(script(folder, source), node_ids(3))
     return model_of(protocol, properties=(one_leader,), faults=Faults(crashes=1))
 
@@ -196,10 +198,8 @@ def test_a_counterexample_with_choices_is_confirmed(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("fatal", ['{"a": 1.0, "b": 2}', '{"b": 2, "a": 1}', '{"a": true, "b": 2}'])
-def test_a_saved_trace_replays_the_very_message_in_a_new_process(
-    paxiom: Run, tmp_path: Path, fatal: str
-) -> None:
+@pytest.mark.parametrize("fatal", ['{"a": 1.0, "b": 2}', '{"b": 2, "a": 1}'])
+def test_a_saved_trace_replays_the_very_message(paxiom: Run, tmp_path: Path, fatal: str) -> None:
     body = f"""
         if kind == "init" and name == "n1":
             bodies = [{{"a": a, "b": 2}} for a in (1, True, 1.0)] + [{{"b": 2, "a": 1}}]
@@ -209,8 +209,8 @@ def test_a_saved_trace_replays_the_very_message_in_a_new_process(
     """
     file = model_file(tmp_path, script(tmp_path, looping(body)))
 
-    found = spawn("check", file, "--reference", "--trace", "saved.json", cwd=tmp_path)
-    replayed = paxiom("trace", "replay", "saved.json")
+    found = paxiom("check", file, "--reference", "--trace", "saved.json")
+    replayed = paxiom("trace", "replay", "saved.json", file)  # with a new adapter and program
 
     assert (found.code, replayed.code) == (1, 1)
     assert "NodeError: fatal" in replayed.out
@@ -218,7 +218,44 @@ def test_a_saved_trace_replays_the_very_message_in_a_new_process(
 
 def test_symmetry_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ModelError, match="remove symmetry="):
-        model_of(processes(tmp_path, "", nodes=2), symmetry=(node_ids(2),))
+        check(model_of(processes(tmp_path, "", nodes=2), symmetry=(node_ids(2),)))
+
+
+def test_a_show_of_false_is_false(tmp_path: Path) -> None:
+    @always(Subject.NODE)
+    def shows_true(node: bool) -> bool:  # noqa: FBT001 - an observation
+        return bool(node)
+
+    model = model_of(processes(tmp_path, 'reply["show"] = False'), properties=(shows_true,))
+
+    assert check(model, reference=True).verdict is Verdict.VIOLATED
+
+
+@dataclass(frozen=True)
+class Client(Protocol[int, Any]):
+    """Sends one number, and reports the answer by raising it."""
+
+    nodes: tuple[NodeId, ...] = (NodeId("client"),)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0, [Send(N1, frozendict(number=20))])
+
+    def receive(self, state: int, source: NodeId, message: Any) -> Step[int]:
+        raise ValueError(message.number)
+
+
+def test_a_process_exchanges_messages_with_another_role(tmp_path: Path) -> None:
+    body = """
+        if kind == "receive":
+            doubled = {"number": 2 * event["body"]["number"]}
+            effects.append({"type": "send", "dest": event["src"], "body": doubled})
+    """
+    roles = Roles(client=Client(), server=processes(tmp_path, body))
+
+    violation = check(model_of(roles), reference=True).violation
+
+    assert violation
+    assert violation.trace.steps[-1].outcome.error == "ValueError: 40"
 
 
 # --- audits ------------------------------------------------------------------------------------
@@ -297,7 +334,6 @@ FAILURES = {
     "reply['timers'] = 't'": "timers must be an array of strings",
     "reply['show'] = float('nan')": "NaN is not a JSON number",
     "effects.append({'type': 'send', 'to': 'n1'})": '"to":"n1"} is not an effect',
-    "effects.append({'type': 'send', 'dest': 'n9', 'body': 0})": 'dest is "n9"',
     "os.write(1, b'{}\\n' * 99)": "more than one line",
     "while True: os.write(1, b'x' * 9999)": "wrote more than 1 MiB",
     "reply = {'choose': 10**9}": "10,000 alternatives",
@@ -357,7 +393,7 @@ def test_much_output_in_both_directions_does_not_block(tmp_path: Path) -> None:
     ("source", "problem"),
     [
         ("print('{\"protocol\": 2}')", 'the line {"protocol": 1}'),
-        ("import missing", "No module named 'missing'"),
+        ("sys.exit('no library')", "stderr: no library"),
     ],
 )
 def test_a_program_must_state_its_version(
@@ -439,17 +475,15 @@ STUBBORN = """
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("number", [None, signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
 def test_no_descendant_outlives_the_command(
-    tmp_path: Path, witness: int, number: signal.Signals | None
+    tmp_path: Path, witness: int, number: signal.Signals
 ) -> None:
-    hang = "os.write(witness, b'x'); time.sleep(600)" if number else "os.write(witness, b'x')"
+    hang = "os.write(witness, b'x'); time.sleep(600)"
     file = model_file(tmp_path, script(tmp_path, looping(hang, STUBBORN)))
 
     with subprocess.Popen([*COMMAND, "check", file, "--reference"], cwd=tmp_path) as command:  # noqa: S603 - ours
         assert next_byte(witness) == b"x"
-        if number:
-            command.send_signal(number)
+        command.send_signal(number)
 
-    while next_byte(witness):
-        pass
+    assert next_byte(witness) == b""

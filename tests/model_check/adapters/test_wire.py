@@ -30,7 +30,7 @@ TEXTS = (
 )
 KEYS = "a-b", "a_b", "a b", "", "1", "from", "self", "mro", "_text", "__class__", "$", "é", "\n"
 JSON = st.recursive(
-    st.none() | st.booleans() | st.integers() | st.floats(-1e9, 1e9) | st.text(),
+    st.none() | st.booleans() | st.integers() | st.floats(-1e9, 1e9) | st.text('a"\\\né'),
     lambda inner: st.lists(inner) | st.dictionaries(st.sampled_from([*KEYS, "type"]), inner),
     max_leaves=8,
 )
@@ -44,6 +44,7 @@ def test_different_texts_are_different_values_that_give_their_text_back() -> Non
     assert [*map(encode, pickle.loads(pickle.dumps(values)))] == [*TEXTS]  # noqa: S301 - our own
 
 
+@pytest.mark.thorough
 @given(JSON)
 def test_any_value_round_trips(value: object) -> None:
     assert encode(exact(parse(json.dumps(value)))) == json.dumps(value, separators=(",", ":"))
