@@ -1,0 +1,360 @@
+"""Verdicts on existing code: every path confirms its counterexample, and HOLDS is audited."""
+
+import json
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+from typing import Annotated, Any
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from paxiom import (
+    AdapterError,
+    Bound,
+    Delivery,
+    Faults,
+    Model,
+    ModelError,
+    Network,
+    NodeId,
+    Protocol,
+    Roles,
+    Send,
+    Step,
+    Subject,
+    UnboundedRounds,
+    Vary,
+    Verdict,
+    Violation,
+    after_gst,
+    always,
+    check,
+    eventually,
+    node_ids,
+    simulate,
+    step,
+)
+from paxiom.model_check.analyses.replay import replay
+from paxiom.model_check.explore.confirmation import confirm
+from paxiom.model_check.semantics.environment import Lose
+from paxiom.model_check.testing.stateful import Violated, run
+from paxiom.model_check.traces.recording import trace_document
+from support.adapted import ADAPTERS, adapted, election, one_leader
+from support.command import Run, refused, write
+from support.resuming import explore_in_stages
+
+MODEL = "from support.adapted import election as model\n"
+
+
+@pytest.fixture(params=["objects", pytest.param("processes", marks=pytest.mark.thorough)])
+def adapter(request: pytest.FixtureRequest) -> str:
+    """The name of each adapter."""
+    assert request.param in ADAPTERS
+    return str(request.param)
+
+
+def pair(adapter: str, node: str, *properties: Any, **options: Any) -> Model:
+    """Return a model of two nodes."""
+    return Model(protocol=adapted(adapter, node, node_ids(2)), properties=properties, **options)
+
+
+@always(Subject.NODE)
+def no_leader(node: Any) -> bool:
+    return not node.leads
+
+
+@eventually(Subject.NODES)
+def a_leader(nodes: Any) -> bool:
+    return any(each and each.leads for each in nodes)
+
+
+# --- confirmation ---------------------------------------------------------------------------------
+
+
+def _hypothesis(model: Model) -> Violation | None:
+    with pytest.raises(Violated) as raised:
+        run(model, runs=20, seed=0, steps=10)
+    return raised.value.violation
+
+
+def _sweep(model: Model) -> Violation | None:
+    def ranged(crashes: Annotated[int, Vary(0, 1)] = 0) -> Model:
+        return replace(model, faults=Faults(crashes=crashes))
+
+    return check(ranged, sweep=True, workers=1).violation
+
+
+PATHS: dict[str, Callable[[Model], Violation | None]] = {
+    "engine": lambda model: check(model, workers=1).violation,
+    "reference": lambda model: check(model, reference=True).violation,
+    "walks": lambda model: simulate(model, walks=50, workers=1).violation,
+    "sweep": _sweep,
+    "hypothesis": _hypothesis,
+}
+
+
+@pytest.mark.parametrize("path", PATHS)
+def test_each_search_reports_a_violation_only_if_live_nodes_agree(adapter: str, path: str) -> None:
+    """The live nodes of the second model persist and send in the other order."""
+    model = pair(adapter, "Hasty", no_leader)
+    violation = PATHS[path](model)
+    assert violation
+    assert (violation.name, len(violation.trace)) == ("no leader", 3)  # stand, Ask, Vote
+
+    vars(model.protocol)["launch"] = adapted(adapter, "Voter", node_ids(2)).launch
+    with pytest.raises(
+        AdapterError, match=r"step \d+, receive Ask at n\d.* effect Persist.* has Send"
+    ):
+        PATHS[path](replace(model))
+
+
+def test_a_replay_is_confirmed(adapter: str) -> None:
+    model = pair(adapter, "Hasty", no_leader)
+    violation = check(model, reference=True).violation
+    assert violation
+    document = trace_document(model, violation)
+    assert document.confirmed is True
+    assert replay(pair(adapter, "Hasty", no_leader), document)
+
+    vars(model.protocol)["launch"] = adapted(adapter, "Voter", node_ids(2)).launch
+    with pytest.raises(AdapterError, match="do not confirm"):
+        replay(replace(model), document)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("node", ["Hasty", "Fickle"])
+def test_a_crash_between_two_effects_is_confirmed(adapter: str, node: str) -> None:
+    """Two candidacies, two requests, a restart and two votes. Fickle must choose to send first."""
+    violation = check(election(adapter=adapter, node=node), workers=1).violation
+
+    assert violation
+    assert len(violation.trace) == 7
+    (crash,) = (each.outcome for each in violation.trace.steps if each.outcome.fault)
+    assert [type(each) for each in crash.executed_effects] == [Send]
+    assert bool(crash.alternative) == (node == "Fickle")
+
+
+def test_an_exception_of_a_node_is_a_violation_if_a_live_node_raises_too(adapter: str) -> None:
+    model = pair(adapter, "Touchy", network=Network(delivery=Delivery.DUPLICATING))
+    violation = check(model, workers=1).violation
+    assert violation
+    assert violation.name == "no handler raises"
+    assert violation.description.endswith("a second vote")
+
+    vars(model.protocol)["launch"] = adapted(adapter, "Voter", node_ids(2)).launch
+    with pytest.raises(AdapterError, match=r"step 4, receive Vote .* raises nothing, but"):
+        check(replace(model), workers=1)
+
+
+def test_a_reset_connection_is_confirmed(adapter: str) -> None:
+    model = pair(adapter, "Panicky", network=Network(delivery=Delivery.FIFO, resets=1))
+    violation = check(model, workers=1).violation
+
+    assert violation
+    assert violation.description.endswith("disconnected")
+
+
+def test_a_mismatch_names_the_timers_that_differ(adapter: str) -> None:
+    model = pair(adapter, "Voter", no_leader)
+    vars(model.protocol)["launch"] = adapted(adapter, "Nagging", node_ids(2)).launch
+    # Objects also sees the class of the node, which differs from the start.
+    with pytest.raises(AdapterError, match="Nagging" if adapter == "objects" else "step 1.*stand"):
+        check(model, reference=True)
+
+
+def test_the_property_is_evaluated_on_the_live_nodes() -> None:
+    """The views of stored states lead, although no live node does."""
+
+    @dataclass
+    class Leader:
+        leads = True
+
+    model = pair("objects", "Voter", no_leader)
+    vars(model.protocol)["view"] = lambda _: Leader()
+    with pytest.raises(AdapterError, match="the property holds on the live nodes"):
+        check(model, reference=True)
+
+
+@pytest.mark.parametrize("delivery", [Delivery.ONCE, Delivery.FIFO])
+def test_a_lasso_with_a_lost_message_is_confirmed(adapter: str, delivery: Delivery) -> None:
+    """With one candidate, only a loss prevents a leader."""
+    only_n1 = Bound("n1 stands", lambda node: node.voted != "n2")
+    model = pair(adapter, "Voter", a_leader, bounds=(only_n1,))
+    violation = check(replace(model, network=Network(delivery=delivery, lossy=True))).violation
+    assert violation
+    assert violation.trace.cycle_start is not None
+    assert any(isinstance(each.event, Lose) for each in violation.trace.steps)
+
+    lying = replace(model, network=Network(delivery=delivery, lossy=True))
+    vars(model.protocol)["launch"] = adapted(adapter, "Nagging", node_ids(2)).launch
+    with pytest.raises(AdapterError, match="do not confirm"):
+        confirm(lying, violation)
+
+
+def test_a_violation_after_gst_is_confirmed(adapter: str) -> None:
+    """Both nodes may have stood before GST."""
+    violation = check(after_gst(pair(adapter, "Voter"), a_leader), workers=1).violation
+
+    assert violation
+    assert violation.name == "a leader"
+    assert violation.trace.gst is not None
+
+
+@dataclass(frozen=True)
+class Echo(Protocol[None, Any]):
+    """An ordinary protocol that returns each message to its sender."""
+
+    nodes: tuple[NodeId, ...]
+
+    def start(self, node: NodeId) -> Step[None]:  # noqa: ARG002
+        return Step(None)
+
+    def receive(self, state: None, source: NodeId, message: Any) -> Step[None]:
+        return Step(state, [Send(source, message)])
+
+
+def test_an_adapter_can_be_one_of_several_roles(adapter: str) -> None:
+    @always(Subject.NODES)
+    def no_voter_leads(nodes: Any) -> bool:
+        return nodes["e"] is not None or not any(each.leads for each in nodes.role("voter"))
+
+    protocol = Roles(voter=adapted(adapter, "Voter", node_ids(2)), echo=Echo((NodeId("e"),)))
+    violation = check(Model(protocol=protocol, properties=(no_voter_leads,)), workers=1).violation
+
+    assert violation
+    assert len(violation.trace) == 3
+
+
+# --- views ----------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("reference", [False, True])
+def test_code_that_modifies_a_view_changes_nothing(*, reference: bool) -> None:
+    def vandalize(node: Any) -> bool:
+        leads = node.leads
+        node.votes.update(node.nodes)
+        return bool(leads)
+
+    @step(Subject.NODE)
+    def never_wins(before: Any, after: Any) -> bool:
+        return vandalize(before) or not vandalize(after)
+
+    @always(Subject.NODE)
+    def harmless(node: Any) -> bool:
+        return vandalize(node) or True
+
+    bound = Bound("any", lambda node: vandalize(node) or True)
+    search = partial(check, reference=reference, reduce=False)
+    plain = search(pair("objects", "Voter", one_leader))
+    vandalized = search(pair("objects", "Voter", harmless, one_leader, bounds=(bound,)))
+    assert vandalized.verdict is Verdict.HOLDS
+    assert vandalized.states == plain.states
+
+    violation = search(pair("objects", "Voter", harmless, never_wins, bounds=(bound,))).violation
+    assert violation
+    assert len(violation.trace) == 3
+
+
+def test_observe_gets_views(adapter: str) -> None:
+    @always(Subject.NODE)
+    def follows(leads: bool) -> bool:  # noqa: FBT001
+        return not leads
+
+    violation = check(pair(adapter, "Voter", follows, observe=lambda node: node.leads)).violation
+
+    assert violation
+    assert len(violation.trace) == 3
+
+
+def test_a_property_with_hidden_state_is_still_rejected() -> None:
+    seen = list[object]()
+
+    @always(Subject.NODE)
+    def patient(node: Any) -> bool:
+        seen.append(node.voted)
+        return len(seen) < 10**6
+
+    with pytest.raises(ModelError, match="keeps state outside the nodes"):
+        check(pair("objects", "Voter", patient))
+
+
+def test_unbounded_rounds_are_rejected(adapter: str) -> None:
+    rounds = UnboundedRounds(current=lambda _: 0, max_gap=1)
+    with pytest.raises(ModelError, match="does not support rounds="):
+        check(pair(adapter, "Voter", one_leader, rounds=rounds))
+
+
+# --- audits ---------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("options", [{}, {"reference": True}, {"sweep": True}], ids=str)
+def test_what_holds_is_audited(adapter: str, options: dict[str, Any]) -> None:
+    model = pair(adapter, "Voter", one_leader)
+
+    def ranged(lossy: Annotated[bool, Vary(False, True)] = False) -> Model:  # noqa: FBT002, FBT003
+        return replace(model, network=Network(lossy=lossy))
+
+    search = partial(check, ranged if "sweep" in options else model, workers=1, **options)
+    result = search()
+    assert result
+    assert result.audit_checks
+    assert not result.warnings
+    text = " ".join(str(result).split())
+    assert f"no hidden state found in {result.audit_checks:,} checks" in text
+    assert all(each in text for each in vars(type(model.protocol))["assumptions"])
+
+    def fail(_: int) -> int:
+        raise AdapterError("hidden state")
+
+    vars(model.protocol)["audit"] = fail
+    with pytest.raises(AdapterError, match="hidden state"):
+        search()
+
+
+def test_a_resumed_search_has_the_same_states_and_is_audited(adapter: str, tmp_path: Path) -> None:
+    whole = check(pair(adapter, "Voter", one_leader))
+    model, stopped = pair(adapter, "Voter", one_leader), None
+    stopped = check(model, checkpoint=tmp_path / "once", max_states=2)
+    assert (stopped.verdict, stopped.audit_checks) == (Verdict.INCOMPLETE, None)
+
+    resumed = check(pair(adapter, "Voter", one_leader), resume=tmp_path / "once")
+    assert (resumed.verdict, resumed.states) == (Verdict.HOLDS, whole.states)
+    assert resumed.audit_checks == whole.audit_checks
+
+
+@pytest.mark.thorough
+def test_a_resumed_search_confirms_its_violation(adapter: str, tmp_path: Path) -> None:
+    result, stages = explore_in_stages(pair(adapter, "Voter", no_leader), tmp_path, 2)
+
+    assert stages > 1
+    assert result.violation
+
+
+# --- the command ----------------------------------------------------------------------------------
+
+
+@pytest.mark.thorough
+def test_reports_state_the_assumptions_and_the_checks(paxiom: Run, adapter: str) -> None:
+    options = "--adapter", adapter, "--crashes", "0", "--junit", "out.xml", "--json"
+    ran = paxiom("check", write("m.py", MODEL), *options)
+
+    record = json.loads(ran.out)
+    assert ran.code == 0
+    assert record["audit_checks"] > 0
+    reported = {each.get("name"): each.get("value") for each in ET.parse("out.xml").iter("property")}  # noqa: S314
+    assert reported["audit_checks"] == str(record["audit_checks"])
+    assert reported["assumed"] == record["model"]["assumptions"]["assumed"]
+
+
+@pytest.mark.thorough
+def test_a_saved_trace_is_confirmed_by_replay_and_shrink(paxiom: Run, adapter: str) -> None:
+    model = write("m.py", MODEL), "--adapter", adapter
+    found = paxiom("check", *model, "--trace", "t.json", "--workers", "1")
+
+    for ran in (found, paxiom("trace", "replay", "t.json"), paxiom("trace", "shrink", "t.json")):
+        assert "Confirmed on fresh live nodes." in ran.out
+        assert "voted for" in ran.out  # explain gets views too
+    for command in (["check"], ["trace", "replay", "t.json"]):
+        assert "do not confirm" in refused(paxiom(*command, *model, "--live", "Voter"))
