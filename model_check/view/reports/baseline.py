@@ -98,6 +98,7 @@ def _entry(result: ResultRecord) -> Entry:
     counts = {name: getattr(result, name) for name in COUNT_FIELDS}
     verdicts = {each.name: each.verdict for each in result.properties}
     model = msgspec.to_builtins(result.model)
+    model["assumptions"].pop("audit", None)  # the number of checks is not part of the claim
     return Entry(
         paxiom=result.paxiom,
         claim={

@@ -16,6 +16,8 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.sweep.trials import Runner
 from paxiom.model_check.model.model import UserError
+from paxiom.model_check.traces.recording import trace_document
+from support.adapted import ADAPTERS, election
 from support.command import refused, spawn
 from support.fault_free import paxos, raft
 from support.partitions import comparable
@@ -111,3 +113,15 @@ def test_an_unreachable_address_is_rejected() -> None:
     ran = spawn("check", "paxos", "--ray", "127.0.0.1:1", cwd=Path())
 
     assert "no Ray cluster answers at 127.0.0.1:1" in refused(ran)
+
+
+@pytest.mark.parametrize("adapter", ADAPTERS)
+def test_existing_code_is_confirmed_and_audited(cluster: Any, adapter: str) -> None:
+    """The driver, which has run no handler, can also confirm and print the counterexample."""
+    model = election(adapter=adapter)
+    violation = cluster.explore(model, workers=1).violation
+    assert trace_document(model, violation).confirmed is True
+
+    result = cluster.explore(election(adapter=adapter, crashes=0), workers=1)
+    assert result
+    assert result.audit_checks
