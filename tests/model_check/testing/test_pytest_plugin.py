@@ -9,6 +9,7 @@ from runpy import run_path
 import pytest
 
 from paxiom.model_check.explore.engine import explore
+from support.adapted import ADAPTERS
 from support.command import ENDLESS, spawn
 from support.counter import COUNTER
 from support.fault_free import paxos
@@ -366,3 +367,19 @@ def test_a_sweep_repeats_the_configurations_of_its_baseline(pytester: pytest.Pyt
     exhausted[""] = "1 states, 0 transitions"
     file.write_text(json.dumps(baseline))
     run(pytester, text, *options).assert_outcomes(failed=1)
+
+
+@pytest.mark.parametrize("adapter", ADAPTERS)
+def test_existing_code_is_confirmed_and_audited(pytester: pytest.Pytester, adapter: str) -> None:
+    tests = f"""
+from support.adapted import election
+
+@pytest.mark.parametrize("options", [dict(crashes=0), dict(), dict(live="Voter")])
+def test_it(model_check, options):
+    assert model_check(election(adapter={adapter!r}, **options)).audit_checks
+"""
+    ran = run(pytester, tests)
+
+    ran.assert_outcomes(passed=1, failed=2)
+    ran.stdout.fnmatch_lines(["*Confirmed on fresh live nodes.", "*live nodes do not confirm*"])
+    assert len([*(pytester.path / ".paxiom").glob("*.json")]) == 1
