@@ -167,7 +167,9 @@ def record_class(kind: type | str, attributes: tuple[str, ...]) -> Any:
     """Return the dataclass for instances of ``kind``, or for dicts whose "type" is ``kind``."""
     names = list[str]()
     for attribute in attributes:
-        name = re.sub(r"\W|^(?=\d)|^$", "_", _unmangled(attribute.removeprefix("$")), flags=re.ASCII)
+        name = re.sub(
+            r"\W|^(?=\d)|^$", "_", _unmangled(attribute.removeprefix("$")), flags=re.ASCII
+        )
         while name in names or iskeyword(name) or hasattr(Record, name):
             name += "_"
         names.append(name)

@@ -322,6 +322,10 @@ class Objects(Adapter[Any]):
         """Return a live node, whose clock only advances."""
         return LiveObject(self._freezer, self._handle)
 
+    def payload(self, message: Hashable) -> object:
+        """Thaw a message from a node of another kind of protocol."""
+        return self._freezer.thaw(message, "message")
+
     def choices(self, handler: str, arguments: tuple[Any, ...], step: Step[Any] | None) -> Choices:
         """Return the results of ``choose`` that lead to ``step``."""
         state, *rest = (None, *arguments) if handler in BOOTS else arguments
@@ -462,9 +466,11 @@ class Objects(Adapter[Any]):
         for each in step.effects:
             if not isinstance(each, Effect) or not _is_hashable(each):
                 raise AdapterError(f"emit() needs an immutable Effect, not {each!r}")
-            if isinstance(each, Send) and each.to not in self.nodes:
+            if isinstance(each, Send) and not isinstance(each.to, str):
                 raise AdapterError(f"send() needs one of the names {self.nodes}, not {each.to!r}")
-        return Step(state, sort_concurrent(self.nodes, step.effects))
+        # A receiver may have another role. The model rejects one that does not exist.
+        others = {each.to for each in step.effects if isinstance(each, Send)} - {*self.nodes}
+        return Step(state, sort_concurrent((*self.nodes, *sorted(others, key=str)), step.effects))
 
 
 class LiveObject(LiveNode):

@@ -2,22 +2,20 @@
 
 import sys
 from functools import cache
-from typing import Annotated, Any
+from typing import Any
 
 from paxiom import (
     Explanation,
-    Faults,
     Model,
     Node,
     NodeId,
     Objects,
     Processes,
     Subject,
-    Vary,
     always,
     node_ids,
 )
-from paxiom.model_check.semantics.adapter import Adapter
+from paxiom.model_check.semantics.adapter import Adapter, LiveNode
 from support import voters
 from support.checkout import SOURCE
 
@@ -37,27 +35,32 @@ def adapted(adapter: str, node: str, nodes: tuple[NodeId, ...] = node_ids(3)) ->
     return Processes([*PROGRAM, node], nodes)
 
 
-def _both_lead(names: tuple[str, ...], one: Any, other: Any) -> Explanation:
-    return Explanation(f"{names[0]} voted for {one.voted}, and {names[1]} for {other.voted}.")
+def impersonate(protocol: object, other: Adapter[Any]) -> None:
+    """Make an adapter launch the live nodes of ``other``, which claim to have the right state."""
+
+    def launch(node: NodeId) -> LiveNode:
+        live = other.launch(node)
+        vars(live)["difference"] = lambda _: None
+        return live
+
+    vars(protocol)["launch"] = launch
 
 
-@always(Subject.PAIR, explain=_both_lead)
+@always(Subject.PAIR)
 def one_leader(one: Any, other: Any) -> bool:
     """No two nodes lead."""
     return not (one.leads and other.leads)
 
 
-def election(
-    *,
-    adapter: str = "objects",
-    node: str = "Hasty",
-    live: str = "",
-    crashes: Annotated[int, Vary(0, 1)] = 1,
-) -> Model:
-    """An election among three nodes. If ``live`` is given, the live nodes are of that class."""
-    protocol = adapted(adapter, node)
+@always(Subject.NODE, explain=lambda _, node: Explanation(f"It voted for {node.voted}."))
+def no_leader(node: Any) -> bool:
+    """No node leads."""
+    return not node.leads
+
+
+def election(*, adapter: str = "objects", holds: bool = False, live: str = "") -> Model:
+    """An election between two nodes. If ``live`` is given, the live nodes are of that class."""
+    protocol = adapted(adapter, "Hasty", node_ids(2))
     if live:
-        object.__setattr__(protocol, "launch", adapted(adapter, live).launch)
-    return Model(
-        name="election", protocol=protocol, properties=(one_leader,), faults=Faults(crashes=crashes)
-    )
+        impersonate(protocol, adapted(adapter, live, node_ids(2)))
+    return Model(protocol=protocol, properties=(one_leader if holds else no_leader,))

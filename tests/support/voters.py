@@ -2,7 +2,6 @@
 
 It does not import paxiom, so that the program starts quickly.
 """
-# ruff: noqa: D102 - the methods are those of paxiom.Node
 
 import json
 import sys
@@ -73,6 +72,19 @@ class Nagging(Voter):
 
     def timers(self) -> list[str]:
         return ["stand"] if self.voted in (None, self.name) and not self.leads else []
+
+
+class Confident(Voter):
+    """Always leads."""
+
+    leads = True
+
+
+class Lost(Voter):
+    """Votes for a node that does not exist."""
+
+    def grant(self, _: str) -> None:
+        super().grant("nobody")
 
 
 class Panicky(Voter):

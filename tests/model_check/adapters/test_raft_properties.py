@@ -19,13 +19,13 @@ from paxiom.spec.property import Property
 class Dictator(Node):
     """Leads term 1 without an election, and commits its own name."""
 
-    def __init__(self, name: str, nodes: object, disk: Any) -> None:  # noqa: ARG002
+    def __init__(self, name: str, nodes: object, disk: Any) -> None:
         self.name, self.log, self.leads = name, disk or [], False
 
     def timers(self) -> list[str]:
         return [] if self.log else ["seize"]
 
-    def fire(self, timer: object) -> None:  # noqa: ARG002
+    def fire(self, timer: object) -> None:
         self.log, self.leads = [(1, self.name)], True
         self.save()
 

@@ -1,6 +1,7 @@
 """Verdicts on existing code: every path confirms its counterexample, and HOLDS is audited."""
 
 import json
+import pickle
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
@@ -9,6 +10,7 @@ from typing import Annotated, Any
 from xml.etree import ElementTree as ET
 
 import pytest
+from frozendict import frozendict
 
 from paxiom import (
     AdapterError,
@@ -38,10 +40,11 @@ from paxiom import (
 )
 from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore.confirmation import confirm
+from paxiom.model_check.explore.distributed.loading import pickled
 from paxiom.model_check.semantics.environment import Lose
 from paxiom.model_check.testing.stateful import Violated, run
 from paxiom.model_check.traces.recording import trace_document
-from support.adapted import ADAPTERS, adapted, election, one_leader
+from support.adapted import ADAPTERS, adapted, election, impersonate, no_leader, one_leader
 from support.command import Run, refused, write
 from support.resuming import explore_in_stages
 
@@ -58,11 +61,6 @@ def adapter(request: pytest.FixtureRequest) -> str:
 def pair(adapter: str, node: str, *properties: Any, **options: Any) -> Model:
     """Return a model of two nodes."""
     return Model(protocol=adapted(adapter, node, node_ids(2)), properties=properties, **options)
-
-
-@always(Subject.NODE)
-def no_leader(node: Any) -> bool:
-    return not node.leads
 
 
 @eventually(Subject.NODES)
@@ -95,6 +93,7 @@ PATHS: dict[str, Callable[[Model], Violation | None]] = {
 }
 
 
+@pytest.mark.thorough(after=2)
 @pytest.mark.parametrize("path", PATHS)
 def test_each_search_reports_a_violation_only_if_live_nodes_agree(adapter: str, path: str) -> None:
     """The live nodes of the second model persist and send in the other order."""
@@ -103,9 +102,9 @@ def test_each_search_reports_a_violation_only_if_live_nodes_agree(adapter: str, 
     assert violation
     assert (violation.name, len(violation.trace)) == ("no leader", 3)  # stand, Ask, Vote
 
-    vars(model.protocol)["launch"] = adapted(adapter, "Voter", node_ids(2)).launch
+    impersonate(model.protocol, adapted(adapter, "Voter", node_ids(2)))
     with pytest.raises(
-        AdapterError, match=r"step \d+, receive Ask at n\d.* effect Persist.* has Send"
+        ModelError, match=r"step \d+, receive Ask at n\d.* effect Persist.* has Send"
     ):
         PATHS[path](replace(model))
 
@@ -118,7 +117,7 @@ def test_a_replay_is_confirmed(adapter: str) -> None:
     assert document.confirmed is True
     assert replay(pair(adapter, "Hasty", no_leader), document)
 
-    vars(model.protocol)["launch"] = adapted(adapter, "Voter", node_ids(2)).launch
+    impersonate(model.protocol, adapted(adapter, "Voter", node_ids(2)))
     with pytest.raises(AdapterError, match="do not confirm"):
         replay(replace(model), document)
 
@@ -127,13 +126,27 @@ def test_a_replay_is_confirmed(adapter: str) -> None:
 @pytest.mark.parametrize("node", ["Hasty", "Fickle"])
 def test_a_crash_between_two_effects_is_confirmed(adapter: str, node: str) -> None:
     """Two candidacies, two requests, a restart and two votes. Fickle must choose to send first."""
-    violation = check(election(adapter=adapter, node=node), workers=1).violation
+    protocol = adapted(adapter, node)
+    vars(protocol)["payload"] = None  # the live nodes pass their own messages
+    model = Model(protocol=protocol, properties=(one_leader,), faults=Faults(crashes=1))
+    violation = check(model, workers=1).violation
 
     assert violation
     assert len(violation.trace) == 7
     (crash,) = (each.outcome for each in violation.trace.steps if each.outcome.fault)
     assert [type(each) for each in crash.executed_effects] == [Send]
     assert bool(crash.alternative) == (node == "Fickle")
+
+
+def test_a_live_node_recovers_from_its_own_record(adapter: str) -> None:
+    @step(Subject.NODE)
+    def forgets(before: Any, after: Any) -> bool:
+        return before is not None or after is None or after.voted is None
+
+    violation = check(pair(adapter, "Voter", forgets, faults=Faults(crashes=1))).violation
+
+    assert violation
+    assert violation.trace.steps[-1].outcome.action == "recover"
 
 
 def test_an_exception_of_a_node_is_a_violation_if_a_live_node_raises_too(adapter: str) -> None:
@@ -143,7 +156,7 @@ def test_an_exception_of_a_node_is_a_violation_if_a_live_node_raises_too(adapter
     assert violation.name == "no handler raises"
     assert violation.description.endswith("a second vote")
 
-    vars(model.protocol)["launch"] = adapted(adapter, "Voter", node_ids(2)).launch
+    impersonate(model.protocol, adapted(adapter, "Voter", node_ids(2)))
     with pytest.raises(AdapterError, match=r"step 4, receive Vote .* raises nothing, but"):
         check(replace(model), workers=1)
 
@@ -158,9 +171,17 @@ def test_a_reset_connection_is_confirmed(adapter: str) -> None:
 
 def test_a_mismatch_names_the_timers_that_differ(adapter: str) -> None:
     model = pair(adapter, "Voter", no_leader)
-    vars(model.protocol)["launch"] = adapted(adapter, "Nagging", node_ids(2)).launch
-    # Objects also sees the class of the node, which differs from the start.
-    with pytest.raises(AdapterError, match="Nagging" if adapter == "objects" else "step 1.*stand"):
+    impersonate(model.protocol, adapted(adapter, "Nagging", node_ids(2)))
+    with pytest.raises(AdapterError, match=r"step 1, .* timers \['stand'\], but the search has"):
+        check(model, reference=True)
+
+
+def test_a_mismatch_names_the_state_that_differs(adapter: str) -> None:
+    """The live nodes lead from the start."""
+    model = pair(adapter, "Voter", no_leader)
+    vars(model.protocol)["launch"] = adapted(adapter, "Confident", node_ids(2)).launch
+    difference = "Confident" if adapter == "objects" else 'show is .*"leads":true'
+    with pytest.raises(AdapterError, match=f"start at n1, .*{difference}"):
         check(model, reference=True)
 
 
@@ -177,6 +198,7 @@ def test_the_property_is_evaluated_on_the_live_nodes() -> None:
         check(model, reference=True)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("delivery", [Delivery.ONCE, Delivery.FIFO])
 def test_a_lasso_with_a_lost_message_is_confirmed(adapter: str, delivery: Delivery) -> None:
     """With one candidate, only a loss prevents a leader."""
@@ -188,7 +210,7 @@ def test_a_lasso_with_a_lost_message_is_confirmed(adapter: str, delivery: Delive
     assert any(isinstance(each.event, Lose) for each in violation.trace.steps)
 
     lying = replace(model, network=Network(delivery=delivery, lossy=True))
-    vars(model.protocol)["launch"] = adapted(adapter, "Nagging", node_ids(2)).launch
+    impersonate(model.protocol, adapted(adapter, "Nagging", node_ids(2)))
     with pytest.raises(AdapterError, match="do not confirm"):
         confirm(lying, violation)
 
@@ -203,28 +225,35 @@ def test_a_violation_after_gst_is_confirmed(adapter: str) -> None:
 
 
 @dataclass(frozen=True)
-class Echo(Protocol[None, Any]):
-    """An ordinary protocol that returns each message to its sender."""
+class Outsider(Protocol[bool, Any]):
+    """An ordinary protocol that asks ``voter`` for its vote."""
 
     nodes: tuple[NodeId, ...]
+    voter: NodeId
 
-    def start(self, node: NodeId) -> Step[None]:  # noqa: ARG002
-        return Step(None)
+    def start(self, node: NodeId) -> Step[bool]:
+        return Step(False, [Send(self.voter, frozendict(type="Ask"))])  # noqa: FBT003
 
-    def receive(self, state: None, source: NodeId, message: Any) -> Step[None]:
-        return Step(state, [Send(source, message)])
+    def receive(self, state: bool, source: NodeId, message: Any) -> Step[bool]:  # noqa: FBT001
+        return Step(True)  # noqa: FBT003
 
 
-def test_an_adapter_can_be_one_of_several_roles(adapter: str) -> None:
+def test_an_adapter_exchanges_messages_with_another_role(adapter: str) -> None:
     @always(Subject.NODES)
-    def no_voter_leads(nodes: Any) -> bool:
-        return nodes["e"] is not None or not any(each.leads for each in nodes.role("voter"))
+    def gets_no_vote(nodes: Any) -> bool:
+        return not (nodes["o"] and nodes["n1"].voted == "o")
 
-    protocol = Roles(voter=adapted(adapter, "Voter", node_ids(2)), echo=Echo((NodeId("e"),)))
-    violation = check(Model(protocol=protocol, properties=(no_voter_leads,)), workers=1).violation
+    voters = adapted(adapter, "Voter", node_ids(2))
+    protocol = Roles(voter=voters, outsider=Outsider((NodeId("o"),), voters.nodes[0]))
+    violation = check(Model(protocol=protocol, properties=(gets_no_vote,)), workers=1).violation
 
     assert violation
-    assert len(violation.trace) == 3
+    assert [each.outcome.action for each in violation.trace.steps][1:] == ["receive Vote"]
+
+
+def test_a_message_to_an_unknown_node_is_an_error(adapter: str) -> None:
+    with pytest.raises(ModelError, match="nobody.*which is not a node; the nodes are n1, n2"):
+        check(pair(adapter, "Lost", one_leader))
 
 
 # --- views ----------------------------------------------------------------------------------------
@@ -293,7 +322,7 @@ def test_unbounded_rounds_are_rejected(adapter: str) -> None:
 def test_what_holds_is_audited(adapter: str, options: dict[str, Any]) -> None:
     model = pair(adapter, "Voter", one_leader)
 
-    def ranged(lossy: Annotated[bool, Vary(False, True)] = False) -> Model:  # noqa: FBT002, FBT003
+    def ranged(lossy: Annotated[bool, Vary(False, True)] = False) -> Model:  # noqa: FBT002
         return replace(model, network=Network(lossy=lossy))
 
     search = partial(check, ranged if "sweep" in options else model, workers=1, **options)
@@ -303,19 +332,38 @@ def test_what_holds_is_audited(adapter: str, options: dict[str, Any]) -> None:
     assert not result.warnings
     text = " ".join(str(result).split())
     assert f"no hidden state found in {result.audit_checks:,} checks" in text
-    assert all(each in text for each in vars(type(model.protocol))["assumptions"])
+    assert "assumed nodes with equal" in text
 
     def fail(_: int) -> int:
         raise AdapterError("hidden state")
 
     vars(model.protocol)["audit"] = fail
-    with pytest.raises(AdapterError, match="hidden state"):
+    with pytest.raises(ModelError, match="hidden state"):
         search()
 
 
+def test_an_adapter_can_be_sent_to_another_process(adapter: str) -> None:
+    """Sweeps and Ray pickle a model, even one whose adapter has already run."""
+    model = election(adapter=adapter, holds=True)
+    first = check(model, reference=True)
+    second = check(pickle.loads(pickled(model)), reference=True)  # noqa: S301
+
+    assert (second.states, second.audit_checks) == (first.states, first.audit_checks)
+
+
+def test_symmetry_applies_to_properties_of_views() -> None:
+    model = pair("objects", "Voter", one_leader, symmetry=(node_ids(2),))
+    result = check(model, reduce=False)
+
+    assert result
+    assert result.states < check(model, reduce=False, symmetry=False).states
+    assert check(replace(model, properties=(no_leader,))).violation
+
+
+@pytest.mark.thorough
 def test_a_resumed_search_has_the_same_states_and_is_audited(adapter: str, tmp_path: Path) -> None:
     whole = check(pair(adapter, "Voter", one_leader))
-    model, stopped = pair(adapter, "Voter", one_leader), None
+    model = pair(adapter, "Voter", one_leader)
     stopped = check(model, checkpoint=tmp_path / "once", max_states=2)
     assert (stopped.verdict, stopped.audit_checks) == (Verdict.INCOMPLETE, None)
 
@@ -337,13 +385,15 @@ def test_a_resumed_search_confirms_its_violation(adapter: str, tmp_path: Path) -
 
 @pytest.mark.thorough
 def test_reports_state_the_assumptions_and_the_checks(paxiom: Run, adapter: str) -> None:
-    options = "--adapter", adapter, "--crashes", "0", "--junit", "out.xml", "--json"
+    options = "--adapter", adapter, "--holds", "--junit", "out.xml", "--json"
     ran = paxiom("check", write("m.py", MODEL), *options)
 
     record = json.loads(ran.out)
     assert ran.code == 0
     assert record["audit_checks"] > 0
-    reported = {each.get("name"): each.get("value") for each in ET.parse("out.xml").iter("property")}  # noqa: S314
+    reported = {
+        each.get("name"): each.get("value") for each in ET.parse("out.xml").iter("property")
+    }  # noqa: S314
     assert reported["audit_checks"] == str(record["audit_checks"])
     assert reported["assumed"] == record["model"]["assumptions"]["assumed"]
 
@@ -353,8 +403,8 @@ def test_a_saved_trace_is_confirmed_by_replay_and_shrink(paxiom: Run, adapter: s
     model = write("m.py", MODEL), "--adapter", adapter
     found = paxiom("check", *model, "--trace", "t.json", "--workers", "1")
 
-    for ran in (found, paxiom("trace", "replay", "t.json"), paxiom("trace", "shrink", "t.json")):
+    for ran in (found, *(paxiom("trace", each, "t.json", *model) for each in ("replay", "shrink"))):
         assert "Confirmed on fresh live nodes." in ran.out
         assert "voted for" in ran.out  # explain gets views too
-    for command in (["check"], ["trace", "replay", "t.json"]):
+    for command in (["check"], ["trace", "replay", "t.json"], ["trace", "shrink", "t.json"]):
         assert "do not confirm" in refused(paxiom(*command, *model, "--live", "Voter"))

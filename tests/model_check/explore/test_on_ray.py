@@ -122,6 +122,6 @@ def test_existing_code_is_confirmed_and_audited(cluster: Any, adapter: str) -> N
     violation = cluster.explore(model, workers=1).violation
     assert trace_document(model, violation).confirmed is True
 
-    result = cluster.explore(election(adapter=adapter, crashes=0), workers=1)
+    result = cluster.explore(election(adapter=adapter, holds=True), workers=1)
     assert result
     assert result.audit_checks

@@ -374,7 +374,7 @@ def test_existing_code_is_confirmed_and_audited(pytester: pytest.Pytester, adapt
     tests = f"""
 from support.adapted import election
 
-@pytest.mark.parametrize("options", [dict(crashes=0), dict(), dict(live="Voter")])
+@pytest.mark.parametrize("options", [dict(holds=True), dict(), dict(live="Voter")])
 def test_it(model_check, options):
     assert model_check(election(adapter={adapter!r}, **options)).audit_checks
 """

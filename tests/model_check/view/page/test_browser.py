@@ -16,6 +16,7 @@ from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.view.page.bug import page_of_bug
 from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.spec.property import Kind, Subject
+from support.adapted import ADAPTERS, election
 from support.browser import Reader, now, press, rows
 from support.journal import counterexample, journal
 from support.lassos import FOR_EVER
@@ -250,3 +251,17 @@ def test_a_transition_system_is_shown_without_nodes_or_messages(reader: Reader) 
     text = tab.inner_text("body").lower()
     assert "variables" in text
     assert not [word for word in ("node", "timer", "network", "message", "flight") if word in text]
+
+
+@pytest.mark.parametrize("adapter", ADAPTERS)
+def test_a_trace_of_existing_code_states_its_evidence(reader: Reader, adapter: str) -> None:
+    model = election(adapter=adapter)
+    violation = check(model, workers=1).violation
+    assert violation
+    tab = reader.show(as_json(trace_document(model, violation)))
+    tab.get_by_text("The model", exact=True).click()
+
+    assert "Confirmed on fresh live nodes." in tab.inner_text("#why")
+    assert "nodes with equal" in tab.inner_text("#why")
+    assert now(tab) == "3"
+    assert "voted" in tab.inner_text("#panel")
