@@ -34,6 +34,8 @@ class Dictator(Node):
 
 
 class Forgetful(Dictator):
+    """Never persists its log."""
+
     def save(self) -> None:
         pass
 

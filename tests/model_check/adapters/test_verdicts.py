@@ -252,7 +252,7 @@ def test_an_adapter_exchanges_messages_with_another_role(adapter: str) -> None:
 
 
 def test_a_message_to_an_unknown_node_is_an_error(adapter: str) -> None:
-    with pytest.raises(ModelError, match="nobody.*which is not a node; the nodes are n1, n2"):
+    with pytest.raises(ModelError, match=r"nobody.*which is not a node; the nodes are n1, n2"):
         check(pair(adapter, "Lost", one_leader))
 
 
@@ -391,9 +391,8 @@ def test_reports_state_the_assumptions_and_the_checks(paxiom: Run, adapter: str)
     record = json.loads(ran.out)
     assert ran.code == 0
     assert record["audit_checks"] > 0
-    reported = {
-        each.get("name"): each.get("value") for each in ET.parse("out.xml").iter("property")
-    }  # noqa: S314
+    properties = ET.parse("out.xml").iter("property")  # noqa: S314 - our own file
+    reported = {each.get("name"): each.get("value") for each in properties}
     assert reported["audit_checks"] == str(record["audit_checks"])
     assert reported["assumed"] == record["model"]["assumptions"]["assumed"]
 
