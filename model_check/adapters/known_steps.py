@@ -1,6 +1,8 @@
 """The steps that an adapter has computed, and the order in which an audit repeats them."""
 
+from collections import defaultdict
 from collections.abc import Hashable, Iterator
+from itertools import zip_longest
 from random import Random
 from typing import Any, Generic, TypeVar
 
@@ -33,19 +35,41 @@ class KnownSteps(Generic[Event]):
 
         Where several steps lead to one state, the search has merged their nodes, and these checks
         test that they behave alike. After the step that first led to a state, they test
-        determinism. Every step gets one check before any gets a second, in a fixed pseudorandom
-        order, so that a prefix of the checks is a fair sample.
+        determinism.
+
+        An audit runs only the first checks, so their order is a stratified sample with a fixed
+        seed. Most events are ignored, and would crowd out the rest of a uniform sample. There is
+        a stratum for each pair of a step's :func:`_shape` and the next event's.
         """
         rng = Random(0)  # noqa: S311 - not for cryptography
-        events = {state: rng.sample([*row], len(row)) for state, row in self.results.items()}
-        steps = [
-            ((*self.histories[state], event), result.state, rng.randrange(len(later)), later)
-            for state, row in self.results.items()
-            for event, result in row.items()
-            if isinstance(result, Step) and (later := events[result.state])
-        ]
+        by_shape = {state: defaultdict[Hashable, list[Event]](list) for state in self.results}
+        for state, row in self.results.items():
+            for event in rng.sample([*row], len(row)):
+                by_shape[state][_shape(state, row[event])].append(event)
+        strata = defaultdict[Hashable, list[tuple[Any, Event, Any, list[Event]]]](list)
+        for state, shapes in by_shape.items():
+            for shape, events in shapes.items():
+                for event in events:
+                    if isinstance(step := self.results[state][event], Step):
+                        for later_shape, later in by_shape[step.state].items():
+                            strata[shape, later_shape].append((state, event, step.state, later))
+        for checks in zip_longest(*(self._sample(each, rng) for each in strata.values())):
+            yield from filter(None, checks)
+
+    def _sample(
+        self, steps: list[tuple[Any, Event, Any, list[Event]]], rng: Random
+    ) -> Iterator[tuple[tuple[Event, ...], Any, Event]]:
+        """Yield the checks of a stratum. Every step gets one before any gets a second."""
         rng.shuffle(steps)
-        for turn in range(max(map(len, events.values()))):
-            for history, state, offset, later in steps:
+        for turn in range(max(len(later) for *_, later in steps)):
+            for offset, (before, event, after, later) in enumerate(steps):
                 if turn < len(later):
-                    yield history, state, later[(offset + turn) % len(later)]
+                    history = *self.histories[before], event
+                    yield history, after, later[(offset + turn) % len(later)]
+
+
+def _shape(state: Any, result: object) -> Hashable:
+    """Classify a result by whether it changes the state, and by the classes of its effects."""
+    if not isinstance(result, Step):
+        return None
+    return result.state == state, *map(type, result.effects)
