@@ -24,7 +24,7 @@ from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.learn.comparison.measure import ProtocolRecord
 from paxiom.model_check.learn.comparison.protocols import PROTOCOLS, ComparedProtocol, Nodes, Timers
 from paxiom.model_check.learn.comparison.rounds import Lockstep
-from paxiom.model_check.model.model import (
+from paxiom.model_check.model.model import (, observe_state
     Emitted,
     Model,
     Monitor,
@@ -142,6 +142,7 @@ def _with_decision_property(compared: ComparedProtocol, model: Model) -> Model:
     """Return a model whose only property is that the running nodes can decide."""
     return replace(
         model,
+        observe=observe_state,
         monitor=NoMonitor(),
         properties=(_can_decide(compared, model.nodes),),
     )
