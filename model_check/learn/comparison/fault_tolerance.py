@@ -24,12 +24,13 @@ from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.learn.comparison.measure import ProtocolRecord
 from paxiom.model_check.learn.comparison.protocols import PROTOCOLS, ComparedProtocol, Nodes, Timers
 from paxiom.model_check.learn.comparison.rounds import Lockstep
-from paxiom.model_check.model.model import (, observe_state
+from paxiom.model_check.model.model import (
     Emitted,
     Model,
     Monitor,
     MonitorEvent,
     NoMonitor,
+    observe_state,
 )
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.targets.search import SearchOptions, search
