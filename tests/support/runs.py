@@ -11,7 +11,7 @@ from support.random.protocols import random_models
 @st.composite
 def runs(draw: st.DrawFn) -> tuple[Model, Trace]:
     """Draw a trace of a random protocol in a random environment."""
-    model = draw(random_models(small=False))
+    model = draw(random_models(small=False, connected=draw(st.integers(0, 3)) == 3))
     state = initial = draw(st.sampled_from([*initial_states(model)]))
     steps = []
     for _ in range(draw(st.integers(0, 12))):

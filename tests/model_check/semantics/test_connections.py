@@ -9,6 +9,8 @@ from typing import Annotated, Any, NamedTuple
 
 import pytest
 from frozendict import frozendict
+from hypothesis import assume, given, settings
+from hypothesis import strategies as st
 
 from paxiom import (
     Delivery,
@@ -35,8 +37,11 @@ from paxiom.model_check.explore.walks.schedule import Move, Schedule
 from paxiom.model_check.traces.causes import causes_of
 from paxiom.model_check.traces.messages import messages_of
 from paxiom.model_check.traces.recording import trace_document
-from support.agreement import summary
+from support.agreement import exhausted, summary
+from support.causal_cone import replay_causal_cone
 from support.explorers import Explore, both_explorers
+from support.random.protocols import models_with_cycles, random_models
+from support.reduction import coverage, preserved
 from support.resuming import explore_in_stages
 from support.scripted import invariant
 from support.symmetric import canonical_orbit_count, reachable_states
@@ -210,7 +215,7 @@ def diarists(nodes: int, sends: int, resets: int, crashes: int) -> Model:
         (2, 1, 0, 1),
         (2, 0, 1, 2),
         (3, 0, 0, 1),
-        (2, 1, 1, 1),
+        pytest.param(2, 1, 1, 1, marks=pytest.mark.slow),
         pytest.param(3, 0, 1, 1, marks=pytest.mark.slow),
         pytest.param(2, 1, 2, 1, marks=pytest.mark.slow),
         pytest.param(2, 1, 0, 2, marks=pytest.mark.slow),
@@ -237,6 +242,44 @@ def test_the_engine_agrees_with_and_without_symmetry(nodes: int, resets: int, cr
     assert check(model, reduce=False).states == canonical_orbit_count(
         model, reachable_states(model)
     )
+
+
+# --- random protocols --------------------------------------------------------------------------
+
+MAX_STATES = 300
+fewer_examples = settings(max_examples=max(settings().max_examples // 6, 6))
+
+
+@pytest.mark.thorough
+@fewer_examples
+@given(
+    st.booleans().flatmap(
+        lambda symmetric: random_models(connected=True, symmetric=symmetric, max_states=MAX_STATES)
+    ),
+    st.dictionaries(st.sampled_from(["tick", "Poke"]), st.integers(0, 1)),
+)
+def test_all_searches_agree_on_random_protocols(model: Model, budgets: dict[str, int]) -> None:
+    model = replace(model, timer_budgets=budgets)
+    oracle = reference.explore(model, max_states=2 * MAX_STATES)
+    assume(exhausted(oracle))
+    reduced = check(model)
+
+    assert summary(check(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert preserved(reduced) == preserved(oracle)
+    if reduced.violation is None:
+        assert coverage(reduced) == coverage(oracle)
+    elif reduced.violation.trace.steps:
+        assert replay_causal_cone(model, reduced.violation)
+
+
+@pytest.mark.thorough
+@fewer_examples
+@given(models_with_cycles(connected=True))
+def test_both_explorers_agree_on_temporal_properties(model: Model) -> None:
+    oracle = reference.explore(model, max_states=MAX_STATES)
+    assume(exhausted(oracle))
+
+    assert summary(check(model, symmetry=False, reduce=False)) == summary(oracle)
 
 
 # --- protocols that tell the networks apart ----------------------------------------------------
@@ -309,6 +352,7 @@ def test_noticing_is_fair_but_a_reset_is_not(explore: Explore) -> None:
     assert explore(stream(complete, tcp(2), resends=True)).verdict is Verdict.HOLDS
     assert explore(stream(complete, tcp(1))).verdict is Verdict.VIOLATED
     stuttering = explore(stream(repeated, tcp(1), resends=True)).violation
+    assert stuttering
     assert [step.outcome.action for step in stuttering.trace.steps] == ["receive int"] * 2
 
 
@@ -358,6 +402,7 @@ def test_a_trace_shows_both_ends_and_what_is_lost() -> None:
         assert phrase in " ".join(str(result).split())
 
 
+@pytest.mark.thorough
 def test_random_schedules_break_connections_and_shrink() -> None:
     model = replace(RESENDING, faults=Faults(crashes=1))
     schedules = [Schedule(model, Random(seed), 30) for seed in range(40)]  # noqa: S311

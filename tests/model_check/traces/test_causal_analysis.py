@@ -17,6 +17,7 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.traces.causal_analysis import CausalAnalysis, analyse_trace
 from paxiom.model_check.traces.files import TraceFileError, dumps, parse
 from paxiom.model_check.traces.format import InFlightRecord, StepRecord, TraceDocument
+from paxiom.model_check.traces.messages import END_OF_STREAM
 from paxiom.model_check.traces.recording import behaviour_document, trace_document
 from support import counting
 from support.causal_cone import replay_causal_cone
@@ -74,7 +75,8 @@ def test_every_step_has_its_messages_and_comes_after_its_causes(
     for causal_step, step in zip(analysis.causal_steps, document.steps, strict=True):
         assert all(1 <= cause < causal_step.number for cause in causal_step.causes)
         assert causal_step.relevant
-        assert {analysis.messages[number - 1].to for number in causal_step.sent} == {
+        sent = (analysis.messages[number - 1] for number in causal_step.sent)
+        assert {each.to for each in sent if each.body != END_OF_STREAM} == {
             each["to"] for each in step.effects if each["$"] == "Send"
         }
         if causal_step.received is not None:

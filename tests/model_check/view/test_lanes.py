@@ -219,7 +219,7 @@ def test_an_arrow_goes_from_the_lane_of_the_sender_to_that_of_the_receiver(
     for each in told["steps"]:
         (row,) = [line for line in lines if line.startswith(f"{each['number']:>{digits - 2}}. ")]
         here = column[each["node"]]
-        mark = {"Lose": "│┆", "Recover": "○"}.get(each["event"]["$"], "●")
+        mark = {"Lose": "│┆", "Recover": "○", "Reset": "✗"}.get(each["event"]["$"], "●")
         if each["fault"] or each["error"]:
             mark = "✗"
         if each["action"].startswith("discard "):

@@ -62,7 +62,6 @@ class Event(Enum):
     TICK = "tick"
     POKE = "poke"
     ASK = "ask"
-    DISCONNECT = "disconnect"
 
 
 class Recipient(Enum):
@@ -205,8 +204,8 @@ class TableProtocol(ByzantineProtocol[Node, Note]):
         return self._react(Event.ASK, state, state.id, command)
 
     def disconnected(self, state: Node, peer: NodeId) -> Steps[Node] | None:
-        """Look up the reaction to a broken connection."""
-        return self._react(Event.DISCONNECT, state, peer, state.kept)
+        """React to a broken connection as to a timer that concerns the peer."""
+        return self._react(Event.POKE, state, peer, state.kept)
 
     def _table(self, node: NodeId) -> int:
         return self.nodes.index(node) if len(self.tables) > 1 else 0
@@ -302,7 +301,7 @@ def tables(whom: tuple[Recipient, ...]) -> st.SearchStrategy[Table]:
     """Draw a table: reactions to some events, with exceptions."""
     event = st.sampled_from(Event)
     case = st.tuples(event, st.integers(0, PHASES - 1), st.booleans())
-    rules = st.dictionaries(event, reactions(whom), min_size=4, max_size=6)
+    rules = st.dictionaries(event, reactions(whom), min_size=3, max_size=5)
     exceptions = st.dictionaries(case, st.none() | reactions(whom), max_size=5)
     return st.builds(lambda general, special: {**general, **special}, rules, exceptions)
 
@@ -331,10 +330,9 @@ def protocols(
 
 
 def networks() -> st.SearchStrategy[Network]:
-    """Draw a network: its delivery order, losses or resets, and whether senders are known."""
+    """Draw a network: its delivery order, losses, loss budget, and whether senders are known."""
     lossy = st.sampled_from([(False, None), (False, None), (True, None), (True, 1)])
-    connections = st.builds(Network, delivery=st.just(Delivery.FIFO), resets=st.integers(0, 2))
-    channels = st.builds(
+    return st.builds(
         lambda delivery, loss, senders: Network(
             delivery=delivery,
             lossy=loss[0],
@@ -345,7 +343,6 @@ def networks() -> st.SearchStrategy[Network]:
         lossy,
         st.sampled_from([True, True, False]),
     )
-    return st.sampled_from([channels, channels, channels, connections]).flatmap(lambda each: each)
 
 
 def faults() -> st.SearchStrategy[Faults]:
@@ -376,9 +373,9 @@ def bounds() -> st.SearchStrategy[tuple[Bound, ...]]:
 
 
 @st.composite
-def models_with_cycles(draw: st.DrawFn) -> Model:
+def models_with_cycles(draw: st.DrawFn, *, connected: bool = False) -> Model:
     """Draw a model with temporal properties and possibly infinite behaviours."""
-    model = draw(random_models(small=False))
+    model = draw(random_models(small=False, connected=connected))
     assert isinstance(model.protocol, TableProtocol)
     protocol = replace(model.protocol, tireless=True, fair=draw(timer_fairness()))
     shown, history = model.observe is not observe_nothing, not isinstance(model.monitor, NoMonitor)
@@ -400,19 +397,29 @@ def models_with_cycles(draw: st.DrawFn) -> Model:
 
 @st.composite
 def random_models(
-    draw: st.DrawFn, *, symmetric: bool = False, small: bool = True, max_states: int = STATES_MAX
+    draw: st.DrawFn,
+    *,
+    symmetric: bool = False,
+    small: bool = True,
+    connected: bool = False,
+    max_states: int = STATES_MAX,
 ) -> Model:
     """Draw a model; a ``symmetric`` one has interchangeable nodes, values or both.
 
     A ``small`` one has at most ``max_states`` states, and drawing it costs a search of as many.
-    Other models are too large to explore, and are meant for single traces.
+    Other models are too large to explore, and are meant for single traces. A ``connected`` model
+    has connections, which resets and crashes break.
     """
-    nodes = node_ids(draw(st.integers(2 if symmetric else 1, 3)))
+    nodes = node_ids(draw(st.integers(2 if symmetric or connected else 1, 3)))
     alike, values_alike = False, False
     if symmetric:
         alike, values_alike = draw(st.sampled_from([(True, True), (True, False), (False, True)]))
     struck = draw(faults())
     network = Network(delivery=Delivery.DUPLICATING) if struck.byzantine else draw(networks())
+    if connected:
+        struck = replace(struck, byzantine=0)
+        resets = draw(st.sampled_from([0, 0, 1] if struck.limits else [1, 1, 2]))
+        network = Network(delivery=Delivery.FIFO, resets=resets)
     kinds = draw(st.frozensets(st.sampled_from(["Requested", "Received", "Send", "Decide"])))
     protocol = draw(protocols(nodes=nodes, alike=alike, values_alike=values_alike))
     if struck.byzantine:  # a monitor must not see any step before the Byzantine nodes are chosen

@@ -37,6 +37,7 @@ class Part(ByzantineProtocol[Any, Any]):
     timers = _delegate("timers")
     fire = _delegate("fire")
     request = _delegate("request")
+    disconnected = _delegate("disconnected")
     byzantine_messages = _delegate("byzantine_messages")
 
     def fairness(self, timer: Hashable) -> Any:
