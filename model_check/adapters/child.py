@@ -20,8 +20,8 @@ CHUNK = 2**16
 WATCHDOG = ("/bin/sh", "-c", "read line; kill -s KILL 0")
 
 
-class ExitError(AdapterError):
-    """The child has exited, or closed one of its pipes."""
+class HangError(AdapterError):
+    """The child has exceeded its time limit."""
 
 
 class Child:
@@ -97,7 +97,8 @@ class Child:
             if missing > 0 and time.monotonic() > deadline:
                 raise self.error(
                     f"did not {'reply' if lines else 'state its version'} within "
-                    f"{self.timeout:g} s. End the line and flush it, or raise timeout="
+                    f"{self.timeout:g} s. End the line and flush it, or raise timeout=",
+                    kind=HangError,
                 )
         *answers, rest = bytes(output).split(b"\n")
         if missing or rest or unsent:
@@ -124,25 +125,25 @@ class Child:
             return bool(chunk)
         return True
 
-    def _exited(self) -> ExitError:
+    def _exited(self) -> AdapterError:
         try:
             status = self._process.wait(min(self.timeout, 1))
             what = f"exited with status {status}" if status >= 0 else f"died of signal {-status}"
         except TimeoutExpired:
             what = "closed its standard input or output"
         remedy = 'To report a failure of the code under test, reply with {"error": "..."}'
-        return ExitError(*self.error(f"{what}. {remedy}" if self._last_line else what).args)
+        return self.error(f"{what}. {remedy}" if self._last_line else what)
 
-    def error(self, problem: str, *details: str) -> AdapterError:
+    def error(
+        self, problem: str, *details: str, kind: type[AdapterError] = AdapterError
+    ) -> AdapterError:
         """Close the program, and return an error with the last event and its standard error."""
         if self.close.alive:
             self._read_stderr()
         self.close()
         stderr = self._stderr.decode(errors="replace").strip().replace("\n", "\n    ")
         context = f"last event: {quoted(self._last_line) or 'none'}", f"stderr: {stderr or 'empty'}"
-        return AdapterError(
-            plain_lines("\n  ".join([f"{self.name} {problem}", *details, *context]))
-        )
+        return kind(plain_lines("\n  ".join([f"{self.name} {problem}", *details, *context])))
 
 
 def quoted(line: bytes) -> str:

@@ -11,7 +11,7 @@ from typing import Any, ClassVar, TypeAlias
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Decide, Effect, Lead, Persist, Reply, Send, Step
-from paxiom.model_check.adapters.child import Child, ExitError, quoted
+from paxiom.model_check.adapters.child import Child, HangError, quoted
 from paxiom.model_check.adapters.known_steps import KnownSteps
 from paxiom.model_check.adapters.wire import encode, exact, frozen, parse
 from paxiom.model_check.model.json_values import Json
@@ -178,6 +178,8 @@ class _Program:
         self.executions = 0
         self._parsed: dict[tuple[bytes, bytes], Result] = {}  # by node, and the hash of the reply
         self._child: Child | None = None
+        # The engine ignores errors when it tries a message that may never arrive. It must not
+        # forget a mismatch that way, or wait for one timeout after another, so those are permanent.
         self._failure: AdapterError | None = None
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -235,21 +237,13 @@ class _Program:
                 pending += ((*choices, each) for each in reversed(range(result)))
 
     def _execute(self, state: ProcessState | None, event: bytes) -> Result:
-        if self._failure:
-            raise self._failure
         history = self.known.histories[state]
         self.executions += 1
-        try:
-            line, result = self._run(history, event)
-            if self.executions < REPEAT_EVERY or self.executions % REPEAT_EVERY == 0:
-                again, repeated = self._run(history, event)
-                if repeated != result:
-                    raise self._nondeterministic(history, _difference(line, again))
-        except AdapterError as error:
-            # The engine ignores errors when it tries a message that may never arrive. That is right
-            # for an exit, but it must not forget a mismatch, or wait for one timeout after another.
-            self._failure = None if isinstance(error, ExitError) or not self._child else error
-            raise
+        line, result = self._run(history, event)
+        if self.executions < REPEAT_EVERY or self.executions % REPEAT_EVERY == 0:
+            again, repeated = self._run(history, event)
+            if repeated != result:
+                raise self._nondeterministic(history, _difference(line, again))
         self.known.add(state, event, result)
         return result
 
@@ -273,18 +267,26 @@ class _Program:
         )
 
     def _nondeterministic(self, history: Sequence[bytes], difference: str) -> AdapterError:
-        return self.child.error(
+        self._failure = self.child.error(
             "is not deterministic: the same events gave two different replies. Fake its clock and "
             "random numbers, sort what comes from hash maps, and reset everything at init",
             difference,
             _listed("history", history),
         )
+        return self._failure
 
     def _run(self, history: Sequence[bytes], event: bytes) -> tuple[bytes, Result]:
         """Replay a history, and return the reply to ``event``, both as a line and parsed."""
+        if self._failure:
+            raise self._failure
         child, node = self.child, (*history, event)[0].partition(b',"node_id":')[2]
         node = node.partition(b',"')[0]  # a JSON string has no unescaped quotation mark
-        *replayed, line = child.exchange([*(b'{"quiet":true,' + e[1:] for e in history), event])
+        quiet = (b'{"quiet":true,' + each[1:] for each in history)
+        try:
+            *replayed, line = child.exchange([*quiet, event])
+        except HangError as error:
+            self._failure = error
+            raise
         for each in replayed:
             if each.strip() != b"{}" and not isinstance(self.result(child, node, each), Step):
                 raise self._nondeterministic(history, f"a repeated event gave {quoted(each)}")

@@ -382,6 +382,21 @@ def test_a_program_cannot_make_the_checker_wait(
     assert len(str(raised.value)) < 3 * child.MAX_QUOTED
 
 
+def test_an_adapter_survives_an_exit_but_not_a_hang(tmp_path: Path) -> None:
+    body = 'kind != "fire" or (sys.exit() if event["timer"] == "exit" else time.sleep(600))'
+    protocol = processes(tmp_path, body)
+    (start,) = protocol.start(N1)
+
+    with pytest.raises(AdapterError, match="exited"):
+        protocol.fire(start.state, "exit")
+    assert protocol.recover(N1, "one record") == [start]
+    protocol._program.child.timeout = 0.01  # noqa: SLF001 - so that no step has to be fast
+    with pytest.raises(AdapterError, match="did not reply"):
+        protocol.fire(start.state, "hang")
+    with pytest.raises(AdapterError, match="did not reply"):
+        protocol.recover(N1, "another record")
+
+
 def test_much_output_in_both_directions_does_not_block(tmp_path: Path) -> None:
     source = "for line in sys.stdin: sys.stderr.write(line); print(line, end='', flush=True)"
     lines = [b"%d" % number * 10**5 for number in range(10)]
