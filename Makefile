@@ -7,6 +7,10 @@ ARGS   ?=
 JOBS   ?= 2
 UV     ?= uv
 
+# The releases of PySyncObj that the tests check, and the one that make pysyncobj checks.
+PYSYNCOBJ := $(addprefix build/pysyncobj/,0.3.11 0.3.12 0.3.17)
+RELEASE   ?= 0.3.17
+
 BIN       := .venv/bin
 INSTALLED := .venv/installed
 
@@ -27,7 +31,7 @@ install = $(pip) || { echo 'once more:'; $(pip); }
 
 .DELETE_ON_ERROR:
 .PHONY: help dev check check-deep test test-thorough test-slow lint types layers docs wheel tools constraints \
-        diagrams bench kill-table claims mutants clean
+        diagrams bench kill-table claims mutants libraries pysyncobj clean
 
 help:  ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' Makefile
@@ -100,8 +104,17 @@ wheel: $(INSTALLED)  ## build the wheel, and test it without the source, on WHEE
 	cd build/wheel/copy && PAXIOM_SOURCE='$(CURDIR)' ../venv/bin/pytest $(PARALLEL) -m 'not slow' \
 	    $(ARGS) $(or $(TESTS),$(WHEEL_TESTS))
 
-tools: $(INSTALLED) build/node_modules/mermaid  ## programs that some tests need; without them these are skipped
+tools: $(INSTALLED) libraries build/node_modules/mermaid  ## programs that some tests need; without them these are skipped
 	@$(call install,$(BIN)/python,--editable '.[cluster]')
+
+libraries: $(PYSYNCOBJ)  ## the Python libraries that examples/ checks, in build/
+
+# Each release is in a directory of its own, which goes on PYTHONPATH.
+build/pysyncobj/%: | $(INSTALLED)
+	@$(call install,$(BIN)/python,--no-deps --target $@ pysyncobj==$*)
+
+pysyncobj: build/pysyncobj/$(RELEASE)  ## model-check PySyncObj, for example with RELEASE=0.3.11 ARGS=--sweep
+	PYTHONPATH=$< $(BIN)/paxiom check examples/pysyncobj_raft/model.py $(ARGS)
 
 build/node_modules/mermaid:
 	npm install --silent --no-audit --no-fund --no-save --prefix build 'mermaid@11'

@@ -1,12 +1,16 @@
 """What distributed searches need from this process: the Ray extra, and the user's code by value."""
 
+import inspect
 import os
+import pickle
 import sys
 import sysconfig
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from importlib import import_module
-from pickle import PicklingError
+from pathlib import Path
 from types import ModuleType
+from typing import NamedTuple
 
 import cloudpickle
 
@@ -25,13 +29,51 @@ def require_ray() -> None:
 
 def pickled(value: object) -> bytes:
     """Pickle a value together with the modules that other processes may be unable to import."""
+    return _pickled(value, _not_installed())
+
+
+def pickled_with_import(value: object, function: Callable[..., object]) -> bytes:
+    """Pickle a value for a process on this machine, which first imports the file of ``function``.
+
+    A harness patches its library when it is imported, and copies of its functions would not.
+    """
+    while isinstance(function, partial):
+        function = function.func
+    module = inspect.getmodule(function)
+    if not module or module.__name__ == "__main__" or not getattr(module, "__file__", None):
+        return pickled(value)
+    return pickle.dumps(_Importing(module.__name__, str(module.__file__), _pickled(value, ())))
+
+
+class _Importing(NamedTuple):
+    """Unpickles as the value in ``content``, after importing a module."""
+
+    name: str
+    file: str
+    content: bytes
+
+    def __reduce__(self) -> tuple[Callable[..., object], tuple[object, ...]]:
+        return _load_after_import, (*self,)
+
+
+def _load_after_import(name: str, file: str, content: bytes) -> object:
+    try:
+        import_module(name)
+    except ModuleNotFoundError:  # a model file or a test has a name that no finder knows
+        module = sys.modules[name] = ModuleType(name)
+        module.__file__ = file
+        exec(compile(Path(file).read_bytes(), file, "exec"), vars(module))  # noqa: S102 - an import
+    return pickle.loads(content)  # noqa: S301 - from our parent process
+
+
+def _pickled(value: object, by_value: Iterable[ModuleType]) -> bytes:
     registered = cloudpickle.list_registry_pickle_by_value()
-    modules = {each.__name__: each for each in _not_installed() if each.__name__ not in registered}
+    modules = {each.__name__: each for each in by_value if each.__name__ not in registered}
     for module in modules.values():
         cloudpickle.register_pickle_by_value(module)
     try:
         content: bytes = cloudpickle.dumps(value)
-    except (PicklingError, TypeError) as error:
+    except (pickle.PicklingError, TypeError) as error:
         raise UserError(
             f"the model cannot be sent to other processes ({error}): use --workers 1, without --ray"
         ) from None

@@ -20,7 +20,7 @@ from types import SimpleNamespace
 import psutil
 
 from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION
-from paxiom.model_check.explore.distributed.loading import pickled, require_ray
+from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import, require_ray
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
@@ -30,6 +30,7 @@ from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Point, Space
+from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.hidden_state import requiring_purity
 
 WALK_STEPS = 100
@@ -160,7 +161,9 @@ def local_workers(runner: Runner, count: int, max_memory: int | None) -> Iterato
     """Start ``count`` processes, which share ``max_memory`` bytes with this process."""
     from loky import ProcessPoolExecutor  # noqa: PLC0415 - short sweeps do not need it
 
-    content = pickled(runner)
+    first = runner.space.model(runner.space.origin)
+    is_harness = first and adapters(first)
+    content = pickled_with_import(runner, runner.space.function) if is_harness else pickled(runner)
     if os.name == "posix":
         resource_tracker.ensure_running()  # starting the tracker later would unblock SIGINT
     pool = ProcessPoolExecutor(count, initializer=_exit_with, initargs=(os.getpid(),))

@@ -1,0 +1,213 @@
+"""PySyncObj, unmodified, under paxiom's Raft properties. Run it with ``make pysyncobj``.
+
+The harness replaces the library's transport, poller, journal, snapshot encoding, clock and random
+numbers. See docs/explanation/pysyncobj.md.
+"""
+
+import logging
+import math
+import pickle
+from ast import literal_eval
+from dataclasses import replace
+from functools import partial
+from gzip import GzipFile
+from types import SimpleNamespace
+from typing import Annotated
+from unittest.mock import patch
+
+from pysyncobj import dns_resolver, journal, serializer, syncobj, transport
+from pysyncobj.node import Node as Peer
+
+import paxiom
+from paxiom import Bound, FakeClock, Faults, Network, Node, Vary
+from paxiom.spec.properties.raft import SAFETY, commits_in_own_term, raft_replica
+from paxiom.spec.properties.replicated_log import some_leader
+
+CONF = syncobj.SyncObjConf(autoTick=False)
+POLLER = SimpleNamespace(poll=lambda _: None)
+WAITS = {"heartbeat": CONF.appendEntriesPeriod + 0.01, "election": CONF.raftMaxTimeout + 0.01}
+
+syncobj.monotonicTime = FakeClock.monotonic
+syncobj.random = SimpleNamespace(random=lambda: 1.0)
+syncobj.createPoller = lambda _: POLLER
+# Equal snapshots must be equal bytes: no time, no object identities, and no set of members.
+serializer.gzip = SimpleNamespace(GzipFile=partial(GzipFile, mtime=0))
+serializer.pickle = SimpleNamespace(
+    dump=lambda data, file: file.write(repr(data[:3]).encode()),
+    load=lambda file: literal_eval(file.read().decode()),
+    to_bytes=bytes,
+)
+logging.getLogger("pysyncobj").setLevel(logging.CRITICAL + 1)
+
+
+class Transport(transport.Transport):
+    def send(self, node, message):
+        Node.send(node.id, message)
+        return True
+
+
+class Journal(journal.MemoryJournal):
+    """Each write is durable at once. The commit index is not kept."""
+
+    def __init__(self, disk):
+        super().__init__()
+        entries, self.vote = disk or ((), None)
+        for each in entries:
+            super().add(*each)
+        if self.vote:
+            super().setCurrentTerm(*self.vote)
+
+    def add(self, *entry):
+        super().add(*entry)
+        Node.persist((self[:], self.vote))
+
+    def deleteEntriesFrom(self, index):
+        super().deleteEntriesFrom(index)
+        Node.persist((self[:], self.vote))
+
+    def setCurrentTerm(self, *vote):  # older releases never call it
+        super().setCurrentTerm(*vote)
+        self.vote = vote
+        Node.persist((self[:], self.vote))
+
+
+class Store(syncobj.SyncObj):
+    @syncobj.replicated
+    def put(self, command, padding):
+        """Do nothing: the properties compare log entries."""
+
+
+class Server(Node):
+    def __init__(self, name, nodes, disk, *, eager, padding, compaction):
+        self.eager, self.padding, self.compaction = eager, padding, compaction
+        wire = Transport(None, None, None)
+        peers = [Peer(each) for each in nodes if each != name]
+        with patch.object(syncobj, "createJournal", lambda _: Journal(disk)):
+            self.raft = Store(Peer(name), peers, CONF, transport=wire)
+        self.transport = wire  # after self.raft: traces use the first path to an object
+        self.raft._SyncObj__numOneSecondDumps = math.inf  # it would count the seconds since boot
+        self.raft.prefix = ()  # the compacted entries; as part of the Store, snapshots carry them
+        for each in peers:
+            wire._onNodeConnected(each)
+        self.raft.doTick()
+
+    def timers(self):
+        if self.raft._isLeader() and self.compaction and self.raft.raftLastApplied > 1:
+            yield "compaction"
+        yield "heartbeat" if self.raft._isLeader() else "election"
+        yield from [] if self.eager else ["tick"]
+
+    def fire(self, timer):
+        if timer == "compaction":
+            self.raft.doTick()
+            self.raft.prefix = self.log()[: self.raft.raftLastApplied]
+            self.raft.forceLogCompaction()
+            self.raft.doTick()
+        FakeClock.sleep(WAITS.get(timer, 0))
+        self.raft.doTick()
+
+    def receive(self, source, message):
+        self.transport._onMessageReceived(Peer(source), message)
+        if self.eager:
+            self.raft.doTick()
+
+    def request(self, command):
+        if self.raft._isLeader():
+            self.raft.put(command, "x" * self.padding)
+            self.raft.doTick()
+
+    def log(self):
+        """Return the term and command of every entry, including those in the snapshot."""
+        entries = self.raft._SyncObj__raftLog[:]
+        return self.raft.prefix[: entries[0][1] - 1] + tuple(
+            (term, pickle.loads(data[1:])[1][0] if data[1:] else None) for data, _, term in entries
+        )
+
+    def replica(self):
+        sent, stored = self.raft._SyncObj__raftNextIndex, self.raft._SyncObj__raftMatchIndex
+        return raft_replica(
+            term=self.raft.raftCurrentTerm,
+            leads=self.raft._isLeader(),
+            log=self.log(),
+            commit=self.raft.raftCommitIndex,
+            applied=self.raft.raftLastApplied,
+            progress=[(each.id, sent[each], stored[each]) for each in sent],
+        )
+
+
+PROPERTIES = {each.name: each for each in (*SAFETY, commits_in_own_term)}
+del PROPERTIES["applied in order"]  # it would need an Apply effect for each entry
+TCP = Network(delivery=paxiom.Delivery.FIFO, resets=0)
+
+
+def model(
+    *,
+    nodes: Annotated[int, Vary(2, 3)] = 2,
+    terms: Annotated[int, Vary(1, 2, 3)] = 2,
+    requests: Annotated[int, Vary(0, 1, 2, 3)] = 0,
+    heartbeats: Annotated[int, Vary(0, 1, 2, 3)] = 2,
+    network: Annotated[Network, Vary(resets=(0, 1))] = TCP,
+    faults: Annotated[Faults, Vary(crashes=(0, 1))] = Faults(),
+    padding: Annotated[int, Vary(0, 40_000)] = 0,
+    compaction: Annotated[bool, Vary(False, True)] = False,
+    eager: bool = True,
+    only: str = "",
+    candidates: str = "",
+    partitioned: str = "",
+) -> paxiom.Model:
+    """Elections, log replication and snapshots in PySyncObj.
+
+    Args:
+        nodes: Number of nodes.
+        terms: Maximum number of terms.
+        requests: Maximum number of client requests per node.
+        heartbeats: Maximum number of heartbeats per node.
+        network: Connection resets and capacity.
+        faults: Maximum number of faults of each kind.
+        padding: Bytes added to each command. The library ends a batch at 65,536 bytes.
+        compaction: Whether leaders compact their logs.
+        eager: Whether a tick follows every message, which leaves fewer behaviours.
+        only: The name of the one property to check; by default, all.
+        candidates: A hint: the node that may stand in each term, such as "n1 n3 n1".
+        partitioned: A hint: the links that lose everything, such as "n1-n3 n2-n3".
+    """
+    if compaction and faults != Faults():
+        raise ValueError("the harness keeps snapshots in memory: use --compaction without faults")
+    if only and only not in PROPERTIES:
+        raise ValueError(f"--only must be one of: {', '.join(PROPERTIES)}")
+    checked = [PROPERTIES[only]] if only else PROPERTIES.values()
+    names = paxiom.node_ids(nodes)
+    server = partial(Server, eager=eager, padding=padding, compaction=compaction)
+    cut = tuple(tuple(map(paxiom.NodeId, each.split("-"))) for each in partitioned.split())
+
+    def may_stand(node):
+        name, term = node.raft.selfNode.id, node.raft.raftCurrentTerm
+        stands = node.raft._SyncObj__votedForNodeId == name
+        return not stands or name in candidates.split()[term - 1 : term]
+
+    return paxiom.Model(
+        name=f"PySyncObj {syncobj.VERSION}",
+        protocol=paxiom.Objects(
+            server,
+            names,
+            constants=(CONF, POLLER),
+            values=(Peer,),
+            caches=(dns_resolver.globalDnsResolver(),),
+            dict_order=False,
+            horizon=0,
+        ),
+        properties=(*checked, some_leader),
+        network=replace(network, partitioned=cut),
+        faults=faults,
+        requests=paxiom.Requests(nodes=names, commands=("a",), per_node=requests)
+        if requests
+        else None,
+        timer_budgets={"heartbeat": heartbeats},
+        monitor=paxiom.RaftMonitor(),
+        observe=Server.replica,
+        bounds=(
+            Bound(f"terms <= {terms}", lambda node: node.raft.raftCurrentTerm <= terms),
+            *([Bound(f"candidates {candidates}", may_stand)] if candidates else []),
+        ),
+        symmetry=() if candidates or cut else (names,),
+    )

@@ -1,0 +1,44 @@
+"""The workers of a sweep import a harness, so that its patches apply there too."""
+
+import colorsys
+import sys
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from paxiom import Verdict, check
+from paxiom.model_check.explore.sweep.trials import Runner, Trial, local_workers
+from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.targets.models import import_file
+
+HARNESS = """
+import colorsys
+from typing import Annotated
+from paxiom import Model, Node, Objects, Vary, node_ids
+
+colorsys.patch = 1
+
+class Server(Node):
+    def __init__(self, name, nodes, disk):
+        self.value = colorsys.patch
+
+def model(*, nodes: Annotated[int, Vary(1, 2)] = 1):
+    return Model(protocol=Objects(Server, node_ids(nodes)), properties=())
+"""
+
+
+@pytest.mark.thorough
+def test_a_worker_has_the_patches_of_the_harness(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(colorsys, "patch", None, raising=False)  # removes it afterwards
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    (tmp_path / "patching.py").write_text(HARNESS)
+    space = Space(partial(import_file(tmp_path / "patching.py").model))
+
+    with local_workers(Runner(space, partial(check, reference=True)), 1, None) as workers:
+        outcome = workers.submit(Trial(space.origin, None, None)).result()
+
+    assert outcome
+    assert outcome.result.verdict is Verdict.HOLDS
