@@ -18,7 +18,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Persist, Send, Step
 from paxiom.model_check.explore.liveness.lasso import verdict_on
 from paxiom.model_check.explore.rerun import violation_at_end
-from paxiom.model_check.explore.result import Result, Violation
+from paxiom.model_check.explore.result import RAISED, Result, Violation
 from paxiom.model_check.model.model import Delivery, Model, ModelError, Status
 from paxiom.model_check.semantics.adapter import (
     Adapter,
@@ -83,10 +83,10 @@ def confirm(model: Model, violation: Violation | None) -> None:
 
 def _violates(model: Model, violation: Violation, live: Sequence[tuple[LocalState, ...]]) -> bool:
     """Evaluate the violated property again, with these local states in the states of the trace."""
-    model, stored = gst_suffix(model, violation.trace)
-    prop = next((each for each in model.properties if each.name == violation.name), None)
-    if prop is None:  # a handler raised, and so did the live node
+    if violation.name == RAISED:  # the live node has raised too
         return True
+    model, stored = gst_suffix(model, violation.trace)
+    (prop,) = (each for each in model.properties if each.name == violation.name)
     first, *others = live[-len(stored) - 1 :]
     steps = (
         replace(step, target=step.target and replace(step.target, locals=each))
@@ -187,7 +187,7 @@ class _Cluster:
             self.reject(where, "the node raises {}, but in the search it raised {}".format(*raises))
         if error:
             return
-        expected = expected or Step(call.arguments[0])  # the node ignores the event
+        expected = expected or Step(call.arguments[0])
         if difference := self._difference(adapter, live, effects, expected):
             self.reject(where, difference)
         self._execute(node, effects, outcome.executed_effects)
@@ -198,12 +198,13 @@ class _Cluster:
             Step(each.state, sort_concurrent(self.model.nodes, each.effects)): each
             for each in offered(collect(str, call.handler(*call.arguments)))
         }
-        if outcome.alternative and outcome.alternative.of == len(steps):
-            steps = {None: steps[in_order(self.model, steps)[outcome.alternative.number - 1]]}
-        step: Step[Any] | None = next(iter(steps.values()), None)
-        if outcome.fault is None and (step.state if step else call.arguments[0]) != (
-            outcome.local.state
-        ):
+        number, count = outcome.alternative or (1, 1)
+        if not steps and outcome.local.state == call.arguments[0]:
+            return None  # the node ignores the event
+        step: Step[Any] | None = None
+        if len(steps) == count:
+            step = steps[in_order(self.model, steps)[number - 1]]
+        if step is None or not (outcome.fault or step.state == outcome.local.state):
             self.reject(f"at step {self.steps}", f"{call.action} gives a new result when repeated")
         return step
 

@@ -20,7 +20,9 @@ from paxiom import (
     Model,
     ModelError,
     Network,
+    Node,
     NodeId,
+    Objects,
     Protocol,
     Roles,
     Send,
@@ -213,6 +215,47 @@ def test_a_lasso_with_a_lost_message_is_confirmed(adapter: str, delivery: Delive
     impersonate(model.protocol, adapted(adapter, "Nagging", node_ids(2)))
     with pytest.raises(AdapterError, match="do not confirm"):
         confirm(lying, violation)
+
+
+def test_the_cycle_of_a_lasso_must_repeat() -> None:
+    """The live node follows the cycle once, and then has no timer."""
+
+    class Blinker(Node):
+        leads, blinks = False, 0
+
+        def __init__(self, *_: object) -> None:
+            self.is_on = False
+
+        def timers(self) -> list[str]:
+            return ["blink"] if self.blinks < 3 else []
+
+        def fire(self, _: object) -> None:
+            self.is_on = not self.is_on
+
+    class Tiring(Blinker):
+        def fire(self, timer: object) -> None:
+            super().fire(timer)
+            self.blinks += 1
+
+    model = Model(protocol=Objects(Blinker, node_ids(1)), properties=(a_leader,))
+    violation = check(model, reference=True).violation
+    assert violation
+    assert (len(violation.trace), violation.trace.cycle_start) == (2, 0)
+
+    impersonate(model.protocol, Objects(Tiring, node_ids(1)))
+    with pytest.raises(AdapterError, match="at step 3, fire blink"):
+        confirm(replace(model), violation)
+
+
+def test_a_property_of_messages_in_flight_gets_views(adapter: str) -> None:
+    @always(Subject.MESSAGE)
+    def senders_disagree(sender: Any, receiver: Any, _: object) -> bool:
+        return bool(sender.voted != receiver.voted)
+
+    violation = check(pair(adapter, "Voter", senders_disagree), reference=True).violation
+
+    assert violation
+    assert len(violation.trace) == 2  # a voter has answered a candidate
 
 
 def test_a_violation_after_gst_is_confirmed(adapter: str) -> None:
