@@ -30,13 +30,17 @@ from paxiom.model_check.explore.engine.checkpoint import ENGINE
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
+from paxiom.model_check.explore.rerun import ScheduledStep, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import MANIFEST, Result
 from paxiom.model_check.model.model import Model, ModelError, UserError
+from paxiom.model_check.semantics.adapter import AdapterError, adapters
 
 CONNECT_TIMEOUT = 20.0  # seconds
 POLL_SECONDS = 0.3
 MAX_INLINE_BYTES = 100_000  # larger items go through the object store
 MAX_FAILURES = 10  # after this many failures, the search itself is the likely cause
+
+Start = list[ScheduledStep]  # the steps that give the initial state of a trace
 
 
 class Exchange:
@@ -88,20 +92,23 @@ class Partition:
             SearchProgress("starting"),
         )
 
-    def explore(self, model: bytes, options: dict[str, Any]) -> Result:
-        """Run the search. The results of all partitions are equal, except for their warnings."""
+    def explore(self, model: bytes, options: dict[str, Any]) -> tuple[Result, Start]:
+        """Run the search. The results of all partitions are equal, except for their warnings.
+
+        Also return how the trace starts, if there is one.
+        """
         if len(set(self.communicator.all_gather(ENGINE))) > 1:
             raise UserError("the machines have different versions of paxiom: install the same one")
 
         def on_progress(progress: SearchProgress) -> None:
             self.latest = progress
 
-        return explore_partition(
-            pickle.loads(model),  # noqa: S301 - our own
-            communicator=self.communicator,
-            on_progress=on_progress,
-            **options,
+        loaded = pickle.loads(model)  # noqa: S301 - our own
+        result = explore_partition(
+            loaded, communicator=self.communicator, on_progress=on_progress, **options
         )
+        trace = result.violation.trace if result.violation else result.deadlock
+        return result, [] if trace is None else start_of(loaded, trace)
 
     def progress(self) -> SearchProgress:
         """Return the latest progress report."""
@@ -136,13 +143,13 @@ class _Partitions:
 
     def explore(
         self, model: bytes, per_rank: list[dict[str, Any]], on_progress: ProgressCallback | None
-    ) -> Result:
+    ) -> tuple[Result, Start]:
         """Run the search on all partitions, and wait for the result."""
         pending = [
             actor.explore.remote(model, options)
             for actor, options in zip(self.actors, per_rank, strict=True)
         ]
-        results = list[Result]()
+        results = list[tuple[Result, Start]]()
         with interruptible(self):
             notified = False
             while pending:
@@ -153,11 +160,9 @@ class _Partitions:
                     ray.get([actor.interrupt.remote() for actor in self.actors])
                 if on_progress and pending:
                     on_progress(ray.get(self.actors[0].progress.remote()))
-        warnings = [set(each.warnings) for each in results]
-        common = (
-            each for each in results[0].warnings if all(each in reported for reported in warnings)
-        )
-        return replace(results[0], warnings=tuple(common))
+        (first, start), warnings = results[0], [set(each.warnings) for each, _ in results]
+        common = (each for each in first.warnings if all(each in reported for reported in warnings))
+        return replace(first, warnings=tuple(common)), start
 
     def stop(self) -> None:
         """Kill all actors."""
@@ -207,7 +212,7 @@ def explore(
             ]
             partitions = _Partitions.on(_machines(), count)
             try:
-                return partitions.explore(content, per_rank, on_progress)
+                return _rerun_here(model, *partitions.explore(content, per_rank, on_progress))
             except RayActorError:
                 if on_progress:
                     on_progress(SearchProgress("a machine was lost: rolling back"))
@@ -216,6 +221,22 @@ def explore(
             finally:
                 partitions.stop()
     raise ModelError(f"the search lost a machine {attempt} times; giving up")
+
+
+def _rerun_here(model: Model, result: Result, start: Start) -> Result:
+    """Rebuild the trace of an adapter, whose stored states refer to classes of their process."""
+    violation = result.violation
+    trace = violation.trace if violation else result.deadlock
+    if trace is None or not adapters(model):
+        return result
+    name = violation.name if violation else None
+    again = rerun(model, steps_of(trace), name, exactly=True, start=start)
+    if len(again.trace) < len(trace) or bool(again.violation) != bool(violation):
+        raise AdapterError(
+            f"model {model.name!r}: this machine cannot reproduce the trace that the cluster "
+            "found: install the same version of the nodes' code on all machines"
+        )
+    return replace(result, violation=again.violation, deadlock=None if violation else again.trace)
 
 
 @contextmanager

@@ -17,7 +17,7 @@ from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.sweep.trials import Runner
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.traces.recording import trace_document
-from support.adapted import ADAPTERS, election
+from support.adapted import election
 from support.command import refused, spawn
 from support.fault_free import paxos, raft
 from support.partitions import comparable
@@ -115,7 +115,7 @@ def test_an_unreachable_address_is_rejected() -> None:
     assert "no Ray cluster answers at 127.0.0.1:1" in refused(ran)
 
 
-@pytest.mark.parametrize("adapter", ADAPTERS)
+@pytest.mark.parametrize("adapter", ["objects", pytest.param("processes", marks=pytest.mark.slow)])
 def test_existing_code_is_confirmed_and_audited(cluster: Any, adapter: str) -> None:
     """The driver, which has run no handler, can also confirm and print the counterexample."""
     model = election(adapter=adapter)
