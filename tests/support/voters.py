@@ -55,7 +55,7 @@ class Fickle(Voter):
     """Chooses whether to save its vote at all, and when."""
 
     def grant(self, candidate: str) -> None:
-        (Voter, Hasty)[self.choose([0, 1])].grant(self, candidate)  # type: ignore[arg-type]
+        (Voter, Hasty)[self.choose([0, 1])].grant(self, candidate)
 
 
 class Touchy(Voter):

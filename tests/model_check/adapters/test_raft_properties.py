@@ -19,7 +19,7 @@ from paxiom.spec.property import Property
 class Dictator(Node):
     """Leads term 1 without an election, and commits its own name."""
 
-    def __init__(self, name: str, nodes: object, disk: Any) -> None:
+    def __init__(self, name: Any, nodes: object, disk: Any) -> None:
         self.name, self.log, self.leads = name, disk or [], False
 
     def timers(self) -> list[str]:
