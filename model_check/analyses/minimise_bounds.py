@@ -128,7 +128,10 @@ class Shrinker:
             return Attempt(value, None, str(error))
         trace = self.violation.trace
         start = start_of(self._model(self.values), trace)
-        violation = rerun(model, steps_of(trace), self.violation.name, start=start).violation
+        try:
+            violation = rerun(model, steps_of(trace), self.violation.name, start=start).violation
+        except UserError as error:  # for example, the initial messages exceed the capacity
+            return Attempt(value, None, str(error))
         if violation and violation.name == self.violation.name:
             self.violation = violation
             return Attempt(value, Verdict.VIOLATED)

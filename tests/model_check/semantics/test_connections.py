@@ -39,14 +39,15 @@ from paxiom.model_check.traces.messages import messages_of
 from paxiom.model_check.traces.recording import trace_document
 from support.agreement import exhausted, summary
 from support.causal_cone import replay_causal_cone
+from support.command import Run, write
 from support.explorers import Explore, both_explorers
 from support.random.protocols import models_with_cycles, random_models
 from support.reduction import coverage, preserved
 from support.resuming import explore_in_stages
 from support.scripted import invariant
+from support.stream import N1, N2, Stream
 from support.symmetric import canonical_orbit_count, reachable_states
 
-N1, N2 = node_ids(2)
 LOSSY = Network(delivery=Delivery.FIFO, lossy=True)
 
 
@@ -285,26 +286,6 @@ def test_both_explorers_agree_on_temporal_properties(model: Model) -> None:
 # --- protocols that tell the networks apart ----------------------------------------------------
 
 
-@dataclass(frozen=True)
-class Stream(Protocol[tuple[int, ...], int]):
-    """n1 sends 1 and 2 to n2, which keeps what it receives."""
-
-    nodes: tuple[NodeId, ...] = (N1, N2)
-    resends: bool = False
-
-    def start(self, node: NodeId) -> Step[tuple[int, ...]]:
-        return Step((), (Send(N2, 1), Send(N2, 2)) if node == N1 else ())
-
-    def recover(self, node: NodeId, record: Hashable) -> Step[tuple[int, ...]]:
-        return Step(())
-
-    def receive(self, state: Any, source: NodeId, message: int) -> Step[tuple[int, ...]]:
-        return Step((*state, message))
-
-    def disconnected(self, state: Any, peer: NodeId) -> Step[tuple[int, ...]] | None:
-        return self.start(N1) if self.resends and peer == N2 else None
-
-
 NO_GAP = invariant(lambda received: received[:1] != (2,))
 NO_DUPLICATE = invariant(lambda received: len(set(received)) == len(received))
 
@@ -428,3 +409,27 @@ def test_a_resumed_search_visits_the_same_states(tmp_path: Path) -> None:
 
     assert stages > 1
     assert (result.verdict, result.states) == (Verdict.HOLDS, check(model).states)
+
+
+MODEL_FILE = """
+from paxiom import Delivery, Model, Network, Subject, always
+from support.stream import Stream
+
+@always(Subject.NODE)
+def no_duplicate(received):
+    return len(set(received)) == len(received)
+
+def model(network: Network = Network(delivery=Delivery.FIFO)):
+    return Model(protocol=Stream(resends=True), properties=(no_duplicate,), network=network)
+"""
+
+
+@pytest.mark.thorough
+def test_a_saved_trace_is_replayed_shrunk_and_exported(paxiom: Run) -> None:
+    target = write("resending.py", MODEL_FILE)
+    paxiom("check", target, "--resets", "2", "--trace", "run.json")
+
+    assert "violates no duplicate" in paxiom("trace", "replay", "run.json", target).out
+    assert "resets    2 -> 1" in paxiom("trace", "shrink", "run.json", target).out
+    for kind in ("mermaid", "itf", "html"):
+        assert "loses its connection" in paxiom("trace", "show", "run.json", "--format", kind).out
