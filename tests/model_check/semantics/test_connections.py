@@ -14,9 +14,11 @@ from hypothesis import strategies as st
 
 from paxiom import (
     Delivery,
+    Emitted,
     Faults,
     Model,
     ModelError,
+    Monitor,
     Network,
     NodeId,
     Persist,
@@ -94,7 +96,7 @@ class Diarist(Protocol[Diary, int]):
 
     def _noting(self, state: Diary, event: Hashable, *sends: Send) -> Step[Diary]:
         after = Diary(state.node, (*state.events, event))
-        return Step(after, (Persist(after), *sends))
+        return Step(after, (*sends, Persist(after)))
 
 
 class World(NamedTuple):
@@ -107,11 +109,12 @@ class World(NamedTuple):
     broken: frozenset[tuple[frozenset[NodeId], int]]
     resets: int
     crashes: int
+    writers: tuple[NodeId, ...] | None  # the order of all writes, if it is recorded
 
     def is_broken(self, node: NodeId, peer: NodeId) -> bool:
         return (frozenset({node, peer}), self.current[node, peer]) in self.broken
 
-    def with_queue(self, key: tuple[NodeId, NodeId, int], queue: tuple[int, ...]) -> "World":
+    def with_queue(self, key: tuple[NodeId, NodeId, int], queue: tuple[Hashable, ...]) -> "World":
         queues = {at: each for at, each in {**self.queues, key: queue}.items() if each}
         return self._replace(queues=frozendict(queues))
 
@@ -146,7 +149,8 @@ def executed(protocol: Diarist, world: World, node: NodeId, step: Step[Diary]) -
     for effect in step.effects:
         yield from crashed(protocol, world, node)
         if isinstance(effect, Persist):
-            world = world._replace(disks=world.disks.set(node, effect.record))
+            writers = None if world.writers is None else (*world.writers, node)
+            world = world._replace(disks=world.disks.set(node, effect.record), writers=writers)
         elif isinstance(effect, Send) and not world.is_broken(node, effect.to):
             key = node, effect.to, world.current[node, effect.to]
             world = world.with_queue(key, (*world.queues.get(key, ()), effect.message))
@@ -177,16 +181,18 @@ def successors(protocol: Diarist, world: World, node: NodeId) -> Iterator[World]
             yield from executed(protocol, world.moved_on(node, peer), node, step)
 
 
-def histories_by_definition(protocol: Diarist, resets: int, crashes: int) -> set[Hashable]:
-    nodes = protocol.nodes
+def histories_by_definition(model: Model) -> set[Hashable]:
+    protocol, nodes = model.protocol, model.nodes
+    assert isinstance(protocol, Diarist)
     initial = World(
         states=frozendict({node: protocol.start(node).state for node in nodes}),
         disks=frozendict(dict.fromkeys(nodes)),
         current=frozendict({(node, peer): 0 for node in nodes for peer in protocol.others(node)}),
         queues=frozendict(),
         broken=frozenset(),
-        resets=resets,
-        crashes=crashes,
+        resets=model.network.resets or 0,
+        crashes=model.faults.crashes,
+        writers=() if model.has_monitor else None,
     )
     seen, stack = {initial}, [initial]
     while stack:
@@ -194,7 +200,27 @@ def histories_by_definition(protocol: Diarist, resets: int, crashes: int) -> set
         new = {each for node in nodes for each in successors(protocol, world, node)} - seen
         seen |= new
         stack += new
-    return {tuple((each.states[node], each.disks[node]) for node in nodes) for each in seen}
+    return {(each.writers, *((each.states[n], each.disks[n]) for n in nodes)) for each in seen}
+
+
+def histories(model: Model) -> set[Hashable]:
+    return {
+        (each.history, *((local.state, local.disk) for local in each.locals))
+        for each in reachable_states(model)
+    }
+
+
+class Writers(Monitor):
+    """Records the order of all writes, and thus of all events."""
+
+    def initial(self) -> tuple[NodeId, ...]:
+        return ()
+
+    def watches(self, event: object) -> bool:
+        return isinstance(event, Emitted) and isinstance(event.effect, Persist)
+
+    def record(self, history: Any, event: Any) -> tuple[NodeId, ...]:
+        return (*history, event.node)
 
 
 def diarists(nodes: int, sends: int, resets: int, crashes: int) -> Model:
@@ -227,10 +253,16 @@ def test_the_encoding_allows_exactly_the_histories_of_the_definition(
     nodes: int, sends: int, resets: int, crashes: int
 ) -> None:
     model = diarists(nodes, sends, resets, crashes)
-    states = reachable_states(model)
-    histories = {tuple((local.state, local.disk) for local in each.locals) for each in states}
 
-    assert histories == histories_by_definition(Diarist(model.nodes, sends), resets, crashes)
+    assert histories(model) == histories_by_definition(model)
+
+
+@pytest.mark.thorough
+def test_the_encoding_allows_exactly_the_same_orders_of_events() -> None:
+    """For example, no restarted node reads from a connection that its peer has closed before."""
+    model = replace(diarists(2, 0, 1, 1), monitor=Writers())
+
+    assert histories(model) == histories_by_definition(model)
 
 
 @pytest.mark.thorough
