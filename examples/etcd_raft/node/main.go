@@ -6,9 +6,9 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"io"
 	"log"
 	"os"
+	"runtime"
 	"strconv"
 
 	"go.etcd.io/etcd/raft"
@@ -16,9 +16,13 @@ import (
 )
 
 var batch = flag.Uint64("batch", 1<<20, "bytes of entries in a message; 0 for one entry")
-var silent = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 
 type object = map[string]any
+
+// logger skips the formatting of routine messages. Panicf still panics.
+type logger struct{ *raft.DefaultLogger }
+
+func (logger) Infof(string, ...any) {}
 
 // disk is the record that survives a crash.
 type disk struct {
@@ -86,7 +90,7 @@ func (n *node) handle(e event) (reply object) {
 		n.store.Append(e.Disk.Log)
 		n.raw, _ = raft.NewRawNode(&raft.Config{
 			ID: number(e.Node), ElectionTick: 2, HeartbeatTick: 1, Storage: n.store,
-			MaxSizePerMsg: *batch, MaxInflightMsgs: 8, Logger: silent,
+			MaxSizePerMsg: *batch, MaxInflightMsgs: 8, Logger: logger{&raft.DefaultLogger{Logger: log.Default()}},
 		})
 	case e.Type == "receive":
 		e.Body.Message.Type = pb.MessageType(pb.MessageType_value[e.Body.Type])
@@ -149,6 +153,7 @@ func (n *node) describe(reply object) {
 
 func main() {
 	flag.Parse()
+	runtime.GOMAXPROCS(1) // events come one at a time, so more threads would only spin
 	var n node
 	in, out := json.NewDecoder(os.Stdin), bufio.NewWriter(os.Stdout)
 	replies := json.NewEncoder(out)
