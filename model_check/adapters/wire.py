@@ -8,7 +8,7 @@ from functools import cache, lru_cache
 from keyword import iskeyword
 from typing import Any, ClassVar, NoReturn, Self
 
-from paxiom.model_check.model.json_values import Json, object_with_unique_keys
+from paxiom.model_check.model.json_values import ANONYMOUS, Json, object_with_unique_keys
 
 
 class Number(float):
@@ -131,7 +131,7 @@ def _record_class(tag: str | None, keys: tuple[str, ...]) -> type:
             name += "_"
         attributes[key] = name
     return make_dataclass(
-        re.sub(r"[\0\ud800-\udfff]", "_", tag or "Object"),
+        re.sub(r"[\0\ud800-\udfff]", "_", tag or ANONYMOUS),
         [name for name in attributes.values() if tag is None or name != "type"],
         bases=(JsonObject,),
         namespace={"_attributes": attributes} | ({} if tag is None else {"type": tag}),

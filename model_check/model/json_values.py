@@ -44,6 +44,7 @@ MAX_NESTING = 200  # levels; well below Python's recursion limit
 LARGEST_INT = 2**53  # larger integers lose precision in other JSON parsers
 # A dataclass with at most this many fields is printed without the field names.
 MAX_POSITIONAL_FIELDS = 3
+ANONYMOUS = "Object"  # the class of JSON objects without a type, which only their keys explain
 MAX_INLINE = 40  # a dataclass whose text has more characters is compared field by field
 UNQUOTED_STRING = re.compile(r"(?!(?:None|True|False)$)[^\W\d][\w.:@/-]*")
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
@@ -215,7 +216,7 @@ def short(value: Json) -> str:
             return plain(f"0x{digits}")
         case {"$": str(name)}:
             parts = {field: each for field, each in value.items() if field != "$"}
-            return plain(name) + "(" + _arguments(parts) + ")"
+            return plain(name) + "(" + _arguments(name, parts) + ")"
         case dict():
             return (
                 "{" + ", ".join(f"{plain(key)}: {short(each)}" for key, each in value.items()) + "}"
@@ -236,14 +237,13 @@ def _pair(pair: Json) -> str:
             return short(pair)
 
 
-def _arguments(parts: dict[str, Json]) -> str:
+def _arguments(kind: str, parts: dict[str, Json]) -> str:
     """Format fields by position if they are few and none is a boolean, otherwise by name.
 
-    Empty fields are omitted from the named form.
+    Anonymous objects always have the named form. Empty fields are omitted from it.
     """
-    if len(parts) <= MAX_POSITIONAL_FIELDS and not any(
-        isinstance(each, bool) for each in parts.values()
-    ):
+    is_small = kind != ANONYMOUS and len(parts) <= MAX_POSITIONAL_FIELDS
+    if is_small and not any(isinstance(each, bool) for each in parts.values()):
         return _comma_separated(list(parts.values()))
     nonempty = {name: each for name, each in parts.items() if not _is_empty(each)}
     return ", ".join(f"{plain(name)}={short(each)}" for name, each in nonempty.items())

@@ -3,6 +3,7 @@
 const BARE = /^(?!(?:None|True|False)$)[\p{L}_][\p{L}\p{N}_.:@/-]*$/u;
 const INVISIBLE = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu;
 const POSITIONAL = 3; // records with at most this many fields are shown without field names
+const ANONYMOUS = "Object"; // except JSON objects without a type, which only their keys explain
 
 /** Whether `value` is an object with fields, not a list. */
 export const isObject = (value) =>
@@ -73,7 +74,8 @@ const pair = (value) =>
 
 function args(value) {
   const parts = Object.entries(value).filter(([name]) => name !== "$");
-  if (parts.length <= POSITIONAL && !parts.some(([, each]) => typeof each === "boolean")) {
+  const isSmall = value.$ !== ANONYMOUS && parts.length <= POSITIONAL;
+  if (isSmall && !parts.some(([, each]) => typeof each === "boolean")) {
     return commaSeparated(parts.map(([, each]) => each));
   }
   return parts

@@ -58,6 +58,10 @@ def test_every_key_can_be_read_and_is_shown() -> None:
     assert [*to_json(record).values()] == ["Object", *range(len(KEYS))]
 
 
+def test_an_object_without_a_type_is_shown_with_its_keys() -> None:
+    assert short(to_json(frozen({"match": 0, "next": 1}))) == "Object(match=0, next=1)"
+
+
 def test_a_type_names_the_record() -> None:
     record = frozen({"type": "Vote", "log": [[1, "a"]]})
 
