@@ -88,15 +88,20 @@ def build(bug: Bug | None) -> Path:
 
 
 def entry(shown: Any) -> raft.Entry:
-    """Convert a log entry. That of a new leader has no command."""
+    """Convert an applied entry. The no-op of a new leader has an empty command."""
     return raft.Entry(shown.term, shown.command or None)
 
 
 def replica(node: Any) -> raft.RaftReplica:
     """Convert what a node shows to what Raft's properties read."""
-    progress = frozenset(raft.PeerProgress(p.node, p.next, p.match) for p in node.progress)
-    log = tuple(map(entry, node.log))
-    return raft.RaftReplica(node.term, log, node.commit, node.applied, progress or None)
+    return raft.raft_replica(
+        term=node.term,
+        leads=node.role == "StateLeader",
+        log=[(each.term, each.command or None) for each in node.log],
+        commit=node.commit,
+        applied=node.applied,
+        progress=[(each.node, each.next, each.match) for each in node.progress],
+    )
 
 
 NETWORKS = Network(lossy=True, capacity=1), Network(delivery=Delivery.DUPLICATING)
@@ -135,7 +140,7 @@ def model(
     return Model(
         name="etcd-raft",
         protocol=Processes(command, names),
-        properties=(*raft.SAFETY, some_leader, some_commit),
+        properties=(*raft.SAFETY, raft.commits_in_own_term, some_leader, some_commit),
         network=network,
         faults=faults,
         requests=Requests(nodes=names, commands=values(1), per_node=requests) if requests else None,
