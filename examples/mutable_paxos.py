@@ -110,9 +110,9 @@ class Paxos(Node):
             self.emit(Decide(self.decided))
 
 
-def model(*, nodes: int = 3, ballots: int = 2, faults: Faults = Faults()) -> Model:
+def model(*, nodes: int = 3, ballots: int = 2, faults: Faults | None = None) -> Model:
     """Return the built-in model of Paxos, with the mutable class in place of its protocol."""
-    built_in = paxos(nodes=nodes, ballots=ballots, faults=faults)
+    built_in = paxos(nodes=nodes, ballots=ballots, faults=faults or Faults())
     proposers = built_in.nodes[:ballots]
 
     def within(node: Paxos) -> bool:

@@ -44,6 +44,7 @@ from paxiom.model_check.adapters.clock import Instant, RelativeTime
 from paxiom.model_check.adapters.reordering import ReorderedDict, ReorderedFrozenSet, ReorderedSet
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.iteration_order import MEMOIZED
+from paxiom.model_check.semantics.purity import describe_error
 from paxiom.model_check.semantics.values import HashedOnce, difference, field_names
 
 Path = tuple[Hashable, ...]  # the name of the root, then attribute names and (key,) for each index
@@ -294,6 +295,14 @@ def _reject(path: Path, what: str, remedy: str) -> NoReturn:
     raise AdapterError(f"{Alias(path)} is {what}, which cannot be stored in a state: {remedy}")
 
 
+def _failure(verb: str, root: str, error: Exception) -> AdapterError:
+    """Return the error for an unexpected exception, which must not count as the node's own."""
+    return AdapterError(
+        f"cannot {verb} {root} ({describe_error(error)}): replace deeply nested or unusual objects "
+        "by plain ones, or list them in constants="
+    )
+
+
 # --- freezing and thawing ------------------------------------------------------------------------
 
 
@@ -339,6 +348,14 @@ class Freezer:
 
     def freeze(self, value: object, root: str = "self") -> Any:
         """Freeze a node, or a "message" or "record". A message with a "type" is named after it."""
+        try:
+            return self._freeze_root(value, root)
+        except AdapterError:
+            raise
+        except Exception as error:
+            raise _failure("store", root, error) from error
+
+    def _freeze_root(self, value: object, root: str) -> Any:
         path, seen = (root,), dict[int, tuple[Path, object]]()
         if (
             root == "message"
@@ -490,67 +507,81 @@ class Freezer:
 
     def thaw(self, value: Any, root: str = "self", *, reorder: bool = False) -> Any:
         """Build new objects. With ``reorder``, sets iterate as the current rotation dictates."""
-        made_at = dict[Path, Any]()
-
-        def thaw(value: Any, path: Path) -> Any:
-            kind = type(value)
-            if isinstance(value, Record):
-                return thaw_record(value, path)
-            if kind is Dict or kind is frozendict:
-                made: Any = ReorderedDict() if reorder and kind is frozendict else {}
-                made_at[path] = made
-                for key, x in value.items():
-                    thawed = key if type(key) in ATOMS else thaw(key, (*path, MEMBER))
-                    made[thawed] = x if type(x) in ATOMS else thaw(x, (*path, (key,)))
-                return made
-            if isinstance(value, tuple):
-                made = made_at[path] = []
-                made += [
-                    x if type(x) in ATOMS else thaw(x, (*path, (index,)))
-                    for index, x in enumerate(value)
-                ]
-                return made if kind is List else getattr(kind, "_make", tuple)(made)
-            if isinstance(value, frozenset):
-                members = [x if type(x) in ATOMS else thaw(x, (*path, MEMBER)) for x in value]
-                kinds = (ReorderedFrozenSet, ReorderedSet) if reorder else (frozenset, set)
-                made = made_at[path] = kinds[kind is Set](members)
-                return made
-            match value:
-                case Constant(name):
-                    return self._objects[name]
-                case Alias(target):
-                    return made_at[target]
-                case RelativeTime():
-                    return value.instant()
-                case Method(owner, str(name)):
-                    return getattr(thaw(owner, (*path, "__self__")), name)
-                case Method(owner, function):
-                    return MethodType(thaw(function, path), thaw(owner, (*path, "__self__")))
-                case _ if layout(kind).is_frozen:
-                    fields = attributes_of(value).items()
-                    return _instance(kind, {name: thaw(x, (*path, name)) for name, x in fields})
+        if type(value) in ATOMS:
             return value
+        try:
+            return Thawing(self._objects, reorder=reorder).thaw(value, (root,))
+        except Exception as error:
+            raise _failure("restore", root, error) from error
 
-        def thaw_record(record: Record, path: Path) -> Any:
-            (kind, names), parts = record.__layout__, _parts(record)
-            if kind is frozendict:
-                return frozendict(thaw(parts[0], path))
-            if isinstance(kind, str):
-                parts.insert(names.index("type"), kind)
-                made: Any = {}
-            else:
-                base, builtin, _, _ = layout(kind)
-                made = threading.Lock() if kind is LOCK else base.__new__(kind)
-            made_at[path] = made
-            own = {
-                name: x if type(x) in ATOMS else thaw(x, (*path, name))
-                for name, x in zip(names, parts, strict=True)
-            }
-            if isinstance(kind, str):
-                made.update(own)
-                return made
-            if base is not object and builtin:
-                builtin.fill(made, *[own.pop(name) for name in names if name.startswith("$")])
-            return _instance(kind, own, made)
 
-        return value if type(value) in ATOMS else thaw(value, (root,))
+class Thawing:
+    """Builds one object graph."""
+
+    def __init__(self, constants: dict[str, Any], *, reorder: bool) -> None:
+        self._constants, self._reorder = constants, reorder
+        self._made: dict[Path, Any] = {}  # an object is entered before its parts, for cycles
+
+    def thaw(self, value: Any, path: Path) -> Any:
+        """Return the object for a frozen value."""
+        match value:
+            case Record():
+                return self._record(value, path)
+            case tuple() | frozenset() | Dict() | frozendict():
+                return self._collection(value, path)
+            case Constant(name):
+                return self._constants[name]
+            case Alias(target):
+                return self._made[target]
+            case RelativeTime():
+                return value.instant()
+            case Method(owner, function):
+                owner = self.thaw(owner, (*path, "__self__"))
+                if isinstance(function, str):
+                    return getattr(owner, function)
+                return MethodType(self.thaw(function, path), owner)
+            case _ if layout(type(value)).is_frozen:
+                return _instance(type(value), self._attributes(attributes_of(value).items(), path))
+            case _:
+                return value
+
+    def _attributes(self, frozen: Iterable[tuple[str, Any]], path: Path) -> dict[str, Any]:
+        return {name: x if type(x) in ATOMS else self.thaw(x, (*path, name)) for name, x in frozen}
+
+    def _collection(self, value: Any, path: Path) -> Any:
+        kind, thaw = type(value), self.thaw
+        if isinstance(value, tuple):
+            made: Any = self._made.setdefault(path, []) if kind is List else []
+            made += [
+                x if type(x) in ATOMS else thaw(x, (*path, (index,)))
+                for index, x in enumerate(value)
+            ]
+            return made if kind is List else getattr(kind, "_make", tuple)(made)
+        if isinstance(value, frozenset):
+            members = [x if type(x) in ATOMS else thaw(x, (*path, MEMBER)) for x in value]
+            kinds = (ReorderedFrozenSet, ReorderedSet) if self._reorder else (frozenset, set)
+            made = self._made[path] = kinds[kind is Set](members)
+            return made
+        made = self._made[path] = ReorderedDict() if self._reorder and kind is not Dict else {}
+        for key, x in value.items():
+            thawed = key if type(key) in ATOMS else thaw(key, (*path, MEMBER))
+            made[thawed] = x if type(x) in ATOMS else thaw(x, (*path, (key,)))
+        return made
+
+    def _record(self, record: Record, path: Path) -> Any:
+        (kind, names), parts = record.__layout__, _parts(record)
+        if kind is frozendict:
+            return frozendict(self.thaw(parts[0], path))
+        if isinstance(kind, str):
+            parts.insert(names.index("type"), kind)
+            message = self._made[path] = {}
+            message.update(self._attributes(zip(names, parts, strict=True), path))
+            return message
+        base, builtin, _, _ = layout(kind)
+        placeholder = [int] if base is partial else []  # partial() insists on a function
+        made = threading.Lock() if kind is LOCK else base.__new__(kind, *placeholder)
+        self._made[path] = made
+        own = self._attributes(zip(names, parts, strict=True), path)
+        if base is not object and builtin:
+            builtin.fill(made, *[own.pop(name) for name in names if name.startswith("$")])
+        return _instance(kind, own, made)

@@ -181,7 +181,14 @@ class Isolation:
             if (known := self._codes.get(id(code))) is None:
                 if _is_exempt(frame):
                     return
-                known = self._codes[id(code)] = code, self._watch_code(code, frame.f_globals)
+                try:
+                    known = self._codes[id(code)] = code, self._watch_code(code, frame.f_globals)
+                except Exception as error:  # it must not count as the node's own
+                    self._problem = (
+                        f"cannot watch the variables of {_caller(frame)} ({error!r}): list the "
+                        "object at fault in caches="
+                    )
+                    raise AdapterError(self._problem) from error
             self.builds_sets |= known[1]
         elif event == "c_call" and function.__name__ in SUSPECTS:
             problem = _impurity(function)

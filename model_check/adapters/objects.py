@@ -1,8 +1,8 @@
 """Mutable Python objects as a protocol: thaw a node, call one of its methods, freeze it again."""
 
 import math
+import operator
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
 from contextvars import ContextVar
 from copy import deepcopy
 from functools import partial
@@ -50,26 +50,32 @@ class Event(NamedTuple):
 
 
 class Run:
-    """One execution of an event: it collects the effects, and answers the calls of ``choose``."""
+    """One execution of an event: it collects the effects, and answers the calls of ``choose``.
 
-    def __init__(self, freezer: Freezer, choices: Iterable[Hashable], *, is_live: bool) -> None:
-        self.freezer, self.choices, self.is_live = freezer, [*choices], is_live
-        self.effects: list[LiveEffect] = []
+    Within ``with run:`` it is the current run, and the fake clock starts at ``seconds``.
+    """
+
+    def __init__(
+        self, freezer: Freezer, choices: Iterable[Hashable], seconds: float = EPOCH
+    ) -> None:
+        self.freezer, self.choices, self.seconds = freezer, [*choices], seconds
+        self.effects: list[Effect] = []
         self.untried: list[Choices] = []  # each differs from this run in its last choice
         self.used = 0
         self.error: AdapterError | None = None
 
-    @contextmanager
-    def at(self, seconds: float) -> Iterator[None]:
-        """Make this the current run, at the given time."""
-        token, before, now.seconds = _current.set(self), now.seconds, seconds
-        try:
-            yield
-        finally:
-            _current.reset(token)
-            now.seconds = before
-            if self.error:  # the node may have caught it
-                raise self.error
+    def __enter__(self) -> None:
+        self._token, self._outer_seconds, now.seconds = (
+            _current.set(self),
+            now.seconds,
+            self.seconds,
+        )
+
+    def __exit__(self, *_: object) -> None:
+        _current.reset(self._token)
+        self.seconds, now.seconds = now.seconds, self._outer_seconds
+        if self.error:  # the node may have caught it
+            raise self.error
 
     def freeze(self, value: object, root: str) -> Any:
         """Freeze a value that leaves the node."""
@@ -80,17 +86,12 @@ class Run:
             raise
 
     def emit(self, effect: Effect) -> None:
-        """Record an effect, with a copy of its message or record."""
-        payload = None
+        """Record an effect, with its message or record frozen."""
         if isinstance(effect, Send):
-            payload, effect = (
-                effect.message,
-                Send(effect.to, self.freeze(effect.message, "message")),
-            )
+            effect = Send(effect.to, self.freeze(effect.message, "message"))
         elif isinstance(effect, Persist):
-            payload, effect = effect.record, Persist(self.freeze(effect.record, "record"))
-        payload = deepcopy(payload, self.freezer.constants()) if self.is_live else None
-        self.effects.append(LiveEffect(effect, payload))
+            effect = Persist(self.freeze(effect.record, "record"))
+        self.effects.append(effect)
 
     def choose(self, options: Iterable[Option]) -> Option:
         """Return the next choice. Choices are identified by value, as options may be unordered."""
@@ -111,6 +112,35 @@ class Run:
             raise self.error
         self.used += 1
         return offered[self.choices[self.used - 1]]
+
+
+class SilentRun(Run):
+    """A run whose effects are of no interest."""
+
+    def emit(self, effect: Effect) -> None:
+        """Discard an effect."""
+
+
+class CopyingRun(Run):
+    """A run that also keeps real copies of messages and records, for other live nodes."""
+
+    def __init__(self, freezer: Freezer, choices: Iterable[Hashable]) -> None:
+        super().__init__(freezer, choices)
+        self.payloads: list[object] = []  # one for each effect
+
+    def copy(self, payload: object) -> object:
+        """Copy a message or record, without freezing it."""
+        try:
+            return deepcopy(payload, self.freezer.constants())
+        except TypeError as error:
+            self.error = AdapterError(f"cannot copy {payload!r} ({error}): send only plain data")
+            raise self.error from error
+
+    def emit(self, effect: Effect) -> None:
+        """Record an effect and its payload."""
+        super().emit(effect)
+        record = effect.record if isinstance(effect, Persist) else None
+        self.payloads.append(self.copy(effect.message if isinstance(effect, Send) else record))
 
 
 _current = ContextVar[Run]("run")
@@ -245,14 +275,14 @@ class Objects(Adapter[Any]):
         if not callable(node_class):
             raise ModelError(f"Objects needs a subclass of Node, not {node_class!r}")
         collections = {"nodes": nodes, "constants": constants, "values": values, "caches": caches}
-        for name, given in collections.items():
+        for name, given in dict[str, object](collections).items():
             if not isinstance(given, Iterable) or isinstance(given, str | dict):
                 raise ModelError(f"Objects needs a tuple for {name}=, not {given!r}")
         self.nodes, self._node_class, self._dict_order = tuple(nodes), node_class, dict_order
         self._constants, self._values, self._caches = (*constants,), (*values,), (*caches,)
         if not all(isinstance(each, type) for each in self._values):
             raise ModelError(f"Objects needs classes for values=, not {self._values!r}")
-        if not (isinstance(horizon, int | float) and horizon >= 0):
+        if type(horizon) not in (int, float) or not horizon >= 0:
             raise ModelError(f"Objects needs at least 0 seconds for horizon=, not {horizon!r}")
         self._horizon = horizon
         self.assumptions = (
@@ -334,13 +364,12 @@ class Objects(Adapter[Any]):
         return next(wanted, next(iter(results)))
 
     def audit(self, budget: int) -> int:
-        """Repeat known steps on live nodes, and compare their effects, attributes and timers."""
+        """Repeat known steps on live nodes, and compare their effects and attributes."""
         count = 0
         for history, state, (event, choices) in islice(self._known.checks(), budget):
             count += 1
-            expected, node = self._known.results[state][event, choices], self.launch(self.nodes[0])
-            replay = partial(self._replay, node, (*history, (event, choices)))
-            if problem := _difference(Invocation(replay, (), lambda step: step)(), expected):
+            replay = Invocation(self._replay, ((*history, (event, choices)),), lambda step: step)
+            if problem := _difference(replay(), self._known.results[state][event, choices]):
                 events = ", ".join(str(each) for each, _ in history)
                 raise AdapterError(
                     f"after {events}, a live node handles {event} unlike its stored state: "
@@ -349,14 +378,15 @@ class Objects(Adapter[Any]):
                 )
         return count
 
-    def _replay(self, node: Any, history: Iterable[tuple[Event, Choices]]) -> Step[Any]:
+    def _replay(self, history: Sequence[tuple[Event, Choices]]) -> Step[Any]:
         """Return the step that a live node takes at the end of a history."""
-        effects: Sequence[LiveEffect] = ()
-        for event, choices in history:
+        node = LiveObject(self._freezer, self._handle)
+        for number, (event, choices) in enumerate(history, start=1):
             if event.handler not in BOOTS:
                 node.timers()  # the stored state misses any change that this makes
-            effects = node.handle(event.handler, event.map_payload(self._freezer.thaw), choices)
-        return self._step(node.frozen(), effects)
+            run = (Run if number == len(history) else SilentRun)(self._freezer, choices)
+            node.run(event.handler, event.map_payload(self._freezer.thaw), run)
+        return self._step(node.frozen(), run.effects)
 
     # Running an event.
 
@@ -391,21 +421,18 @@ class Objects(Adapter[Any]):
         def instrumented(function: Any, *arguments: Any) -> Any:
             return rotating(function)(*arguments)
 
-        def plain(function: Any, *arguments: Any) -> Any:
-            return function(*arguments)
-
         before = dict(vars(rotation))
         rotation.libraries = self._isolation.builds_sets
         try:
             for order in orders():
                 problem = repeat(*order, instrumented)
                 if problem and repeat(0, 0, instrumented):  # the instrumented copy may be at fault
-                    problem = repeat(*order, plain)
+                    problem = repeat(*order, operator.call)
                 if problem:
                     cause = (
                         "the absolute time, id(), or state outside the node: keep times as "
                         "readings of FakeClock plus durations, and all state in attributes"
-                        if repeat(0, 0, plain)
+                        if repeat(0, 0, operator.call)
                         else f"the order of a set{'' if self._dict_order else ' or a dict'}, or on "
                         "hash(): use sorted() or Node.choose"
                     )
@@ -426,8 +453,8 @@ class Objects(Adapter[Any]):
         results, pending = Results(), list[Choices]([()])
         thaw = partial(self._freezer.thaw, reorder=is_repetition)
         for choices in pending:
-            run = Run(self._freezer, choices, is_live=False)
-            with run.at(OTHER_EPOCH if is_repetition else EPOCH):
+            run = Run(self._freezer, choices, OTHER_EPOCH if is_repetition else EPOCH)
+            with run:
                 arguments = thaw(state), event.handler, event.map_payload(thaw), call
                 result = Invocation(self._handle, arguments, lambda node: node)()
                 if event.handler == "timers":
@@ -461,9 +488,9 @@ class Objects(Adapter[Any]):
             )
         return node
 
-    def _step(self, state: Any, effects: Iterable[LiveEffect]) -> Step[Any]:
-        step = Step(state, tuple(each.effect for each in effects))
-        for each in step.effects:
+    def _step(self, state: Any, effects: list[Any]) -> Step[Any]:
+        step = Step(state, tuple(effects))
+        for each in effects:
             if not isinstance(each, Effect) or not _is_hashable(each):
                 raise AdapterError(f"emit() needs an immutable Effect, not {each!r}")
             if isinstance(each, Send) and not isinstance(each.to, str):
@@ -480,27 +507,25 @@ class LiveObject(LiveNode):
         self._freezer, self._handle, self._seconds = freezer, handle, EPOCH
         self._node: Any = None
 
-    def _call(self, handler: str, arguments: tuple[Any, ...], run: Run) -> Any:
-        with run.at(self._seconds):
-            try:
-                return self._handle(self._node, handler, arguments, lambda f, *each: f(*each))
-            finally:
-                self._seconds = now.seconds
+    def run(self, handler: str, arguments: tuple[Any, ...], run: Run) -> None:
+        """Call a method of the node, at the time that its last event ended."""
+        run.seconds = self._seconds
+        with run:
+            self._node = self._handle(self._node, handler, arguments, operator.call)
+        self._seconds = run.seconds
 
     def handle(
         self, handler: str, arguments: tuple[Any, ...], choices: Sequence[Hashable] = ()
     ) -> Sequence[LiveEffect]:
         """Call a method of the node, with a copy of the message or record."""
-        run = Run(self._freezer, choices, is_live=True)
-        copy = Event(handler, arguments).map_payload(
-            lambda payload, _: deepcopy(payload, self._freezer.constants())
-        )
-        self._node = self._call(handler, copy, run)
-        return run.effects
+        run = CopyingRun(self._freezer, choices)
+        self.run(handler, Event(handler, arguments).map_payload(lambda x, _: run.copy(x)), run)
+        return [*map(LiveEffect, run.effects, run.payloads)]
 
     def timers(self) -> Iterable[Hashable]:
         """Return the node's timers."""
-        timers: Iterable[Hashable] = self._call("timers", (), Run(self._freezer, (), is_live=True))
+        with Run(self._freezer, (), self._seconds):
+            timers: Iterable[Hashable] = self._handle(self._node, "timers", (), operator.call)
         return timers
 
     def view(self) -> Any:
@@ -509,7 +534,7 @@ class LiveObject(LiveNode):
 
     def frozen(self) -> Any:
         """Return the stored state that represents the node."""
-        with Run(self._freezer, (), is_live=True).at(self._seconds):
+        with Run(self._freezer, (), self._seconds):
             return self._freezer.freeze(self._node)
 
     def difference(self, state: Any) -> str | None:
