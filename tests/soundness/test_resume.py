@@ -21,6 +21,7 @@ from paxiom import (
     check,
     step,
 )
+from paxiom.model_check.explore.engine.search import INITIAL_CAPACITY
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from support.agreement import summary
 from support.reduction import preserved
@@ -52,6 +53,26 @@ class Echoing(Snoozing):
 
     def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
         return Step(state, (Send(source, "echo"),)) if message == "alarm" else None
+
+
+@dataclass(frozen=True)
+class Branching(Protocol[int, str]):
+    """Its initial state has so many successors that the buffers must grow more than once."""
+
+    nodes: tuple[NodeId, ...] = (N1,)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0)
+
+    def timers(self, state: int) -> tuple[int, ...]:
+        return () if state else tuple(range(1, 2 * INITIAL_CAPACITY))
+
+    def fire(self, state: int, timer: Hashable) -> Step[int]:
+        assert isinstance(timer, int)
+        return Step(timer)
+
+    def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
+        return None
 
 
 @step(Subject.NODE)
@@ -95,3 +116,12 @@ def test_no_state_of_an_abandoned_search_is_resumed(name: str, tmp_path: Path) -
         result, _ = explore_in_stages(MODELS[name], tmp_path / str(rounds), rounds)
 
         assert summary(result) == summary(uninterrupted)
+
+
+def test_a_superstep_that_only_grows_the_buffers_is_not_lost(tmp_path: Path) -> None:
+    model = model_of(Branching())
+
+    result, _ = explore_in_stages(model, tmp_path, 1)
+
+    assert result.states == 2 * INITIAL_CAPACITY
+    assert summary(result) == summary(check(model))

@@ -1,5 +1,6 @@
 """A search that is repeatedly stopped and resumed."""
 
+import json
 from itertools import cycle
 from pathlib import Path
 from unittest.mock import patch
@@ -7,12 +8,20 @@ from unittest.mock import patch
 from paxiom import Model, Verdict, check
 from paxiom.model_check.explore.engine import checkpoint, search
 from paxiom.model_check.explore.engine.limits import Watchdog
-from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.result import MANIFEST, Result
+
+
+def _saved_search(directory: Path) -> str:
+    """Return the manifest, without the parts that differ between checkpoints of the same search."""
+    manifest = json.loads((directory / MANIFEST).read_bytes())
+    manifest["files"] = sorted(manifest["files"].values())  # lengths and checksums, without names
+    return json.dumps(manifest | dict.fromkeys(("number", "tables", "generation", "checksum")))
 
 
 def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Result, int]:
     """Stop and resume every ``rounds`` supersteps; return the result and the number of stages."""
     reasons = cycle([*[None] * (rounds - 1), "paused"])
+    seen = set[str]()
     with (
         patch.object(Watchdog, "__call__", lambda _: next(reasons)),
         patch.object(search, "RESTART_THRESHOLD", 4),  # restart as early as a large search would
@@ -22,4 +31,7 @@ def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Resul
             result = check(model, checkpoint=directory, resume=directory if stage > 1 else None)
             if result.verdict is not Verdict.INCOMPLETE:
                 return result, stage
-    raise AssertionError("the search makes no progress")
+            saved = _saved_search(directory)
+            assert saved not in seen, f"the search makes no progress in stage {stage}"
+            seen.add(saved)
+    raise AssertionError("the search takes too many stages")

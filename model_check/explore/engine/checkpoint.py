@@ -147,6 +147,7 @@ class Checkpoint:
                 {"count": s.count, "cursor": s.cursor, "stop": s.stop, "ends": s.ends}
                 for s in search.store.shards
             ],
+            "capacity": search.capacity,
             "deferred": [each.tolist() for each in search.deferred_items()],
             "message_subjects": _message_subjects(search.model),
             "depth": search.depth,
@@ -283,7 +284,11 @@ class Checkpoint:
         search.restart_threshold = manifest["restart_threshold"]
         search.transitions = manifest["transitions"]
         search.restore(
-            manifest["deferred"], manifest["actions"], manifest["pruned"], manifest["steps"]
+            manifest["capacity"],
+            manifest["deferred"],
+            manifest["actions"],
+            manifest["pruned"],
+            manifest["steps"],
         )
 
 

@@ -101,7 +101,7 @@ class Search:
 
     def __post_init__(self) -> None:
         self._pool = ThreadPoolExecutor(self.workers)
-        self._capacity = INITIAL_CAPACITY
+        self.capacity = INITIAL_CAPACITY
         self._new_violations: list[ViolationSite] = []  # in this superstep and partition
         self._deferred_lengths = [0] * packed.SHARDS  # per shard: length of the deferred list
         self._visible_counts = [0] * packed.SHARDS  # per shard: states to check
@@ -120,7 +120,7 @@ class Search:
 
     def _make_buffers(self) -> None:
         """Allocate the successor buffers and the work lists for the current layout."""
-        capacity, width = self._capacity, self.store.width
+        capacity, width = self.capacity, self.store.width
         shards, slots = packed.SHARDS, self.store.slots
         stride = capacity * width + 8  # not a power of two, to avoid cache conflicts
         # The capacity exceeds SUPERSTEP_QUOTA only if one state has that many successors. Most of
@@ -161,7 +161,7 @@ class Search:
         logged = self.tables.logged_initial_states
         for batch in self.tables.initial():
             self._fit_layout()
-            while self._capacity * packed.SHARDS < len(batch):
+            while self.capacity * packed.SHARDS < len(batch):
                 self.grow_buffers()
             width = self.store.width
             for number, ids in enumerate(batch):
@@ -221,7 +221,7 @@ class Search:
         longest = self.tables.native.max_macro_step_length
         if not any(shard.count > [0, *shard.ends][-longest:][0] for shard in self.store.shards):
             return False
-        while self._capacity < min(self.frontier // packed.SHARDS, kernel.SUPERSTEP_QUOTA):
+        while self.capacity < min(self.frontier // packed.SHARDS, kernel.SUPERSTEP_QUOTA):
             self.grow_buffers()
         self.depth += 1
         for shard in self.store.shards:
@@ -308,7 +308,7 @@ class Search:
 
     def _insert(self) -> None:
         """Insert all successors."""
-        if max(self._visible_counts) > packed.SHARDS * min(self._capacity, kernel.SUPERSTEP_QUOTA):
+        if max(self._visible_counts) > packed.SHARDS * min(self.capacity, kernel.SUPERSTEP_QUOTA):
             self._check_visible()
 
         def task(shard: int) -> None:
@@ -458,7 +458,7 @@ class Search:
 
     def grow_buffers(self) -> None:
         """Double the capacity of the buffers."""
-        self._capacity *= 2
+        self.capacity *= 2
         self._reallocate(self._make_buffers)
 
     def _reallocate(self, allocate: Callable[[], None]) -> None:
@@ -517,21 +517,19 @@ class Search:
 
     def restore(
         self,
+        capacity: int,
         todo: list[list[int]],
         actions: list[int],
         pruned: list[int],
         violating: list[tuple[int, int, int]],
     ) -> None:
-        """Restore deferred items, counts and violating steps from a checkpoint."""
+        """Restore the capacity, deferred items, counts and violating steps from a checkpoint."""
         for state, slot, record in violating:
             if state % packed.SHARDS in self.communicator.owned_shards:
                 self._new_violations += self._step_violations(state, slot, record)
         self._deferred_lengths = [len(items) for items in todo]
-        while self.work[0].todo.shape[0] < 2 * max(
-            self.communicator.all_gather(max(self._deferred_lengths))
-        ):
-            self._capacity *= 2
-            self._make_buffers()
+        # A superstep may do nothing but grow the buffers, so their capacity is progress to keep.
+        self.capacity = capacity
         self.actions = np.zeros((packed.SHARDS, len(actions)), np.int64)
         self.actions[0], self.pruned[0] = actions, pruned
         self._make_buffers()
