@@ -14,12 +14,13 @@ EXAMPLE = Path(__file__).parents[1] / "examples" / "mutable_paxos.py"
 
 def measure(make: Callable[[], Model], *, reduce: bool) -> tuple[tuple[int, int], float]:
     """Return the numbers of states and transitions, and the CPU time. No run reuses a model."""
-    times = []
+    times, counts = [], (0, 0)
     for _ in range(3):
         start = time.process_time()
         result = check(make(), workers=1, reduce=reduce)
         times.append(time.process_time() - start)
-    return (result.states, result.transitions), min(times)
+        counts = result.states, result.transitions
+    return counts, min(times)
 
 
 def main() -> None:

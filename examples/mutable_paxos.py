@@ -28,6 +28,10 @@ class Attempt:
 class Paxos(Node):
     """A proposer, an acceptor and a learner."""
 
+    promised: Ballot | None
+    accepted: Vote | None
+    used: Ballot | None
+
     def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
         super().__init__(name, nodes, disk)
         self.promised, self.accepted, self.used = disk or (None, None, None)

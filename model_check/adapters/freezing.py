@@ -490,7 +490,8 @@ class Freezer:
                     remedy = "use a bound method or functools.partial"
                     _reject(path, f"a closure over a {type(each).__qualname__}", remedy)
             captured = [self._freeze(each, path, seen) for each in parts if each is not value]
-            return self.constant(value, key=(id(value.__code__), *captured))
+            name = f"{value.__qualname__}:{value.__code__.co_firstlineno}"
+            return self.constant(value, name, key=(id(value.__code__), *captured))
         if isinstance(value, (BuiltinFunctionType, *CODE)):
             return self.constant(value, value.name if isinstance(value, logging.Logger) else "")
         return None

@@ -380,13 +380,13 @@ class Objects(Adapter[Any]):
 
     def _replay(self, history: Sequence[tuple[Event, Choices]]) -> Step[Any]:
         """Return the step that a live node takes at the end of a history."""
-        node = LiveObject(self._freezer, self._handle)
+        node, last = LiveObject(self._freezer, self._handle), Run(self._freezer, history[-1][1])
         for number, (event, choices) in enumerate(history, start=1):
             if event.handler not in BOOTS:
                 node.timers()  # the stored state misses any change that this makes
-            run = (Run if number == len(history) else SilentRun)(self._freezer, choices)
+            run = last if number == len(history) else SilentRun(self._freezer, choices)
             node.run(event.handler, event.map_payload(self._freezer.thaw), run)
-        return self._step(node.frozen(), run.effects)
+        return self._step(node.frozen(), last.effects)
 
     # Running an event.
 

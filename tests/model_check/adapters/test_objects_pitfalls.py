@@ -48,11 +48,13 @@ Handler = Callable[[Any, str], object]
 
 
 @always(Subject.NODE)
-def never_bad(bad: bool) -> bool:
+def never_bad(bad: object) -> bool:
     return not bad
 
 
 class Base(Node):
+    """The node of every case."""
+
     def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
         self.bad = False
         self.seen: Any = {}
@@ -144,13 +146,13 @@ def false_then_zero(node: Any, message: str) -> None:
     node.kept = 0 if message == "b" else False
 
 
-def deadline(node: Any, message: str) -> None:
+def deadline(node: Any, _: str) -> None:
     node.kept = node.kept or FakeClock.monotonic() + 5
     FakeClock.sleep(2)
     node.bad = FakeClock.monotonic() > node.kept
 
 
-def timestamp(node: Any, message: str) -> None:
+def timestamp(node: Any, _: str) -> None:
     node.kept = node.kept or FakeClock.time()
     FakeClock.sleep(0.1)
     node.bad = FakeClock.time() - node.kept == 0.3
@@ -181,7 +183,7 @@ def copy_is_no_alias(node: Any, message: str) -> None:
     node.bad = bool(node.kept)
 
 
-def distant_deadline(node: Any, message: str) -> None:
+def distant_deadline(node: Any, _: str) -> None:
     node.kept = node.kept or FakeClock.monotonic() + 6
     FakeClock.sleep(2)
     node.bad = FakeClock.monotonic() > node.kept
@@ -205,12 +207,12 @@ def test_without_dict_order_a_dependence_on_it_is_rejected(handler: Handler) -> 
         verdict(handler, dict_order=False)
 
 
-def popped(node: Any, message: str) -> None:
+def popped(node: Any, _: str) -> None:
     node.bad = bool(node.kept) and node.kept.pop() == "x"
     node.kept = {"x", "y"}
 
 
-def one_permutation(node: Any, message: str) -> None:
+def one_permutation(node: Any, _: str) -> None:
     node.bad = [*(node.kept or ())] == [1, 3, 2]
     node.kept = frozenset({1, 2, 3})
 
@@ -220,11 +222,13 @@ def local_set(node: Any, message: str) -> None:
 
 
 class Picker:
+    """Takes the first member of a set."""
+
     def __init__(self) -> None:
         self.first, _ = {"x", "y"}
 
 
-def set_in_a_constructor(node: Any, message: str) -> None:
+def set_in_a_constructor(node: Any, _: str) -> None:
     node.bad = Picker().first == "x"
 
 
@@ -235,6 +239,8 @@ def test_a_dependence_on_set_order_is_rejected(handler: Handler) -> None:
 
 
 class Shared:
+    """State that all nodes share."""
+
     last: ClassVar[str | None] = None
     ids: ClassVar[Iterator[int]] = itertools.count()
     log: ClassVar[list[str]] = []
@@ -249,7 +255,7 @@ def class_attribute(node: Any, message: str) -> None:
     Shared.last = message
 
 
-def class_counter(node: Any, message: str) -> None:
+def class_counter(node: Any, _: str) -> None:
     node.bad = next(Shared.ids) < 0
 
 
@@ -258,7 +264,7 @@ def class_list(node: Any, message: str) -> None:
     node.kept.log.append(message)
 
 
-def global_flag(node: Any, message: str) -> None:
+def global_flag(*_: object) -> None:
     global flag  # noqa: PLW0603
     flag = True
 
@@ -269,7 +275,7 @@ def kept_global(node: Any, message: str) -> None:
     node.kept = REGISTRY["members"]
 
 
-def default_argument(node: Any, message: str, log: list[str] = []) -> None:  # noqa: B006
+def default_argument(_: Any, message: str, log: list[str] = []) -> None:  # noqa: B006
     log.append(message)
 
 
@@ -296,7 +302,7 @@ def test_a_declared_cache_may_change(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_the_audit_finds_a_cache_that_matters(monkeypatch: pytest.MonkeyPatch) -> None:
-    def remembers(node: Any, message: str) -> None:
+    def remembers(node: Any, _: str) -> None:
         node.kept = any(each is node for each in Shared.log)
         Shared.log.append(node)
 
@@ -343,8 +349,8 @@ def test_an_installed_library_is_watched(
     del sys.modules[name]
 
 
-def closure(message: str) -> Callable[[], str]:
-    return lambda: message
+def closure(value: object) -> Callable[[], object]:
+    return lambda: value
 
 
 def closed(resource: Any) -> object:
@@ -361,7 +367,7 @@ async def coroutine() -> None:
     [
         (closure, "a closure over a str.*functools.partial"),
         (lambda message: lambda kept=message: kept, "a closure over a str"),
-        (lambda _: (lambda box: lambda: box.pop())([1]), "a closure over a list"),  # noqa: PLW0108
+        (lambda _: closure([1]), "a closure over a list"),
         (lambda message: (each for each in message), "a generator.*progress in attributes"),
         (iter, "a str_.*iterator.*progress in attributes"),
         (lambda _: closed(coroutine()), "a coroutine.*progress in attributes"),
@@ -395,7 +401,7 @@ def swallows(node: Any, message: str) -> None:
     ("handler", "error"),
     [
         (lambda *_: time.time(), "reads the real clock.*FakeClock"),
-        (lambda *_: random.choice("ab"), "draws a random number.*Node.choose"),
+        (lambda *_: random.choice("ab"), "draws a random number.*Node.choose"),  # noqa: S311
         (lambda *_: uuid.uuid4(), "draws a random number"),
         (lambda *_: threading.Thread().start(), "starts a thread"),
         (lambda *_: Path(__file__).read_bytes(), "opens a file"),
@@ -415,6 +421,8 @@ def test_misuse_is_an_error_and_no_violation(handler: Handler, error: str) -> No
 
 @dataclass(frozen=True)
 class FrozenFirstKey(Protocol[frozendict[str, int], str]):
+    """Reads the first key of a frozendict, without any adapter."""
+
     first: str
     nodes: tuple[NodeId, ...] = NODES
 
