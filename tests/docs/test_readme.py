@@ -24,6 +24,7 @@ WALKTHROUGHS = (
     "docs/how-to/refinement.md",
     "docs/how-to/choice.md",
     "docs/reference/node-protocol.md",
+    "docs/how-to/existing-code.md",
     "docs/how-to/roles.md",
     "docs/how-to/rules.md",
     "docs/how-to/shared-variables.md",
