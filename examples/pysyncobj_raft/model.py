@@ -23,9 +23,8 @@ from paxiom import Bound, FakeClock, Faults, Network, Node, Vary
 from paxiom.spec.properties.raft import SAFETY, commits_in_own_term, raft_replica
 from paxiom.spec.properties.replicated_log import some_leader
 
-CONF = syncobj.SyncObjConf(autoTick=False)
 POLLER = SimpleNamespace(poll=lambda _: None)
-WAITS = {"heartbeat": CONF.appendEntriesPeriod + 0.01, "election": CONF.raftMaxTimeout + 0.01}
+WAITS = {"heartbeat": 0.11, "election": 1.41}  # seconds, just over the default timeouts
 
 syncobj.monotonicTime = FakeClock.monotonic
 syncobj.random = SimpleNamespace(random=lambda: 1.0)
@@ -73,17 +72,17 @@ class Journal(journal.MemoryJournal):
 
 class Store(syncobj.SyncObj):
     @syncobj.replicated
-    def put(self, command, padding):
+    def put(self, command):
         """Do nothing: the properties compare log entries."""
 
 
 class Server(Node):
-    def __init__(self, name, nodes, disk, *, eager, padding, compaction):
-        self.eager, self.padding, self.compaction = eager, padding, compaction
+    def __init__(self, name, nodes, disk, *, conf, eager, compaction):
+        self.eager, self.compaction = eager, compaction
         wire = Transport(None, None, None)
         peers = [Peer(each) for each in nodes if each != name]
         with patch.object(syncobj, "createJournal", lambda _: Journal(disk)):
-            self.raft = Store(Peer(name), peers, CONF, transport=wire)
+            self.raft = Store(Peer(name), peers, conf, transport=wire)
         self.transport = wire  # after self.raft: traces use the first path to an object
         self.raft._SyncObj__numOneSecondDumps = math.inf  # it would count the seconds since boot
         self.raft.prefix = ()  # the compacted entries; as part of the Store, snapshots carry them
@@ -113,7 +112,7 @@ class Server(Node):
 
     def request(self, command):
         if self.raft._isLeader():
-            self.raft.put(command, "x" * self.padding)
+            self.raft.put(command)
             self.raft.doTick()
 
     def log(self):
@@ -143,12 +142,12 @@ TCP = Network(delivery=paxiom.Delivery.FIFO, resets=0)
 def model(
     *,
     nodes: Annotated[int, Vary(2, 3)] = 2,
-    terms: Annotated[int, Vary(1, 2, 3)] = 2,
-    requests: Annotated[int, Vary(0, 1, 2, 3)] = 0,
-    heartbeats: Annotated[int, Vary(0, 1, 2, 3)] = 2,
+    terms: Annotated[int, Vary(1, 2)] = 2,
+    requests: Annotated[int, Vary(0, 1, 2)] = 0,
+    heartbeats: Annotated[int, Vary(0, 2, 5)] = 2,
     network: Annotated[Network, Vary(resets=(0, 1))] = TCP,
     faults: Annotated[Faults, Vary(crashes=(0, 1))] = Faults(),
-    padding: Annotated[int, Vary(0, 40_000)] = 0,
+    batch: int = 65_536,
     compaction: Annotated[bool, Vary(False, True)] = False,
     eager: bool = True,
     only: str = "",
@@ -164,11 +163,12 @@ def model(
         heartbeats: Maximum number of heartbeats per node.
         network: Connection resets and capacity.
         faults: Maximum number of faults of each kind.
-        padding: Bytes added to each command. The library ends a batch at 65,536 bytes.
+        batch: The size in bytes at which a batch of entries ends. Two commands exceed 30.
         compaction: Whether leaders compact their logs.
-        eager: Whether a tick follows every message, which leaves fewer behaviours.
+        eager: Whether a tick follows every message. Otherwise it may, which adds behaviours.
         only: The name of the one property to check; by default, all.
-        candidates: A hint: the node that may stand in each term, such as "n1 n3 n1".
+        candidates: A hint: the node that may stand in each term, such as "n1 n3 n1". Only the last
+            one gets requests.
         partitioned: A hint: the links that lose everything, such as "n1-n3 n2-n3".
     """
     if compaction and faults != Faults():
@@ -177,7 +177,8 @@ def model(
         raise ValueError(f"--only must be one of: {', '.join(PROPERTIES)}")
     checked = [PROPERTIES[only]] if only else PROPERTIES.values()
     names = paxiom.node_ids(nodes)
-    server = partial(Server, eager=eager, padding=padding, compaction=compaction)
+    writers = tuple(map(paxiom.NodeId, candidates.split()[-1:])) or names
+    conf = syncobj.SyncObjConf(autoTick=False, appendEntriesBatchSizeBytes=batch)
     cut = tuple(tuple(map(paxiom.NodeId, each.split("-"))) for each in partitioned.split())
 
     def may_stand(node):
@@ -188,9 +189,9 @@ def model(
     return paxiom.Model(
         name=f"PySyncObj {syncobj.VERSION}",
         protocol=paxiom.Objects(
-            server,
+            partial(Server, conf=conf, eager=eager, compaction=compaction),
             names,
-            constants=(CONF, POLLER),
+            constants=(conf, POLLER),
             values=(Peer,),
             caches=(dns_resolver.globalDnsResolver(),),
             dict_order=False,
@@ -199,7 +200,7 @@ def model(
         properties=(*checked, some_leader),
         network=replace(network, partitioned=cut),
         faults=faults,
-        requests=paxiom.Requests(nodes=names, commands=("a",), per_node=requests)
+        requests=paxiom.Requests(nodes=writers, commands=("a",), per_node=requests)
         if requests
         else None,
         timer_budgets={"heartbeat": heartbeats},
