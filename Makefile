@@ -7,9 +7,10 @@ ARGS   ?=
 JOBS   ?= 2
 UV     ?= uv
 
-# The releases of PySyncObj that the tests check, and the one that make pysyncobj checks.
+# The releases of PySyncObj that the tests check, and what make pysyncobj checks.
 PYSYNCOBJ := $(addprefix build/pysyncobj/,0.3.11 0.3.12 0.3.17)
 RELEASE   ?= 0.3.17
+MODEL     ?= model.py
 
 BIN       := .venv/bin
 INSTALLED := .venv/installed
@@ -114,7 +115,7 @@ build/pysyncobj/%: | $(INSTALLED)
 	@$(call install,$(BIN)/python,--no-deps --target $@ pysyncobj==$*)
 
 pysyncobj: build/pysyncobj/$(RELEASE)  ## model-check PySyncObj, for example with RELEASE=0.3.11 ARGS=--sweep
-	PYTHONPATH=$< $(BIN)/paxiom check examples/pysyncobj_raft/model.py $(ARGS)
+	PYTHONPATH=$< $(BIN)/paxiom check examples/pysyncobj_raft/$(MODEL) $(ARGS)
 
 build/node_modules/mermaid:
 	npm install --silent --no-audit --no-fund --no-save --prefix build 'mermaid@11'

@@ -8,7 +8,6 @@ import logging
 import math
 import pickle
 from ast import literal_eval
-from dataclasses import replace
 from functools import partial
 from gzip import GzipFile
 from types import SimpleNamespace
@@ -151,8 +150,6 @@ def model(
     compaction: Annotated[bool, Vary(False, True)] = False,
     eager: bool = True,
     only: str = "",
-    candidates: str = "",
-    partitioned: str = "",
 ) -> paxiom.Model:
     """Elections, log replication and snapshots in PySyncObj.
 
@@ -167,9 +164,6 @@ def model(
         compaction: Whether leaders compact their logs.
         eager: Whether a tick follows every message. Otherwise it may, which adds behaviours.
         only: The name of the one property to check; by default, all.
-        candidates: A hint: the node that may stand in each term, such as "n1 n3 n1". Only the last
-            one gets requests.
-        partitioned: A hint: the links that lose everything, such as "n1-n3 n2-n3".
     """
     if compaction and faults != Faults():
         raise ValueError("the harness keeps snapshots in memory: use --compaction without faults")
@@ -177,15 +171,7 @@ def model(
         raise ValueError(f"--only must be one of: {', '.join(PROPERTIES)}")
     checked = [PROPERTIES[only]] if only else PROPERTIES.values()
     names = paxiom.node_ids(nodes)
-    writers = tuple(map(paxiom.NodeId, candidates.split()[-1:])) or names
     conf = syncobj.SyncObjConf(autoTick=False, appendEntriesBatchSizeBytes=batch)
-    cut = tuple(tuple(map(paxiom.NodeId, each.split("-"))) for each in partitioned.split())
-
-    def may_stand(node):
-        name, term = node.raft.selfNode.id, node.raft.raftCurrentTerm
-        stands = node.raft._SyncObj__votedForNodeId == name
-        return not stands or name in candidates.split()[term - 1 : term]
-
     return paxiom.Model(
         name=f"PySyncObj {syncobj.VERSION}",
         protocol=paxiom.Objects(
@@ -198,17 +184,14 @@ def model(
             horizon=0,
         ),
         properties=(*checked, some_leader),
-        network=replace(network, partitioned=cut),
+        network=network,
         faults=faults,
-        requests=paxiom.Requests(nodes=writers, commands=("a",), per_node=requests)
+        requests=paxiom.Requests(nodes=names, commands=("a",), per_node=requests)
         if requests
         else None,
         timer_budgets={"heartbeat": heartbeats},
         monitor=paxiom.RaftMonitor(),
         observe=Server.replica,
-        bounds=(
-            Bound(f"terms <= {terms}", lambda node: node.raft.raftCurrentTerm <= terms),
-            *([Bound(f"candidates {candidates}", may_stand)] if candidates else []),
-        ),
-        symmetry=() if candidates or cut else (names,),
+        bounds=(Bound(f"terms <= {terms}", lambda node: node.raft.raftCurrentTerm <= terms),),
+        symmetry=(names,),
     )
