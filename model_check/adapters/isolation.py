@@ -19,6 +19,8 @@ from pathlib import Path
 from types import CellType, CodeType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
 
+from frozendict import frozendict
+
 from paxiom.model_check.adapters.freezing import ATOMS, SCALARS, attributes_of, captured_by, layout
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.dependencies import CLOCK, CONTAINERS, RANDOM, impurity_of
@@ -96,6 +98,9 @@ class Isolation:
         self._snapshots: list[Snapshot] = []
         self._codes: dict[int, tuple[CodeType, bool]] = {}  # by id(): whether each builds sets
         self._problem: str | None = None
+        # The first empty frozendict is saved in a module variable. Node.send and Node.persist
+        # could create it during an event, and the node would get the blame.
+        frozendict()
 
     def watch(self, value: Any, name: str) -> None:
         """Record the shared object ``value``, and whatever is reachable from it."""

@@ -442,3 +442,16 @@ def test_a_pure_protocol_may_not_depend_on_the_order_of_a_frozendict(first: str)
     model = Model(protocol=protocol, properties=(never_bad,), observe=lambda state: "bad" in state)
     with pytest.raises(ModelError, match="order of a set or mapping"):
         reference.explore(model)
+
+
+def test_the_first_empty_frozendict_is_no_change_by_the_node(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    class Saver(Node):
+        def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
+            self.persist({})
+
+    module = importlib.import_module("frozendict._frozendict_py")
+    monkeypatch.setattr(module, "_empty_frozendict", None)
+
+    assert Objects(Saver, NODES, dict_order=False).start(NODES[0])
