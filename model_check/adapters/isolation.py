@@ -33,6 +33,14 @@ IMPURITIES = {
 THREAD = "starts a thread: disable it, and do its work in fire()"
 SOCKET = "uses a socket: replace the transport by one that calls Node.send"
 FILE = "opens a file: replace the storage by one that calls Node.persist"
+EVENT_LOOP = (
+    "uses an asyncio event loop, which no event would run: replace it by a fake that runs its "
+    "tasks before the handler returns, and its timers in fire()"
+)
+EVENT_LOOP_METHODS = frozenset(
+    f"BaseEventLoop.{name}"
+    for name in ("__init__", "create_task", "_call_soon", "call_later", "call_at")
+)
 # The names of the built-in functions that _impurity() can object to.
 SUSPECTS = frozenset(
     """time time_ns monotonic monotonic_ns perf_counter perf_counter_ns process_time clock_gettime
@@ -186,6 +194,11 @@ class Isolation:
             if (known := self._codes.get(id(code))) is None:
                 if _is_exempt(frame):
                     return
+                if code.co_qualname in EVENT_LOOP_METHODS and is_standard(
+                    str(frame.f_globals.get("__name__"))
+                ):
+                    self._problem = self._problem or f"{_caller(frame)} {EVENT_LOOP}"
+                    raise AdapterError(self._problem)
                 try:
                     known = self._codes[id(code)] = code, self._watch_code(code, frame.f_globals)
                 except Exception as error:  # it must not count as the node's own

@@ -3,6 +3,7 @@
 n2 sends a, b and c to n1, and the property is that no node sets ``bad``.
 """
 
+import asyncio
 import importlib
 import itertools
 import logging
@@ -14,6 +15,7 @@ import time
 import uuid
 from collections import OrderedDict, deque
 from collections.abc import Callable, Iterator
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, ClassVar
@@ -455,3 +457,19 @@ def test_the_first_empty_frozendict_is_no_change_by_the_node(
     monkeypatch.setattr(module, "_empty_frozendict", None)
 
     assert Objects(Saver, NODES, dict_order=False).start(NODES[0])
+
+
+@pytest.mark.parametrize("method", ["ensure_future", "call_soon", "call_later"])
+def test_work_left_to_an_event_loop_is_rejected_even_if_the_node_catches_that(method: str) -> None:
+    def defers(node: Any, _: str) -> None:
+        with suppress(Exception):
+            if method == "ensure_future":
+                with closing(asyncio.sleep(0)) as coroutine:
+                    asyncio.ensure_future(coroutine)  # noqa: RUF006 - as libraries do
+            elif method == "call_soon":
+                asyncio.get_event_loop().call_soon(setattr, node, "bad", 1)
+            else:
+                asyncio.get_event_loop().call_later(1, setattr, node, "bad", 1)
+
+    with asyncio.Runner(), pytest.raises(AdapterError, match=r"defers .* uses an asyncio event"):
+        verdict(defers)
