@@ -5,6 +5,7 @@ import operator
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextvars import ContextVar
 from copy import deepcopy
+from dataclasses import fields, is_dataclass
 from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple, TypeVar
@@ -572,4 +573,23 @@ def _difference(actual: Any, expected: Any) -> str | None:
             return f"{path} has {extra} where the search has {missing}"
         after, before = (short(change.get(side, "absent")) for side in ("after", "before"))
         return f"{path} is {after}, but the search has {before}"
-    return "the order of a dict, or the class of a collection, differs"
+    path = _innermost_difference(new, old, root) or "the node"
+    return f"the order of a dict, or the class of a collection, differs at {path}"
+
+
+def _innermost_difference(new: Any, old: Any, path: str) -> str:
+    """Locate a difference between two frozen values that their JSON forms do not show."""
+    parts: Iterable[tuple[str, Any, Any]] = ()
+    if type(new) is not type(old):
+        return path
+    if is_dataclass(new):
+        names = (each.name for each in fields(new))
+        parts = ((f".{name}", getattr(new, name), getattr(old, name)) for name in names)
+    elif isinstance(new, dict) and [*new] == [*old]:
+        parts = ((f"[{short(to_json(key))}]", new[key], old[key]) for key in new)
+    elif isinstance(new, tuple):
+        parts = ((f"[{n}]", *pair) for n, pair in enumerate(zip(new, old, strict=False)))
+    for step, one, other in parts:
+        if one != other:
+            return _innermost_difference(one, other, (path + step).lstrip("."))
+    return path

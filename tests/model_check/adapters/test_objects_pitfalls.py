@@ -473,3 +473,12 @@ def test_work_left_to_an_event_loop_is_rejected_even_if_the_node_catches_that(me
 
     with asyncio.Runner(), pytest.raises(AdapterError, match=r"defers .* uses an asyncio event"):
         verdict(defers)
+
+
+def test_a_dict_in_the_order_of_a_set_is_named() -> None:
+    def indexes(node: Any, _: str) -> None:
+        node.seen = {"x", "y"}
+        node.kept = [{"next": dict.fromkeys(node.seen, 1)}]
+
+    with pytest.raises(AdapterError, match=r"at kept\[0\]\[next\]\..*dict_order=False"):
+        verdict(indexes)
