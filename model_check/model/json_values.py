@@ -28,9 +28,9 @@ Json = Any  # None, bool, int, float, str, list of Json or dict from str to Json
 class Change(TypedDict):
     """A difference between two JSON forms, located at the innermost field that differs.
 
-    A small dataclass may be reported as one value instead. ``before`` is missing if a map key was
-    added, and ``after`` if one was deleted. ``added`` and ``removed`` hold set members, or the
-    items appended to a list.
+    A small dataclass may be reported as one value instead. ``before`` is missing if a map key or
+    an attribute was added, and ``after`` if one was deleted. ``added`` and ``removed`` hold set
+    members, or the items appended to a list.
     """
 
     path: str
@@ -269,12 +269,21 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
                 for field in _field_names(after)
                 for change in changes(before[field], after[field], f"{path}.{field}".lstrip("."))
             ]
+        case {"$": _}, {"$": _} if _has_other_attributes(before, after):
+            return _keyed_changes(
+                *(
+                    {f"{path}.{name}".lstrip("."): each[name] for name in _field_names(each)}
+                    for each in (before, after)
+                )
+            )
         case {"$set": list(old)}, {"$set": list(new)}:
             added = [each for each in new if each not in old]
             removed = [each for each in old if each not in new]
             return [{"path": path, "added": added, "removed": removed}]
         case {"$map": list(old)}, {"$map": list(new)}:
-            return _map_changes(old, new, path)
+            return _keyed_changes(
+                *({f"{path}[{short(key)}]": each for key, each in pairs} for pairs in (old, new))
+            )
         case list(), list() if after[: len(before)] == before:
             return [{"path": path, "added": after[len(before) :], "removed": []}]
         case list(), list() if len(before) == len(after):
@@ -289,6 +298,16 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
 
 def _same_class(before: dict[str, Json], after: dict[str, Json]) -> bool:
     return bool(before["$"] == after["$"]) and _field_names(before) == _field_names(after)
+
+
+def _has_other_attributes(before: dict[str, Json], after: dict[str, Json]) -> bool:
+    """Whether an object that is too large to print whole has gained or lost an attribute."""
+    return (
+        before["$"] == after["$"]
+        and before.keys() != after.keys()
+        and "$text" not in before | after
+        and len(short(after)) > MAX_INLINE
+    )
 
 
 def _is_atomic(before: dict[str, Json], after: dict[str, Json]) -> bool:
@@ -308,15 +327,14 @@ def _field_names(value: dict[str, Json]) -> list[str]:
     return [name for name in value if not name.startswith("$")]
 
 
-def _map_changes(old: list[Json], new: list[Json], path: str) -> list[Change]:
+def _keyed_changes(before: dict[str, Json], after: dict[str, Json]) -> list[Change]:
+    """Compare the entries of two maps, or the attributes of two objects, given by their paths."""
     result: list[Change] = []
-    before, after = ({short(key): each for key, each in pairs} for pairs in (old, new))
-    for key in [*before, *(key for key in after if key not in before)]:
-        key_path = f"{path}[{key}]"
-        if key not in after:
-            result.append({"path": key_path, "before": before[key]})
-        elif key not in before:
-            result.append({"path": key_path, "after": after[key]})
+    for path in before | after:
+        if path not in after:
+            result.append({"path": path, "before": before[path]})
+        elif path not in before:
+            result.append({"path": path, "after": after[path]})
         else:
-            result += changes(before[key], after[key], key_path)
+            result += changes(before[path], after[path], path)
     return result

@@ -320,3 +320,14 @@ def test_there_is_a_change_if_and_only_if_the_forms_differ(before: Any, after: A
     found = difference(before, after)
 
     assert bool(found) == (json.dumps(to_json(before)) != json.dumps(to_json(after)))
+
+
+def test_a_new_attribute_of_a_large_object_is_one_change() -> None:
+    before = {"$": "Leader", "term": 1, "address": "a name that makes the object large"}
+    after = before | {"term": 2, "future": 0}
+
+    assert changes(before, after, "role") == [
+        {"path": "role.term", "before": 1, "after": 2},
+        {"path": "role.future", "after": 0},
+    ]
+    assert changes(after, before)[1] == {"path": "future", "before": 0}
