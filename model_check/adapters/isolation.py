@@ -37,10 +37,7 @@ EVENT_LOOP = (
     "uses an asyncio event loop, which no event would run: replace it by a fake that runs its "
     "tasks before the handler returns, and its timers in fire()"
 )
-EVENT_LOOP_METHODS = frozenset(
-    f"BaseEventLoop.{name}"
-    for name in ("__init__", "create_task", "_call_soon", "call_later", "call_at")
-)
+EVENT_LOOP_METHODS = {"new_event_loop", "create_task", "_call_soon", "call_later", "call_at"}
 # The names of the built-in functions that _impurity() can object to.
 SUSPECTS = frozenset(
     """time time_ns monotonic monotonic_ns perf_counter perf_counter_ns process_time clock_gettime
@@ -194,9 +191,7 @@ class Isolation:
             if (known := self._codes.get(id(code))) is None:
                 if _is_exempt(frame):
                     return
-                if code.co_qualname in EVENT_LOOP_METHODS and is_standard(
-                    str(frame.f_globals.get("__name__"))
-                ):
+                if _uses_event_loop(frame):
                     self._problem = self._problem or f"{_caller(frame)} {EVENT_LOOP}"
                     raise AdapterError(self._problem)
                 try:
@@ -263,6 +258,11 @@ def _impurity(function: Any) -> str | None:
     if function.__name__ == "open":
         return FILE if isinstance(function.__self__, ModuleType) else None
     return IMPURITIES.get(impurity_of(function) or ("", ""))
+
+
+def _uses_event_loop(frame: FrameType) -> bool:
+    module = str(frame.f_globals.get("__name__"))
+    return frame.f_code.co_name in EVENT_LOOP_METHODS and module.startswith("asyncio.")
 
 
 def _callers(frame: FrameType | None) -> Iterator[FrameType]:
