@@ -1,7 +1,9 @@
 """A fake clock for mutable nodes. Stored states hold its readings relative to the current time."""
 
 import threading
+import time
 from dataclasses import dataclass
+from typing import NoReturn
 
 EPOCH = 1_000_000.0  # far from 0, which code commonly uses to mean "long ago"
 DIGITS = 6  # times are rounded to microseconds, so that their sums do not depend on the epoch
@@ -11,6 +13,7 @@ class Now(threading.local):
     """The time at the node that is running."""
 
     seconds = EPOCH
+    missing: str | None = None  # a member of the module time that the node has looked for in vain
 
 
 now = Now()
@@ -60,7 +63,16 @@ class RelativeTime:
         return f"now{self.seconds:+g}" if self.seconds else "now"
 
 
-class FakeClock:
+class _Incomplete(type):
+    """Notes what the fake clock lacks: that is a failure of the harness, and not of the node."""
+
+    def __getattr__(cls, name: str) -> NoReturn:
+        if not name.startswith("_") and hasattr(time, name):
+            now.missing = name
+        raise AttributeError(f"FakeClock has no attribute {name!r}")
+
+
+class FakeClock(metaclass=_Incomplete):
     """A stand-in for the module ``time``, for the code inside a :class:`~paxiom.Node`.
 
     Each node has its own time, which passes only when the node calls :meth:`sleep`, typically in

@@ -6,17 +6,27 @@ runs, the variables that it names are recorded, and from then on no event may ch
 """
 
 import dis
+import gc
 import itertools
 import logging
 import socket
 import sys
+import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from enum import Enum
 from functools import partial
 from pathlib import Path
-from types import CellType, CodeType, FrameType, FunctionType, MethodType, ModuleType
+from types import (
+    BuiltinMethodType,
+    CellType,
+    CodeType,
+    FrameType,
+    FunctionType,
+    MethodType,
+    ModuleType,
+)
 from typing import Any
 
 from frozendict import frozendict
@@ -24,6 +34,7 @@ from frozendict import frozendict
 from paxiom.model_check.adapters.freezing import ATOMS, SCALARS, attributes_of, captured_by, layout
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.dependencies import CLOCK, CONTAINERS, RANDOM, impurity_of
+from paxiom.model_check.semantics.iteration_order import MEMOIZED
 from paxiom.model_check.semantics.user_code import is_standard, module_of
 
 IMPURITIES = {
@@ -45,7 +56,9 @@ SUSPECTS = frozenset(
     start_joinable_thread open bind connect connect_ex send sendall sendto recv""".split()  # noqa: SIM905
 )
 EXEMPT = {"logging", "warnings", "traceback", "importlib", "_frozen_importlib"}
+METHOD_PARTS = "__func__", "__self__", "fget", "fset"
 MISSING = object()
+MAX_RESULTS = 32  # of one memoized function that are watched; each slows down every event
 
 
 class Snapshot:
@@ -106,6 +119,10 @@ class Isolation:
         # The first empty frozendict is saved in a module variable. Node.send and Node.persist
         # could create it during an event, and the node would get the blame.
         frozendict()
+        self._memoized: dict[int, int] = {}  # by id() of the code: the results yet to be watched
+        # The functions that import modules, which may not have been loaded when they were watched.
+        self._importers: dict[CodeType, dict[str, Any]] = {}
+        self._modules = len(sys.modules)
 
     def watch(self, value: Any, name: str) -> None:
         """Record the shared object ``value``, and whatever is reachable from it."""
@@ -116,13 +133,20 @@ class Isolation:
         if isinstance(value, type):
             if not is_standard(module_of(value)) and not issubclass(value, Enum):
                 self._snapshots.append(Snapshot(value.__name__, value, is_namespace=True))
-                own = (each for each in vars(value).items() if not each[0].endswith("__"))
-                parts = [(f"{value.__name__}.{key}", each) for key, each in own]
+                parts = [
+                    (f"{value.__name__}.{key}", each)
+                    for key, each in vars(value).items()
+                    if not key.endswith("__") or _has_defaults(each)
+                ]
                 parts += [(name, each) for each in (*value.__bases__, value.__init__)]  # type: ignore[misc]
         elif isinstance(value, FunctionType):
             parts = self._watch_function(value)
-        elif isinstance(value, MethodType | staticmethod | classmethod):
-            parts = [(name, value.__func__), (name, getattr(value, "__self__", None))]
+        elif isinstance(value, MethodType | staticmethod | classmethod | property):
+            parts = [(name, getattr(value, each, None)) for each in METHOD_PARTS]
+        elif isinstance(value, BuiltinMethodType):
+            parts = [(name, value.__self__)] if isinstance(value.__self__, CONTAINERS) else []
+        elif isinstance(value, MEMOIZED):
+            parts = self._watch_memoized(value)
         elif isinstance(value, partial):
             parts = [*value.keywords.items(), *((name, x) for x in (value.func, *value.args))]
         elif isinstance(value, tuple | frozenset):
@@ -146,15 +170,35 @@ class Isolation:
                 yield key, cell.cell_contents
         yield from ((f"a default argument of {name}", each) for each in captured_by(function))
 
+    def _watch_memoized(self, function: Any) -> Iterator[tuple[str, Any]]:
+        """Watch the cached results, which all callers share, and arrange to watch later ones."""
+        inner = function.__wrapped__
+        if not isinstance(inner, FunctionType) or is_standard(module_of(inner)):
+            return
+        yield "", inner
+        # The cache has no interface. It refers to the results of a bounded cache, then to a table.
+        held = [each for each in gc.get_referents(function) if each is not vars(function)]
+        table = max(at for at, each in enumerate(held) if type(each) is dict)
+        results = [*held[:table], *held[table].values()]
+        self._memoized[id(inner.__code__)] = MAX_RESULTS
+        for each in results[: 3 * MAX_RESULTS]:
+            yield f"a cached result of {inner.__qualname__}", each
+
     def _watch_instance(self, value: Any, name: str) -> Iterator[tuple[str, Any]]:
         if not layout(type(value)).is_frozen:
             self.variables[id(value)] = value, name
         if isinstance(value, (*CONTAINERS, itertools.count)):
             self._snapshots.append(Snapshot(name, value, is_namespace=False))
+        is_own = module_of(value).startswith(("paxiom.", "typing"))
+        if isinstance(value, (*CONTAINERS, threading.local)) and not is_own:
+            variables = getattr(value, "__dict__", None)
+            if variables is not None and variables is not value:
+                self._snapshots.append(Snapshot(name, variables, is_namespace=True))
+                yield from [(f"{name}.{key}", each) for key, each in variables.items()]
         if isinstance(value, dict | list | set | deque):
             members = value.values() if isinstance(value, dict) else value
             yield from ((f"{name}[...]", each) for each in members)
-        elif layout(type(value)).builtin and not module_of(value).startswith(("paxiom.", "typing")):
+        elif layout(type(value)).builtin and not is_own:
             self._snapshots.append(Snapshot(name, value, is_namespace=True))
             yield from ((f"{name}.{key}", each) for key, each in attributes_of(value).items())
             yield name, type(value)
@@ -164,7 +208,11 @@ class Isolation:
         if is_standard(str(namespace.get("__name__"))):
             return False
         names, has_sets = (code.co_qualname.partition(".")[0], *code.co_names), False
-        for each in (namespaces := [namespace]):
+        namespaces = [namespace]
+        if dis.opmap["IMPORT_NAME"] in code.co_code[::2]:
+            self._importers[code] = namespace
+            namespaces += map(vars, _imported(code, namespace))
+        for each in namespaces:
             module = str(each.get("__name__"))
             if id(each) not in self._visited:
                 self._visited[id(each)] = each
@@ -185,6 +233,17 @@ class Isolation:
             or dis.opmap["BUILD_SET"] in code.co_code[::2]
         )
 
+    @contextmanager
+    def _watching(self, frame: FrameType) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:  # it must not count as the node's own
+            self._problem = (
+                f"cannot watch the variables of {_caller(frame)} ({error!r}): list the object at "
+                "fault in caches="
+            )
+            raise AdapterError(self._problem) from error
+
     def _profile(self, frame: FrameType, event: str, function: Any) -> None:
         if event == "call":
             code = frame.f_code
@@ -194,15 +253,14 @@ class Isolation:
                 if _uses_event_loop(frame):
                     self._problem = self._problem or f"{_caller(frame)} {EVENT_LOOP}"
                     raise AdapterError(self._problem)
-                try:
+                with self._watching(frame):
                     known = self._codes[id(code)] = code, self._watch_code(code, frame.f_globals)
-                except Exception as error:  # it must not count as the node's own
-                    self._problem = (
-                        f"cannot watch the variables of {_caller(frame)} ({error!r}): list the "
-                        "object at fault in caches="
-                    )
-                    raise AdapterError(self._problem) from error
             self.builds_sets |= known[1]
+        elif event == "return":
+            if self._memoized.get(id(frame.f_code)) and type(function) not in ATOMS:
+                self._memoized[id(frame.f_code)] -= 1
+                with self._watching(frame):
+                    self.watch(function, f"a cached result of {frame.f_code.co_qualname}")
         elif event == "c_call" and function.__name__ in SUSPECTS:
             problem = _impurity(function)
             if problem and not _is_exempt(frame):
@@ -222,7 +280,7 @@ class Isolation:
 
     @contextmanager
     def guarding(self, describe_event: Callable[[], str]) -> Iterator[None]:
-        """Raise AdapterError if the block changes a shared variable, or a profiled call is impure.
+        """Raise AdapterError if the block changes a shared variable.
 
         The variable is restored, or the next search would take its new value for a constant.
         """
@@ -232,20 +290,47 @@ class Isolation:
         try:
             yield
         finally:
-            changed = [name for each in self._snapshots if _differs(each) for name in each.undo()]
-            if changed:
-                raise AdapterError(
-                    f"{describe_event()} changes {changed[0]}, which all nodes and states share: "
-                    "keep it in an attribute of the node or, if it is a cache or a log that "
-                    "cannot affect a node, list the object in caches="
-                )
+            self._require_no_change(describe_event)
+
+    def check(self, describe_event: Callable[[], str]) -> None:
+        """Within :meth:`guarding`, after the profiled calls: raise AdapterError if one failed."""
+        self._require_no_change(describe_event)
         if self._problem:
             raise AdapterError(f"{describe_event()}: {self._problem}")
+        if self._modules != len(sys.modules):
+            self._modules = len(sys.modules)
+            for code, namespace in [*self._importers.items()]:
+                self._watch_code(code, namespace)
+
+    def _require_no_change(self, describe_event: Callable[[], str]) -> None:
+        if changed := [name for each in self._snapshots if _differs(each) for name in each.undo()]:
+            raise AdapterError(
+                f"{describe_event()} changes {changed[0]}, which all nodes and states share: "
+                "keep it in an attribute of the node or, if it is a cache or a log that "
+                "cannot affect a node, list the object in caches="
+            )
+
+
+def _has_defaults(value: object) -> bool:
+    return isinstance(value, FunctionType) and bool(value.__defaults__ or value.__kwdefaults__)
+
+
+def _imported(code: CodeType, namespace: dict[str, Any]) -> Iterator[ModuleType]:
+    """Yield the loaded modules that the import statements of a function may refer to."""
+    package = str(namespace.get("__package__") or "").split(".")
+    for each in dis.get_instructions(code):
+        if each.opname == "IMPORT_NAME":
+            relative = ([*package[:depth], each.argval] for depth in range(len(package) + 1))
+            names = each.argval.partition(".")[0], *(".".join(x).strip(".") for x in relative)
+            modules = (sys.modules.get(name) for name in names if not is_standard(name))
+            yield from (module for module in modules if isinstance(module, ModuleType))
 
 
 def _differs(snapshot: Snapshot) -> bool:
     try:
-        return bool(snapshot.read() != snapshot.saved)
+        now, saved = snapshot.read(), snapshot.saved
+        is_ordered = not snapshot.is_namespace and isinstance(now, dict)
+        return bool(now != saved or (is_ordered and [*now] != [*saved]))
     except ValueError:  # a NumPy array was replaced
         return True
 

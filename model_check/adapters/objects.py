@@ -12,13 +12,19 @@ from typing import Any, NamedTuple, TypeVar
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Persist, Send, Step
-from paxiom.model_check.adapters.clock import EPOCH, now
+from paxiom.model_check.adapters.clock import DIGITS, EPOCH, now
 from paxiom.model_check.adapters.freezing import Freezer
 from paxiom.model_check.adapters.isolation import Isolation
 from paxiom.model_check.adapters.known_steps import KnownSteps
 from paxiom.model_check.model.json_values import changes, short, sort_key, to_json
 from paxiom.model_check.model.model import ModelError
-from paxiom.model_check.semantics.adapter import Adapter, AdapterError, LiveEffect, LiveNode
+from paxiom.model_check.semantics.adapter import (
+    Adapter,
+    AdapterError,
+    LiveEffect,
+    LiveEvent,
+    LiveNode,
+)
 from paxiom.model_check.semantics.environment import checked_timers, sort_concurrent
 from paxiom.model_check.semantics.iteration_order import orders, rotating, rotation
 from paxiom.model_check.semantics.purity import Invocation, Raised, describe_error
@@ -66,6 +72,7 @@ class Run:
         self.error: AdapterError | None = None
 
     def __enter__(self) -> None:
+        now.missing = None
         self._token, self._outer_seconds, now.seconds = (
             _current.set(self),
             now.seconds,
@@ -77,6 +84,11 @@ class Run:
         self.seconds, now.seconds = now.seconds, self._outer_seconds
         if self.error:  # the node may have caught it
             raise self.error
+        if now.missing:
+            raise AdapterError(
+                f"a node uses time.{now.missing}, which FakeClock lacks: define it in a subclass, "
+                "or replace the function that uses it"
+            )
 
     def freeze(self, value: object, root: str) -> Any:
         """Freeze a value that leaves the node."""
@@ -97,7 +109,8 @@ class Run:
     def choose(self, options: Iterable[Option]) -> Option:
         """Return the next choice. Choices are identified by value, as options may be unordered."""
         offered, repeats = dict[Hashable, Option](), dict[Hashable, int]()
-        for each in islice(options, MAX_RUNS + 1):
+        is_iterable = isinstance(options, Iterable) or hasattr(options, "__getitem__")
+        for each in islice(options if is_iterable else (), MAX_RUNS + 1):
             frozen = self.freeze(each, "self")
             repeats[frozen] = repeats.get(frozen, 0) + 1
             offered[frozen, repeats[frozen]] = each
@@ -402,6 +415,7 @@ class Objects(Adapter[Any]):
         if (results := self._results.get((state, event))) is None:
             with self._isolation.guarding(event.__str__):
                 results = self._explore(state, event, self._isolation.profiled)
+                self._isolation.check(event.__str__)  # a repetition may undo a change
                 self._require_determinism(state, event, results)
             self._results[state, event] = results
             if event.handler != "timers" and state in self._known.results:
@@ -504,9 +518,12 @@ class Objects(Adapter[Any]):
 class LiveObject(LiveNode):
     """An instance that handles one event after another. It is frozen only to be compared."""
 
-    def __init__(self, freezer: Freezer, handle: Callable[..., Any]) -> None:
-        self._freezer, self._handle, self._seconds = freezer, handle, EPOCH
+    def __init__(
+        self, freezer: Freezer, handle: Callable[..., Any], seconds: float = EPOCH
+    ) -> None:
+        self._freezer, self._handle, self._seconds = freezer, handle, seconds
         self._node: Any = None
+        self._events: list[LiveEvent] = []
 
     def run(self, handler: str, arguments: tuple[Any, ...], run: Run) -> None:
         """Call a method of the node, at the time that its last event ended."""
@@ -519,6 +536,7 @@ class LiveObject(LiveNode):
         self, handler: str, arguments: tuple[Any, ...], choices: Sequence[Hashable] = ()
     ) -> Sequence[LiveEffect]:
         """Call a method of the node, with a copy of the message or record."""
+        self._events.append((handler, arguments, choices))
         run = CopyingRun(self._freezer, choices)
         self.run(handler, Event(handler, arguments).map_payload(lambda x, _: run.copy(x)), run)
         return [*map(LiveEffect, run.effects, run.payloads)]
@@ -530,8 +548,16 @@ class LiveObject(LiveNode):
         return timers
 
     def view(self) -> Any:
-        """Return the node itself."""
-        return self._node
+        """Return the node itself or, if its time has passed, a twin that booted so much earlier.
+
+        Properties read the clock outside any event, when it shows EPOCH.
+        """
+        if self._seconds == EPOCH:
+            return self._node
+        twin = LiveObject(self._freezer, self._handle, round(2 * EPOCH - self._seconds, DIGITS))
+        for event in self._events:
+            twin.handle(*event)
+        return twin._node
 
     def frozen(self) -> Any:
         """Return the stored state that represents the node."""

@@ -61,6 +61,7 @@ ITERATING_FUNCTIONS = {"iter", "repr", "sum", "join", "extend", "update"}
 ITERATING_FUNCTIONS |= {"fromkeys", "from_iterable"}
 SORTING_FUNCTIONS = {"min", "max", "sorted"}  # they break ties by iteration order
 MEMOIZED = type(cache(len))
+SETS = set, frozenset
 
 
 class Rotation(threading.local):
@@ -159,9 +160,15 @@ def _is_compound(kind: type) -> bool:
 # --- hooks in the copy of a function -----------------------------------------------------------
 
 
+def _is_set(value: Any) -> bool:
+    """Whether a value iterates in the order of its hashes, even if its class is a subclass."""
+    kind: Any = type(value)
+    return issubclass(kind, SETS) and kind.__iter__ in (set.__iter__, frozenset.__iter__)
+
+
 def _iterable(value: Any) -> Any:
     """Return the members of a set in the current order, and any other value as it is."""
-    if type(value) not in (set, frozenset) or len(value) < 2 or not rotation.offset:  # noqa: PLR2004
+    if not _is_set(value) or len(value) < 2 or not rotation.offset:  # noqa: PLR2004
         return value
     # One extra rotation is needed, because the real order may differ from every rotation of the
     # sorted members.
@@ -181,7 +188,7 @@ def rotating(function: Any) -> Any:
     if kind is partial:
         return partial(rotating(function.func), *function.args, **function.keywords)
     if kind is BuiltinFunctionType:
-        if function.__name__ == "pop" and type(function.__self__) is set:
+        if function.__name__ == "pop" and isinstance(function.__self__, set):
             return partial(_pop, function.__self__)
         if function is hash:
             return _hash

@@ -148,8 +148,8 @@ def call_pure(
         convert: Applied to each result, for example to exhaust a generator.
         unordered: Applied to results that differ, to discard any ordering that does not matter.
         once: If true, the call is not repeated.
-        views: Applied to the arguments before each call. Such a call is not repeated in other
-            orders, because the order of a dict is part of a live node's state.
+        views: Applied to the arguments before each call. The repetitions then reorder only the
+            sets that the function iterates over, since the order of a dict is part of a view.
 
     Raises:
         ModelError: The results differ, or the function modified its arguments.
@@ -163,7 +163,7 @@ def call_pure(
         once |= first is not call and unordered is _unchanged and first.arguments == arguments
     if (is_user_defined or not once) and hash(arguments) != digest:
         raise ModelError(f"{describe_call()} modified its arguments: use frozen dataclasses")
-    if not (once or views):
+    if not once and (is_user_defined or not views):
         _require_same_result(describe_call, call, result, unordered)
     if isinstance(result, Raised):
         raise result.error
@@ -181,8 +181,9 @@ def _require_same_result(
     def repeat(offset: int, mask: int = 0, *, instrumented: bool) -> Any:
         rotation.offset, rotation.mask, rotation.collections = offset, mask, 0
         function = rotating(call.function) if instrumented else call.function
-        arguments = tuple(map(rotated, call.arguments)) if offset else call.arguments
-        return Invocation(function, arguments, call.convert)()
+        is_rotated = offset and not call.views
+        arguments = tuple(map(rotated, call.arguments)) if is_rotated else call.arguments
+        return Invocation(function, arguments, call.convert, call.views)()
 
     def reject(second: object, reason: str) -> NoReturn:
         raise ModelError(
