@@ -242,8 +242,7 @@ class Layout(NamedTuple):
     is_frozen: bool  # whether it is a frozen dataclass
 
 
-@cache
-def layout(kind: type) -> Layout:
+def _layout(kind: type) -> Layout:
     """Return the layout of a class."""
     own = list[type]()
     for each in kind.__mro__:
@@ -259,6 +258,9 @@ def layout(kind: type) -> Layout:
     return Layout(
         base, None if issubclass(kind, threading.Thread) else builtin, (*slots,), is_frozen
     )
+
+
+layout: Callable[[type], Layout] = cache(_layout)
 
 
 def attributes_of(value: object) -> dict[str, Any]:
@@ -331,7 +333,7 @@ class Freezer:
 
     def constant(self, value: object, name: str = "", key: Hashable = None) -> Constant:
         """Freeze ``value`` by reference from now on. Objects with the same ``key`` are equal."""
-        if (key := key or id(value)) not in self._constants:
+        if (key := id(value) if key is None else key) not in self._constants:
             name = name or getattr(value, "__qualname__", "") or type(value).__name__
             while name in self._objects:
                 name += "'"

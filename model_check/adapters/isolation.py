@@ -75,11 +75,12 @@ class Snapshot:
             self.read = (owner if isinstance(owner, dict) else vars(owner)).copy
         else:
             self.read = partial(attributes_of, owner) if is_namespace else owner.copy
-        self.saved = self.read()
+        self.saved: Any = self.read()
 
     def undo(self) -> list[str]:
         """Undo the changes since the snapshot, and return the names of the changed variables."""
-        now, saved, owner = self.read(), self.saved, self.owner
+        now: Any = self.read()
+        saved, owner = self.saved, self.owner
         if not self.is_namespace:
             if isinstance(owner, CONTAINERS):
                 owner.clear()
@@ -138,7 +139,7 @@ class Isolation:
                     for key, each in vars(value).items()
                     if not key.endswith("__") or _has_defaults(each)
                 ]
-                parts += [(name, each) for each in (*value.__bases__, value.__init__)]  # type: ignore[misc]
+                parts += [(name, each) for each in (*value.__bases__, value.__init__)]
         elif isinstance(value, FunctionType):
             parts = self._watch_function(value)
         elif isinstance(value, MethodType | staticmethod | classmethod | property):

@@ -214,7 +214,8 @@ def _stand_in(function: Any, *, libraries: bool) -> Any:
     if isinstance(function, type):
         if package in MAPPING_MODULES:
             return partial(_iterate, function)
-        is_plain = function.__new__ is object.__new__ and not field_names(function)
+        new: object = function.__new__
+        is_plain = new is object.__new__ and not field_names(function)
         is_copied = _is_copied(function, libraries=libraries)
         return partial(_construct, function) if is_plain and is_copied else function
     if package in MAPPING_MODULES and function.__name__ == "fromkeys":
