@@ -273,11 +273,15 @@ class Isolation:
         """Call a function under the profile function, unless a profiler is already running."""
         if sys.getprofile():
             return function(*arguments)
+        was_collecting = gc.isenabled()
+        gc.disable()  # a collection runs finalizers and callbacks that are not the node's code
         sys.setprofile(self._profile)
         try:
             return function(*arguments)
         finally:
             sys.setprofile(None)
+            if was_collecting:
+                gc.enable()
 
     @contextmanager
     def guarding(self, describe_event: Callable[[], str]) -> Iterator[None]:

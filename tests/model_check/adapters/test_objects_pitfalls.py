@@ -4,6 +4,7 @@ n2 sends a, b and c to n1, and the property is that no node sets ``bad``.
 """
 
 import asyncio
+import gc
 import importlib
 import itertools
 import logging
@@ -482,3 +483,17 @@ def test_a_dict_in_the_order_of_a_set_is_named() -> None:
 
     with pytest.raises(AdapterError, match=r"at kept\[0\]\[next\]\..*dict_order=False"):
         verdict(indexes)
+
+
+def test_a_callback_of_the_garbage_collector_is_not_the_nodes_code() -> None:
+    def allocates(_: Any, __: str) -> None:
+        assert [[] for _ in range(3_000)]
+
+    def callback(*_: object) -> None:
+        time.monotonic()
+
+    gc.callbacks.append(callback)
+    try:
+        assert verdict(allocates) is Verdict.HOLDS
+    finally:
+        gc.callbacks.remove(callback)
