@@ -16,6 +16,7 @@ Everything is printed from its JSON form, so that a live trace and a saved one l
 import json
 import math
 import re
+import zlib
 from collections.abc import Callable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import fields, is_dataclass
@@ -23,6 +24,7 @@ from enum import Enum
 from typing import Any, NotRequired, TypedDict
 
 Json = Any  # None, bool, int, float, str, list of Json or dict from str to Json
+MAX_SHOWN_BYTES = 64  # text abbreviates a longer value of type bytes
 
 
 class Change(TypedDict):
@@ -213,6 +215,9 @@ def short(value: Json) -> str:
         case {"$int": str(text)} | {"$float": str(text)} | {"$repr": str(text)}:
             return plain(text)
         case {"$bytes": str(digits)}:
+            if len(digits) > 2 * MAX_SHOWN_BYTES:
+                checksum = zlib.crc32(digits.encode())
+                digits = f"{digits[:8]}... ({len(digits) // 2:,} bytes, CRC {checksum:08x})"
             return plain(f"0x{digits}")
         case {"$": str(name)}:
             parts = {field: each for field, each in value.items() if field != "$"}

@@ -331,3 +331,10 @@ def test_a_new_attribute_of_a_large_object_is_one_change() -> None:
         {"path": "role.future", "after": 0},
     ]
     assert changes(after, before)[1] == {"path": "future", "before": 0}
+
+
+def test_long_bytes_are_abbreviated_but_stay_distinct() -> None:
+    one, other = (short(to_json(bytes(40_000) + last)) for last in (b"a", b"b"))
+
+    assert one.startswith("0x00000000... (40,001 bytes")
+    assert one != other
