@@ -479,7 +479,7 @@ class Freezer:
             with suppress(ImportError, AttributeError, ValueError):
                 if resolve_name(f"{value.__module__}:{value.__qualname__}") is value:
                     return self.constant(value)
-            # A nested function is created anew in each run, so identify it by what it consists of.
+            # A nested function is created again in each run, so identify it by its contents.
             parts = [*captured_by(value), *vars(value).values()]
             for each in parts:
                 if not (

@@ -55,7 +55,7 @@ from paxiom.model_check.semantics.purity import (
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, truth
 
-AUDIT_FIRST, AUDIT_EVERY = 16, 4096  # the first states are all audited, and then one in so many
+AUDIT_FIRST, AUDIT_EVERY = 16, 4096  # audit the first 16 states, then every 4,096th
 LIVENESS_BYTES = 700  # what the liveness check needs for each state and each transition, roughly
 RAISES = object()  # the successor of a step whose action raises an exception
 MAX_SORT_KEYS = 4096  # how many states' sort keys an ordered search caches
