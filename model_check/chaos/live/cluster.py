@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from random import Random
+from random import Random, SystemRandom
 from typing import Any
 
 from paxiom.impl.names import NodeId, node_ids
@@ -27,6 +27,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.spec.properties.histories import LinearizabilityResult, overlap
 
+PORTS = range(20_000, 32_768)  # by default, ephemeral ports start at 32,768 or above
 CLIENTS = 5
 TIMEOUT = 3.0  # seconds until a client gives up
 PAUSE = 0.0, 0.1  # the range of the delay between two calls of a client, in seconds
@@ -253,9 +254,14 @@ class Chaos:
 
 
 def free_ports(count: int) -> list[int]:
-    """Return unused ports."""
-    sockets = [socket.create_server((HOST, 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
+    """Return unused ports below the ephemeral range.
+
+    The kernel could give an ephemeral port to a proxy or a connection before its node listens.
+    """
+    ports = list[int]()
+    for port in SystemRandom().sample(PORTS, len(PORTS)):
+        if len(ports) == count:
+            break
+        with suppress(OSError), socket.create_server((HOST, port)):
+            ports.append(port)
     return ports
