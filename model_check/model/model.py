@@ -1075,8 +1075,6 @@ def _lacking(model: Model, nodes: Iterable[NodeId], handler: str) -> list[str]:
 
 def _system_errors(model: Model) -> list[str]:
     """List the arguments that do not fit a transition system, or that fit nothing else."""
-    if any(isinstance(each, TransitionSystem) for each in model.roles.values()):
-        return ["a TransitionSystem cannot be a role: make it a Protocol, or the only protocol"]
     if not isinstance(model.protocol, TransitionSystem):
         return [
             f"property {prop.name!r}: specify the subject, for example "
