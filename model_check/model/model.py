@@ -838,7 +838,7 @@ class Model:
         """The properties that are checked on the complete state graph."""
         return tuple(prop for prop in self.properties if prop.kind.is_temporal)
 
-    @property
+    @cached_property
     def message_properties(self) -> tuple[Property, ...]:
         """The properties that read messages in flight."""
         return tuple(prop for prop in self.properties if prop.subject.reads_messages)
