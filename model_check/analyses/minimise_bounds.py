@@ -82,7 +82,7 @@ class Shrinker:
                 pass
         result = self.search(self._model(self.values))
         if result.violation and result.violation.name == self.violation.name:
-            self.violation, self.is_shortest = result.violation, True
+            self.violation, self.is_shortest = result.violation, not result.covering
 
     @property
     def is_minimal(self) -> bool:

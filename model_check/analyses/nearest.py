@@ -26,7 +26,7 @@ def nearest(model: Model, prop: Property | None, start: GlobalState | None) -> R
     if not has_several_starts(model) and start == next(initial_states(model)):
         start = None
     if start is None and model.synchrony is None:
-        return SearchOptions(max_seconds=MAX_SECONDS).explore(model, lambda _: None)
+        return SearchOptions(shortest=True, max_seconds=MAX_SECONDS).explore(model, lambda _: None)
     return reference.explore(model, start=start, max_seconds=MAX_SECONDS)
 
 

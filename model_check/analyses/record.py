@@ -50,6 +50,7 @@ class SearchCounts(Struct, frozen=True, kw_only=True):
     transitions: int
     depth: int
     reduced: bool
+    covering: bool = False
     unreduced_reason: str
     symmetry: int
     explorer: str
@@ -115,7 +116,7 @@ def _trace(model: Model, result: Result) -> TraceDocument | None:
         is_shortest = not isinstance(result, RandomWalkResult)
         if isinstance(result, SweepResult):
             is_shortest = result.sweep.is_reproduced
-        return trace_document(model, result.violation, shortest=is_shortest)
+        return trace_document(model, result.violation, shortest=is_shortest and not result.covering)
     if result.deadlock:
         return behaviour_document(model, result.deadlock)
     if result.liveness and result.liveness.exit:

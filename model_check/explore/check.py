@@ -22,6 +22,7 @@ def check(
     sweep: bool = False,
     symmetry: bool = True,
     reduce: bool = True,
+    shortest: bool = False,
     reference: bool = False,
     workers: int | None = None,
     max_states: int | None = None,
@@ -48,8 +49,9 @@ def check(
             with exhaustive searches and random walks, in ``workers`` processes. The result is a
             :class:`~paxiom.SweepResult`, whose best verdict is PASSED.
         symmetry: Use symmetry reduction, if the model declares a symmetry.
-        reduce: Use partial-order reduction where it is sound. The verdict and the length of a
-            counterexample stay the same.
+        reduce: Use state-space reduction where it is sound: partial-order reduction and, once the
+            search grows large, the covering search. The verdict stays the same.
+        shortest: Do not use the covering search, whose counterexamples may not be shortest.
         reference: Use the reference explorer, which is plain Python and much slower.
         workers: The number of threads; by default, one per core. It does not affect the result.
         max_states: Stop after about this many distinct states.
@@ -93,7 +95,12 @@ def check(
 
         reject_in_sweep(deadlock=deadlock, checkpoint=checkpoint, resume=resume)
         search = partial(
-            check, symmetry=symmetry, reduce=reduce, reference=reference, max_states=max_states
+            check,
+            symmetry=symmetry,
+            reduce=reduce,
+            shortest=shortest,
+            reference=reference,
+            max_states=max_states,
         )
         return Sweep(
             Space(model),
@@ -119,6 +126,7 @@ def check(
     options |= {
         "symmetry": symmetry,
         "reduce": reduce,
+        "shortest": shortest,
         "workers": workers,
         "checkpoint": Path(checkpoint) if checkpoint else None,
         "checkpoint_seconds": checkpoint_seconds,

@@ -49,7 +49,7 @@ class Violation:
         name: The name of the property, or ``"no handler raises"``.
         description: The property's description, or the exception that the handler raised.
         trace: The counterexample. For a safety property, an exhaustive search returns a shortest
-            trace. For a liveness property, the trace is a lasso.
+            trace, unless ``Result.covering`` is true. For a liveness property, it is a lasso.
 
     Example:
         >>> from paxiom import check
@@ -144,6 +144,9 @@ class Result:
         warnings: Coverage warnings, and signs of an infinite state space.
         states_after_gst: The number of states visited by the search after GST.
         reduced: Whether state-space reduction was used; see docs/explanation/reduction.md.
+        covering: Whether the result is that of the covering search, which takes over when a reduced
+            search grows large. A counterexample may then not be a shortest one, and ``depth``
+            counts the steps of that search, each of which stands for several of the model.
         unreduced_reason: Why the engine could not use the requested reduction, or a part of it.
         symmetry: The order of the symmetry group.
         machines: The number of machines used.
@@ -187,6 +190,7 @@ class Result:
     warnings: tuple[str, ...] = ()
     states_after_gst: int = 0
     reduced: bool = False
+    covering: bool = False
     unreduced_reason: str = ""
     symmetry: int = 1
     machines: int = 1

@@ -91,7 +91,9 @@ class SearchOptions(Limits):
     reduce: Annotated[
         bool, Parameter(name="--reduction", negative="--no-reduction"), REDUCTIONS
     ] = True
-    """Use partial-order reduction. To count every state, give --no-reduction --no-symmetry."""
+    """Use state-space reduction. To count every state, give --no-reduction --no-symmetry."""
+    shortest: Annotated[bool, REDUCTIONS] = False
+    """Guarantee a shortest counterexample, by not using the covering search on large models."""
     reference: Annotated[bool, SEARCH] = False
     """Use the slow, simple reference explorer instead of the engine."""
 
@@ -227,7 +229,7 @@ def sweep(
         fixed = parse_options(target.name, target.options(), args, allow_missing=True)
         space = Space(target.source, fixed)
         points = None if repeat is None else [space.point(each) for each in repeat]
-        per_search = ("symmetry", "reduce", "reference", "max_states")
+        per_search = ("symmetry", "reduce", "shortest", "reference", "max_states")
         return Sweep(
             space,
             partial(check, **{name: getattr(options, name) for name in per_search}),

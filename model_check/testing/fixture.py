@@ -73,7 +73,7 @@ class ModelCheck:
 
         Args:
             model: The model to check; for a sweep, a model function.
-            options: ``sweep``, ``symmetry``, ``reduce``, ``reference``, ``workers``,
+            options: ``sweep``, ``symmetry``, ``reduce``, ``shortest``, ``reference``, ``workers``,
                 ``max_states``, ``max_seconds`` and ``max_memory``, as in :func:`paxiom.check`;
                 sizes may have units, such as ``"10M"``. ``allow_incomplete=True`` accepts a search
                 that stops at a limit, and ``strict=True`` fails the test on any warning.

@@ -24,14 +24,14 @@ def each(
     return [pytest.param(bug, marks=marks(bug.number), id=bug.number) for bug in bugs]
 
 
-def explore(model: Model, *, reduce: bool = True) -> Result:
+def explore(model: Model, *, reduce: bool = True, shortest: bool = False) -> Result:
     """Check a model as ``paxiom check`` does, choosing the explorer that supports it."""
-    return SearchOptions(reduce=reduce).explore(model, lambda _: None)
+    return SearchOptions(reduce=reduce, shortest=shortest).explore(model, lambda _: None)
 
 
 def assert_caught(bug: Bug) -> None:
     """The mutant violates the recorded property, with a counterexample of the recorded length."""
-    violation = explore(bug.mutant_model()).violation
+    violation = explore(bug.mutant_model(), shortest=True).violation
 
     assert violation is not None
     assert (violation.name, len(violation.trace)) == (bug.violates, bug.length)

@@ -36,7 +36,7 @@ SAMPLE_THEN_ALL = [
 @cache
 def counterexample(number: str) -> Violation:
     """Search for a mutant's shortest counterexample, once per process."""
-    violation = explore(zoo.bug(number).mutant_model()).violation
+    violation = explore(zoo.bug(number).mutant_model(), shortest=True).violation
     assert violation is not None
     return violation
 

@@ -1,5 +1,7 @@
 """The command ``paxiom bugs``."""
 
+from dataclasses import replace
+
 from paxiom.model_check.analyses.bug_search import (
     BugSearch,
     BugSearchRecord,
@@ -51,6 +53,7 @@ def show_bug(
     bug: Bug, options: SearchOptions, output: TraceOptions, *, as_json: bool = False, quiet: bool
 ) -> int:
     """Check a mutant, show its counterexample, and return the exit code."""
+    options = replace(options, shortest=True)
     bug_search = BugSearch(bug, search(bug.mutant_model(), options, quiet=quiet))
     save_trace(
         output,

@@ -1,5 +1,6 @@
 """The command ``paxiom why``."""
 
+from dataclasses import replace
 from typing import Annotated
 
 from cyclopts import Parameter
@@ -63,7 +64,7 @@ def _explain_overrides(
     show(lambda width: report.overridden_lines(type(overriding_layer(model.protocol)), width))
     if no_search:
         return SUCCESS
-    result = search(model, options, quiet=quiet, target=target)
+    result = search(model, replace(options, shortest=True), quiet=quiet, target=target)
     record = record_of(model, result)
     trace = record.trace
     if result.violation is None or trace is None:

@@ -51,6 +51,7 @@ def explore(
     resume: Path | None = None,
     deadlock: bool = False,
     reduce: bool = True,
+    shortest: bool = False,
     communicator: Communicator | None = None,
 ) -> Result:
     """Check ``model`` by an exhaustive breadth-first search.

@@ -45,7 +45,7 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
             smallest such configuration. Only those that the sweep considered are included.
         violating: The shrunk configuration in which a violation was found, if any.
         is_reproduced: Whether an exhaustive search of that configuration gave the counterexample,
-            which is then a shortest one.
+            which is then a shortest one unless that was a covering search.
         command: The command that reproduces the violation, if the model was named on the command
             line.
     """

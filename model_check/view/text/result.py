@@ -120,6 +120,9 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
         yield from hang("  ", Text(plain(description), "italic"), width)
     for warning in result.warnings:
         yield from hang(Text("warning: ", "yellow"), plain(warning), width)
+    if result.covering and result.verdict is Verdict.VIOLATED:
+        note = "this counterexample may not be the shortest; --shortest searches for one that is"
+        yield from hang("note: ", note, width)
 
 
 def _no_faults_note(result: ResultRecord, width: int) -> Iterator[Text]:
@@ -252,6 +255,7 @@ def visited(result: ResultRecord) -> str:
     if result.sweep:
         return totals(result.sweep)
     reduced = ", with partial-order reduction" if result.reduced else ""
+    reduced = ", by a covering search" if result.covering else reduced
     return f"{_states(result)}, {count(result.transitions, 'transition')}{reduced}"
 
 
@@ -278,7 +282,7 @@ def _search(result: ResultRecord) -> Iterator[Row]:
         yield "visited", _states(result)
         yield "transitions", f"{result.transitions:,}"
         if result.reduced:
-            yield "reduction", "partial-order"
+            yield "reduction", "covering search" if result.covering else "partial-order"
         if after_gst := result.states_after_gst:
             yield "after GST", count(after_gst, "state")
         if reason := result.unreduced_reason:

@@ -42,7 +42,7 @@ def shrink(
     :param only: Lower only this option of the model; may be repeated.
     """
     document = read_trace(file)
-    options = replace(options, max_states=options.max_states or DEFAULT_MAX_STATES)
+    options = replace(options, shortest=True, max_states=options.max_states or DEFAULT_MAX_STATES)
 
     def check_smaller(smaller: Model) -> Result:
         result = search(smaller, options, quiet=quiet)
