@@ -19,6 +19,7 @@ from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
+from paxiom.model_check.explore.engine.handover import Handover, covering_obstacle
 from paxiom.model_check.explore.engine.limits import SearchLimits, Watchdog
 from paxiom.model_check.explore.engine.liveness import check_liveness
 from paxiom.model_check.explore.engine.memory import infrequent_gc, spill_directory
@@ -58,7 +59,9 @@ def explore(
 
     ``reduce`` enables partial-order reduction and dead-message elimination, which preserve the
     verdict and the length of a shortest counterexample. If these reductions are unsound for a
-    model, the engine searches the full state space, and the result gives the reason.
+    model, the engine searches the full state space, and the result gives the reason. Unless
+    ``shortest`` is true, a reduced search that grows large hands over to the covering search, whose
+    counterexamples may be longer; see :mod:`.handover`.
 
     ``workers`` is the number of threads (default: all cores); it does not affect the result. The
     search ends early, as INCOMPLETE, when it has found ``max_states`` distinct states, has run for
@@ -98,13 +101,18 @@ def explore(
         memory = max_memory or int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
         limits = SearchLimits(states=max_states, seconds=max_seconds, memory=memory)
         watchdog = Watchdog(search, limits, on_progress)
+        obstacle = covering_obstacle(
+            model, has_checkpoints=bool(writer), is_distributed=bool(communicator)
+        )
+        handover = Handover(search, watchdog, is_wanted=not shortest, obstacle=obstacle)
         # A partition may not stop on its own: all of them must stop after the same superstep.
         if search.communicator.count == 1:
             search.memory_limit = watchdog.over_memory
         with closing(search):
             with interruptible(watchdog):
                 try:
-                    _run(search, lambda: _must_stop(search, watchdog, writer), reader)
+                    search.stopped = handover()  # due already if its budget is zero
+                    _run(search, lambda: _must_stop(search, watchdog, writer) or handover(), reader)
                 except OSError as error:
                     search.communicator.abort(error)
                     search.stopped = (
@@ -124,7 +132,7 @@ def explore(
             if deadlock and nearest_deadlock is not None:
                 trace = trace_of(search, ViolationSite(0, nearest_deadlock))
             result = _result(search, watchdog, compile_seconds, liveness, violation)
-            result = replace(result, deadlocks=count, deadlock=trace)
+            result = handover.result(replace(result, deadlocks=count, deadlock=trace))
             if not model.after_gst or result.violation or result.stopped:
                 return result
             return _check_after_gst(search, result, limits)

@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import psutil
 
@@ -43,12 +43,20 @@ class Watchdog:
         """The elapsed time."""
         return time.monotonic() - self.start_time
 
-    def __call__(self) -> str | None:
-        """Report progress if it is due, and return the reason to stop, if there is one."""
-        limits, store = self.limits, self.search.store
+    @property
+    def out_of_memory(self) -> str:
+        """The reason to stop at the memory limit."""
+        return f"reached {(self.limits.memory or 0) / 1e9:.2f} GB of memory"
+
+    def __call__(self, covering: SearchProgress | None = None) -> str | None:
+        """Report progress if it is due, and return the reason to stop, if there is one.
+
+        While the covering search runs, it passes its own progress.
+        """
+        limits, states = self.limits, covering.states if covering else self.search.store.count
         if self.interrupted or self.search.communicator.interrupted:
             return INTERRUPTED
-        if limits.states and store.count >= limits.states:
+        if limits.states and states >= limits.states:
             return f"reached {limits.states:,} states"
         if limits.seconds and self.seconds > limits.seconds:
             return f"reached {limits.seconds:g} seconds"
@@ -56,7 +64,8 @@ class Watchdog:
             return None
         self._last_poll = self.seconds
         if self.on_progress:
-            self.on_progress(self.progress(self.phase, self._resident()))
+            progress = covering or self.progress(self.phase)
+            self.on_progress(replace(progress, memory=self._resident()))
         return self.over_memory()
 
     def over_memory(self, size: int = 0) -> str | None:
@@ -68,7 +77,7 @@ class Watchdog:
         if not limit or self._resident() + size <= limit:
             return None
         if store.on_disk:
-            return f"reached {limit / 1e9:.2f} GB of memory"
+            return self.out_of_memory
         store.move_to_disk()
         return self.over_memory(size)
 
@@ -77,7 +86,7 @@ class Watchdog:
         self.search.store.release()
         return int(self._process.memory_info().rss)
 
-    def progress(self, phase: str, resident: int = 0) -> SearchProgress:
+    def progress(self, phase: str) -> SearchProgress:
         """Return the current progress."""
         search = self.search
         return SearchProgress(
@@ -85,5 +94,5 @@ class Watchdog:
             states=search.store.count,
             depth=search.deepest,
             frontier=search.frontier,
-            memory=resident or self._process.memory_info().rss,
+            memory=self._process.memory_info().rss,
         )

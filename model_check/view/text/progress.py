@@ -21,6 +21,7 @@ PHASES = {
     "reference": "exploring with the reference explorer, which reports its counts at the end",
     "compiling": "compiling the parts of the search kernel that are needed and not yet cached",
     "liveness": "all states visited; checking temporal properties",
+    "shortening": "found a violation; searching for a shortest counterexample",
     "shrinking": "found a violation; shrinking its configuration",
     "tracing": "replaying the trace through the handlers",
 }
