@@ -151,7 +151,7 @@ def compared(full: Model, reducible: Model) -> tuple[str, ...]:
     for _ in range(2):
         for at, (each, all_states) in enumerate(((full, True), (reducible, False))):
             began = time.process_time()
-            result = explore(each, reduce=not all_states, workers=1)
+            result = explore(each, reduce=not all_states, shortest=True, workers=1)
             seconds[at] = min(seconds[at], time.process_time() - began)
             states[at] = result.states
             assert result.verdict is Verdict.HOLDS

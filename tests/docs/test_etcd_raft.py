@@ -52,7 +52,7 @@ def test_without_go_the_error_has_a_remedy(paxiom: Run, monkeypatch: pytest.Monk
 )
 def test_the_library_holds(paxiom: Run, model: str, options: str, states: str) -> None:
     """The counts come from an earlier prototype, with another adapter and wire protocol."""
-    ran = paxiom("check", model, *options.split())
+    ran = paxiom("check", model, *options.split(), "--shortest")
 
     assert ran.out.startswith("HOLDS"), ran.err
     assert f" {states} distinct states" in ran.out

@@ -76,7 +76,7 @@ class Table:
         found: Kills = {}
         while True:
             limit = MAX_STATES if found else None  # the first search is known to find a violation
-            result = explore(without(bug.mutant_model(), found), max_states=limit)
+            result = explore(without(bug.mutant_model(), found), max_states=limit, shortest=True)
             if result.violation is None:
                 break
             found[result.violation.name] = str(len(result.violation.trace))

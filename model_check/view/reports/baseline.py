@@ -105,7 +105,7 @@ def _entry(result: ResultRecord) -> Entry:
             **model,
             "properties": names,
             "permutations": result.symmetry,
-            "reduced": result.reduced,
+            "reduced": "covering" if result.covering else result.reduced,
         },
         found={**counts, "verdict": result.verdict.value, "properties": verdicts},
     )
