@@ -1,0 +1,192 @@
+"""Equivalence classes of messages.
+
+Two messages are equivalent at a local state if they have the same outcomes there and in every later
+local state. The search knows only part of the graph of local states, so a class may *split* when it
+learns more. A verdict stands only if no class that the search relied on has split.
+"""
+
+from collections.abc import Callable, Hashable, Iterator
+from dataclasses import replace
+from functools import partial
+from hashlib import blake2b
+
+import numpy as np
+from numpy.typing import NDArray
+
+from paxiom.model_check.explore.engine.covering.steps import LocalSteps, Memo
+from paxiom.model_check.explore.engine.tables.outcomes import has_effect
+from paxiom.model_check.model.model import ModelError, Status
+from paxiom.model_check.semantics.environment import (
+    Deliver,
+    bypasses_handler,
+    outcomes,
+    responds_with,
+)
+from paxiom.model_check.semantics.purity import logging_to
+
+Numbers = NDArray[np.int32]
+DEAD = -1  # represents the messages that have no effect, now or later
+UNKNOWN, NO_EFFECT = 0, 1  # the other entries of the table of behaviours number lists of outcomes
+
+
+class MessageClasses:
+    """Chooses a representative for each message, by the graph as it was at the last ``learn``."""
+
+    def __init__(self, steps: LocalSteps, poll: Callable[[], None]) -> None:
+        self._steps, self._poll = steps, poll
+        # Speculative calls use a copy of the model, so that they do not fill the original's caches.
+        self._speculative_model = replace(steps.model)
+        self._behaviours: Numbers = np.zeros((0, 0), np.int32)  # by row and message
+        self._numbers = dict[Hashable, int]()
+        self._rows = dict[int, int]()  # least local state -> its row
+        self._least = list[int]()  # row -> its least local state
+        # For each least local state, all later ones: their rows, and the elements that lead there.
+        self._later = dict[int, tuple[Numbers, Numbers]]()
+        self._images = Memo[int, Numbers](lambda m: np.array(steps.message_images[m], np.int32))
+        self._futures, self._edges = Memo(self._future), 0
+        self.forget()
+
+    def forget(self) -> None:
+        """Discard the representatives, for a new pass."""
+        self.representatives = Memo[int, Memo[int, int]](
+            lambda local: Memo(partial(self._representative, local, {b"": DEAD}))
+        )
+
+    def _representative(self, local: int, first: dict[Hashable, int], message: int) -> int:
+        return first.setdefault(self.future(local, message), message)
+
+    def future(self, local: int, message: int) -> Hashable:
+        """Return a value that is equal for equivalent messages, and ``b""`` for dead ones."""
+        _, least, to_least = self._steps.to_least[local]
+        if least not in self._later:
+            return message
+        return self._futures[least, self._steps.message_images[message][to_least[0]]]
+
+    def _future(self, key: tuple[int, int]) -> Hashable:
+        steps, (rows, messages) = self._steps, self._cells(*key)
+        found = self._behaviours[rows, messages]
+        if not found.all():
+            missing = found == UNKNOWN
+            for row, message in zip(
+                rows[missing].tolist(), messages[missing].tolist(), strict=True
+            ):
+                if self._behaviours[row, message] == UNKNOWN:
+                    self._behaviours[row, message] = self._behaviour(self._least[row], message)
+            found = self._behaviours[rows, messages]
+            self._poll()
+        if found.max() == NO_EFFECT:
+            return b""
+        queue = steps.objects.envelopes[key[1]].source if steps.is_fifo else None
+        return queue, blake2b(found.tobytes(), digest_size=32).digest()
+
+    def _cells(self, least: int, message: int) -> tuple[Numbers, Numbers]:
+        """Return the cells of the table that hold the future of a message."""
+        needed = len(self._least), len(self._steps.objects.envelopes)
+        rows, columns = shape = self._behaviours.shape
+        if rows < needed[0] or columns < needed[1]:
+            growth = [
+                (0, n + n // 4 - old if n > old else 0)
+                for n, old in zip(needed, shape, strict=True)
+            ]
+            self._behaviours = np.pad(self._behaviours, growth)
+        later, elements = self._later[least]
+        return later, self._images[message][elements]
+
+    def _behaviour(self, local: int, message: int) -> int:
+        """Number the outcomes of a message that may never arrive in this local state."""
+        steps, model = self._steps, self._speculative_model
+        state, envelope = steps.state(local), steps.objects.envelopes[message]
+        if state.status in (Status.DOWN, Status.STOPPED):
+            return NO_EFFECT
+        is_handled = state.status is Status.UP and not bypasses_handler(state, envelope)
+        if is_handled and responds_with(model, state, envelope, None):
+            return NO_EFFECT
+        behaviour: Hashable
+        try:
+            with logging_to(None):
+                found = [*outcomes(model, envelope.to, state, Deliver(envelope), once=True)]
+        except ModelError:  # it is raised again if the message does arrive
+            behaviour = local, message
+        else:
+            blocks_queue = steps.is_fifo and not found
+            if not (blocks_queue or any(has_effect(state, each) for each in found)):
+                return NO_EFFECT
+            behaviour = frozenset(
+                (
+                    each.action,
+                    each.local,
+                    each.sent,
+                    each.monitor_events,
+                    each.budget_ops,
+                    each.error,
+                )
+                for each in found
+            )
+        return self._numbers.setdefault(behaviour, NO_EFFECT + 1 + len(self._numbers))
+
+    def learn(self) -> bool:
+        """Adopt the present graph of local states; return whether no class in use has split."""
+        if self._edges == self._steps.edges:
+            return True
+        self._edges, self._futures = self._steps.edges, Memo(self._future)
+        self._find_later_states()
+        return all(
+            self.future(local, message) == (b"" if other == DEAD else self.future(local, other))
+            for local, message, other in self._replaced()
+        )
+
+    def _replaced(self) -> Iterator[tuple[int, int, int]]:
+        """Yield each local state, message and representative where the last two differ."""
+        for local, chosen in self.representatives.items():
+            yield from ((local, old, new) for old, new in chosen.items() if old != new)
+
+    def _find_later_states(self) -> None:
+        steps, count = self._steps, self._steps.interned
+        images = np.tile(np.arange(count, dtype=np.int32), (len(steps.elements), 1))
+        generators = [
+            np.array([steps.objects.local_images.image(by, each) for each in range(count)])
+            for by in range(len(steps.objects.generators))
+        ]
+        for element, (earlier, generator) in enumerate(steps.factors, start=1):
+            images[element] = generators[generator][images[earlier]]
+        least, to_least = images.min(axis=0), images.argmin(axis=0).astype(np.int32)
+        from_least = (images[:, least] == np.arange(count)).argmax(axis=0)
+        reached = dict[int, Numbers]()
+        for start in sorted(steps.successors, reverse=True):  # successors tend to come first
+            seen, stack = np.zeros(count, np.bool_), [start]
+            while stack:
+                if not seen[local := stack.pop()]:
+                    origin, image = int(least[local]), images[from_least[local]]
+                    seen[local] = True
+                    if origin in reached:
+                        seen[image[reached[origin]]] = True
+                    else:
+                        stack += image[sorted(steps.successors.get(origin, ()))[::-1]].tolist()
+            reached[start] = np.flatnonzero(seen).astype(np.int32)
+            self._poll()
+        rows = np.zeros(count, np.int32)
+        for each in sorted(set(steps.successors) - set(self._rows)):
+            self._rows[each] = len(self._least)
+            self._least.append(each)
+        rows[self._least] = np.arange(len(self._least))
+        is_met = np.isin(least, self._least)  # the others follow only steps that are disabled
+        for start, later in reached.items():
+            met = later[is_met[later]]
+            self._later[start] = rows[least[met]], to_least[met]
+
+    def confirm(self) -> None:
+        """Repeat, with all checks of purity and symmetry, the calls that let messages be replaced."""
+        steps, keys = self._steps, set[tuple[int, int]]()
+        for local, message, _ in self._replaced():
+            _, least, to_least = steps.to_least[local]
+            keys.add((least, steps.message_images[message][to_least[0]]))
+        used = np.zeros(self._behaviours.shape, np.bool_)
+        for key in keys:
+            used[self._cells(*key)] = True
+        for row, message in np.argwhere(used).tolist():
+            local = self._least[row]
+            _, records = steps.evaluate(local, message)
+            steps.idle_actions.update(
+                x.action for x in records if x.target == local and not x.operations
+            )
+            self._poll()
