@@ -175,7 +175,7 @@ class MessageClasses:
             self._later[start] = rows[least[met]], to_least[met]
 
     def confirm(self) -> None:
-        """Repeat, with all checks of purity and symmetry, the calls that let messages be replaced."""
+        """Repeat the calls that let messages be replaced, now checking purity and symmetry."""
         steps, keys = self._steps, set[tuple[int, int]]()
         for local, message, _ in self._replaced():
             _, least, to_least = steps.to_least[local]

@@ -43,7 +43,7 @@ class Closure:
     observations: tuple[int, ...] = ()  # those of its members
     exits: list[tuple[int, Operations, Edge]] = field(default_factory=list)  # with next components
     eager: list[tuple[Operations, Edge]] = field(default_factory=list)  # these only add messages
-    ignored: set[int] = field(default_factory=set)  # silent steps' operations on the history
+    ignored: tuple[int, ...] = ()  # silent steps' operations on the history
     violation: Edge | None = None
 
 
@@ -211,7 +211,7 @@ class Components:
             (LOCAL_EVENTS, *inbox),
         )
         closure, actions = Closure({seed: None}), self._steps.actions
-        leaving = dict[tuple[int, ...], dict[int, Edge]]()
+        leaving, silent = dict[tuple[int, ...], dict[int, Edge]](), set[tuple[int, ...]]()
         for member in (queue := [seed]):
             for target, record in self._moves_of(member, events):
                 words = record.operations
@@ -224,9 +224,7 @@ class Components:
                 if record.flags & VIOLATION or effect == "violation":
                     closure.violation = closure.violation or (member, record)
                 elif effect == "silent":
-                    if words:
-                        history = self._objects.history_slot
-                        closure.ignored.update(x for x in words if operation_slot(x) == history)
+                    silent.add(words)
                     if target not in closure.members:
                         closure.members[target] = member, record
                         queue.append(target)
@@ -239,10 +237,19 @@ class Components:
                 raise GiveUp(f"silent steps of {name} reach more than {MAX_CLOSURE:,} local states")
         if closure.eager:  # the search takes these steps first, and then needs another closure
             return closure
-        for words, targets in leaving.items():
-            for target in self._earliest(targets, events):
-                after = self.component(target, inbox) if self.duplicates else target
-                closure.exits.append((after, self._operations[words], targets[target]))
+        closure.exits = [
+            (
+                self.component(each, inbox) if self.duplicates else each,
+                self._operations[words],
+                targets[each],
+            )
+            for words, targets in leaving.items()
+            for each in self._earliest(targets, events)
+        ]
+        history = self._objects.history_slot
+        closure.ignored = tuple(
+            {x for words in silent for x in words if operation_slot(x) == history}
+        )
         observed = self._objects.observation_of[[*map(self.local_of, queue)]].tolist()
         closure.observations = tuple(sorted(set(observed)))
         return closure

@@ -307,7 +307,7 @@ class _Pass:
         return mask
 
     def _key(self, state: Sequence[int]) -> tuple[tuple[int, ...], list[int]]:
-        """Return the least image of what must be equal in a state, and the elements that give it."""
+        """Return the least image of what must be equal in a state, and the elements giving it."""
         steps = self._steps
         values = [*map(self.components.local.__getitem__, state[:-2])]
         values += state[-2], self._budgets[state[-1]][0]
@@ -389,7 +389,7 @@ class _Pass:
         return CoveringPath(starts, tuple(witness.moves), self._violated(found))
 
     def _violated(self, found: _Found) -> Property | None:
-        """Return the violated property; raise an error that was deferred until its step is taken."""
+        """Return the violated property; raise any error that was deferred until this step."""
         model, tables, objects = self._search.model, self._steps.tables, self._objects
         if not found.last:
             return model.properties[found.rank]
@@ -412,7 +412,7 @@ class _Pass:
         return model.properties[min(ranks)]
 
     def combinations(self) -> Iterator[Combination]:
-        """Yield the combinations of observations that the stored states and their images stand for."""
+        """Yield the combinations that the stored states and their images stand for."""
         objects, local_of = self._objects, self.components.local_of
         images = self._steps.local_images
         for stored in chain.from_iterable(self._antichains.values()):

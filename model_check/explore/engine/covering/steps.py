@@ -67,7 +67,9 @@ class LocalSteps:
         self.slot_images = self._images(lambda by, slot: objects.slot_images[by][slot])
         self.to_least = Memo(self._to_least)
         # For each local state and event that the search has met, the outcomes that it must take.
-        self.records = Memo(lambda local: Memo(partial(self._records, local)))
+        self.records = Memo[int, Memo[int, list[Record]]](
+            lambda local: Memo(partial(self._records, local))
+        )
         self.successors = defaultdict[int, set[int]](set)  # of each least local state
         self.edges = 0  # grows whenever ``successors`` does
         self.interned = 0  # the orbits of this many local states are complete, even after an error
