@@ -72,10 +72,7 @@ class Handover:
         from paxiom.model_check.explore.engine.covering.search import cover  # noqa: PLC0415 - slow
 
         model = self.search.model
-        try:
-            covering = cover(model, self.search.tables.symmetry, self.watchdog)
-        except NotImplementedError:  # until the search is written
-            return
+        covering = cover(model, self.search.tables.symmetry, self.watchdog)
         # Only the breadth-first search can spill its states to disk.
         is_full = covering.stopped == self.watchdog.out_of_memory
         if reason := covering.stopped if is_full else covering.gave_up:

@@ -1,0 +1,342 @@
+"""The covering search takes over from a large breadth-first search, and fits the rest."""
+
+import json
+import signal
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom import Delivery, Faults, Model, Network, Subject, Verdict, check
+from paxiom.model_check.analyses.nearest import nearest
+from paxiom.model_check.analyses.record import record_of
+from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.engine import handover, limits
+from paxiom.model_check.explore.engine.covering import search as covering
+from paxiom.model_check.explore.engine.covering.path import CoveringPath, Move
+from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.rerun import rerun, steps_of
+from paxiom.model_check.explore.result import INTERRUPTED, RAISED, Result
+from paxiom.model_check.protocols import zoo
+from paxiom.model_check.protocols.paxos.model import paxos
+from paxiom.model_check.semantics.adapter import AdapterError
+from paxiom.model_check.semantics.global_state import boot_combinations
+from paxiom.model_check.semantics.trace import ReplayError
+from support.adapted import election
+from support.command import SMALL, STUBBORN, Run, write
+from support.gossip import gossip
+from support.partitions import comparable, explore_partitioned
+from support.ranged import ranged
+from support.reduction import coverage
+from support.scripted import invariant
+
+Budgets = Callable[[int, int], None]
+
+undecided = invariant(lambda history: not history.decisions, Subject.HISTORY)
+
+
+def deciding() -> Model:
+    """A decision takes four steps: two requests, an announcement and its delivery."""
+    return replace(gossip(), properties=(undecided,))
+
+
+@pytest.fixture
+def budgets(monkeypatch: pytest.MonkeyPatch) -> Budgets:
+    """Set both budgets to zero, and return a function that sets them to other values."""
+
+    def set_budgets(before_covering: int, for_shortest: int) -> None:
+        monkeypatch.setattr(handover, "COVERING_BUDGET", before_covering)
+        monkeypatch.setattr(handover, "SHORTEST_BUDGET", for_shortest)
+
+    set_budgets(0, 0)
+    return set_budgets
+
+
+at_once = pytest.mark.usefixtures("budgets")
+
+
+def counts(result: Result) -> Result:
+    """Clear what depends on the clock, and the reason that a reduction was not used."""
+    return replace(comparable(result), unreduced_reason="", display=None)
+
+
+# --- the policy --------------------------------------------------------------------------------
+
+
+def test_a_small_model_is_searched_breadth_first() -> None:
+    result = check(gossip())
+
+    assert (result.reduced, result.covering, result.unreduced_reason) == (True, False, "")
+
+
+def test_components_count_towards_the_budget(budgets: Budgets) -> None:
+    whole = check(gossip(), shortest=True)
+    budgets(whole.states + 1, 0)
+    assert check(gossip()).covering
+
+    budgets(whole.states + whole.components + 1, 0)
+    assert not check(gossip()).covering
+
+
+@at_once
+@pytest.mark.parametrize("options", [{"shortest": True}, {"reduce": False}], ids=str)
+def test_the_covering_search_can_be_declined(options: dict[str, Any]) -> None:
+    result = check(gossip(), **options)
+
+    assert (result.covering, result.unreduced_reason) == (False, "")
+
+
+def test_a_shortest_counterexample_is_sought_within_the_second_budget(budgets: Budgets) -> None:
+    budgets(10, 10_000)
+    assert counts(check(deciding())) == counts(check(deciding(), shortest=True))
+
+    budgets(10, 10)
+    assert check(deciding()).covering
+
+
+def test_the_breadth_first_search_continues_if_the_covering_search_gives_up(
+    budgets: Budgets, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    real = covering.cover
+    monkeypatch.setattr(covering, "cover", lambda *given: replace(real(*given), gave_up="tired"))
+    budgets(10, 10)
+    result = check(gossip())
+
+    assert result.unreduced_reason == "the covering search gave up: tired"
+    assert counts(result) == counts(check(gossip(), shortest=True))
+
+
+@at_once
+def test_a_capacity_is_named_as_the_reason_to_fall_back() -> None:
+    model = gossip(network=Network(lossy=True, capacity=1))
+    result = check(model)
+
+    assert "no covering search" in result.unreduced_reason
+    assert model.network.bound in result.unreduced_reason
+    assert counts(result) == counts(check(model, shortest=True))
+
+
+@at_once
+@pytest.mark.thorough
+def test_a_search_with_checkpoints_falls_back(tmp_path: Path) -> None:
+    first = check(gossip(), checkpoint=tmp_path, max_states=3)
+    resumed = check(gossip(), resume=tmp_path)
+
+    assert first.verdict is Verdict.INCOMPLETE
+    assert resumed.unreduced_reason == "no covering search, because it has no checkpoints"
+    assert (resumed.covering, resumed.states) == (False, check(gossip(), shortest=True).states)
+
+
+@at_once
+def test_a_distributed_search_falls_back() -> None:
+    for result in explore_partitioned(gossip(), 2):
+        assert result.unreduced_reason == "no covering search, because it does not run on Ray"
+        assert (result.covering, result.states) == (False, check(gossip(), shortest=True).states)
+
+
+@pytest.mark.parametrize(
+    "model", [gossip(faults=Faults(crashes=1)), deciding()], ids=["holds", "violated"]
+)
+def test_the_result_does_not_depend_on_the_workers(budgets: Budgets, model: Model) -> None:
+    budgets(10, 10)
+    one, two = (check(model, workers=workers) for workers in (1, 2))
+
+    assert one.covering
+    assert counts(one) == counts(two)
+
+
+# --- traces ------------------------------------------------------------------------------------
+
+
+def shortest_path(model: Model) -> CoveringPath:
+    violation = reference.explore(model).violation
+    assert violation
+    moves = tuple(Move(step.node, step.event, step.outcome) for step in violation.trace.steps)
+    return CoveringPath(next(boot_combinations(model)), moves, undecided)
+
+
+def test_a_path_is_replayed() -> None:
+    model = deciding()
+
+    assert handover.replayed(model, shortest_path(model)) == reference.explore(model).violation
+
+
+@pytest.mark.parametrize("omitted", range(4))
+def test_a_path_that_lacks_a_step_is_rejected(omitted: int) -> None:
+    model = deciding()
+    path = shortest_path(model)
+
+    with pytest.raises(ReplayError):
+        handover.replayed(
+            model, replace(path, moves=path.moves[:omitted] + path.moves[omitted + 1 :])
+        )
+
+
+def test_a_path_on_which_no_handler_raises_is_rejected() -> None:
+    model = deciding()
+
+    with pytest.raises(ReplayError, match=RAISED):
+        handover.replayed(model, replace(shortest_path(model), violated=None))
+
+
+@at_once
+@pytest.mark.parametrize("delivery", Delivery)
+@pytest.mark.thorough
+def test_no_step_of_a_counterexample_is_superfluous(delivery: Delivery) -> None:
+    model = paxos(
+        protocol=zoo.bug("P03").protocol,
+        nodes=2,
+        network=Network(delivery=delivery),
+        faults=Faults(),
+    )
+    result = check(model)
+    assert result.covering
+    assert result.violation
+    steps, name = steps_of(result.violation.trace), result.violation.name
+
+    assert rerun(model, steps, name, exactly=True).violation == result.violation
+    for at in range(len(steps)):
+        assert not rerun(model, steps[:at] + steps[at + 1 :], name).violation
+
+
+@at_once
+@pytest.mark.thorough
+def test_the_output_does_not_call_a_counterexample_shortest(paxiom: Run) -> None:
+    command = "check", write("stubborn.py", STUBBORN)
+    covered, shortest = paxiom(*command), paxiom(*command, "--shortest")
+    document = json.loads(paxiom(*command, "--json").out)
+
+    assert "covering search" in covered.out
+    assert "may not be the shortest" in covered.out
+    assert "Shortest" not in covered.out
+    assert (document["covering"], document["trace"]["shortest"]) == (True, False)
+    assert "Shortest counterexample" in shortest.out
+    assert "covering" not in shortest.out
+
+
+@at_once
+@pytest.mark.thorough
+def test_callers_that_promise_a_shortest_trace_decline_the_covering_search(paxiom: Run) -> None:
+    assert not nearest(deciding(), undecided, None).covering
+    assert json.loads(paxiom("bugs", "P12", "--json").out)["result"]["trace"]["shortest"]
+
+
+# --- limits and progress -----------------------------------------------------------------------
+
+
+@at_once
+def test_the_covering_search_stops_at_the_limit_on_states() -> None:
+    result = check(gossip(3), max_states=5)
+
+    assert (result.covering, result.verdict) == (True, Verdict.INCOMPLETE)
+    assert result.stopped == "reached 5 states"
+
+
+@at_once
+def test_the_covering_search_stops_at_the_time_limit() -> None:
+    result = check(gossip(), max_seconds=1e-9)
+
+    assert (result.covering, result.stopped) == (True, "reached 1e-09 seconds")
+
+
+@at_once
+def test_the_covering_search_gives_up_at_the_memory_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(limits, "POLL_SECONDS", 0)
+    result = check(gossip(), max_memory=10_000_000)
+
+    assert result.verdict is Verdict.INCOMPLETE
+    assert result.unreduced_reason == "the covering search gave up: reached 0.01 GB of memory"
+
+
+@at_once
+def test_the_covering_search_reports_progress_and_can_be_interrupted(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def interrupt(progress: SearchProgress) -> None:
+        if progress.states and progress.memory and not reports:
+            reports.append(progress)
+            signal.raise_signal(signal.SIGINT)
+
+    reports = list[SearchProgress]()
+    monkeypatch.setattr(limits, "POLL_SECONDS", 0)
+    result = check(gossip(3), on_progress=interrupt)
+
+    assert (result.covering, result.stopped) == (True, INTERRUPTED)
+
+
+def test_an_interrupt_does_not_lose_the_counterexample(
+    budgets: Budgets, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def interrupt(progress: SearchProgress) -> None:
+        if progress.phase == "shortening":
+            signal.raise_signal(signal.SIGINT)
+
+    budgets(0, 10_000)
+    monkeypatch.setattr(limits, "POLL_SECONDS", 0)
+    result = check(deciding(), on_progress=interrupt)
+
+    assert (result.covering, result.verdict) == (True, Verdict.VIOLATED)
+
+
+# --- other features ----------------------------------------------------------------------------
+
+
+@at_once
+@pytest.mark.parametrize(
+    "model",
+    [
+        gossip(network=Network(lossy=True), faults=Faults(crashes=1)),
+        gossip(network=Network(delivery=Delivery.DUPLICATING, lossy=True)),
+        gossip(network=Network(delivery=Delivery.FIFO, lossy=True, drops=1)),
+        gossip(1, network=Network(lossy=True)),
+        paxos(nodes=2, ballots=1, refinement=True),
+    ],
+    ids=["crash", "duplicating", "fifo", "no messages", "refinement"],
+)
+def test_verdicts_coverage_and_warnings_are_those_of_the_reference(model: Model) -> None:
+    result, oracle = check(model), reference.explore(model)
+    record, expected = record_of(model, result), record_of(model, oracle)
+
+    assert result.covering
+    assert (record.properties, record.warnings) == (expected.properties, expected.warnings)
+    assert coverage(result) == coverage(oracle)
+
+
+@at_once
+@pytest.mark.thorough
+def test_existing_code_is_audited_and_confirmed() -> None:
+    holds = check(election(holds=True))
+    assert holds.covering
+    assert holds.audit_checks
+
+    trace = record_of(model := election(), violated := check(model)).trace
+    assert violated.covering
+    assert trace
+    assert trace.confirmed
+
+    with pytest.raises(AdapterError):
+        check(election(live="Fickle"))
+
+
+@at_once
+@pytest.mark.thorough
+def test_a_sweep_does_not_call_a_counterexample_shortest(paxiom: Run) -> None:
+    ran = paxiom("check", ranged(), "--sweep", "--limit", "2", "--workers", "1", "--json")
+    document = json.loads(ran.out)
+
+    assert (document["verdict"], document["covering"]) == ("VIOLATED", True)
+    assert not document["trace"]["shortest"]
+
+
+@at_once
+@pytest.mark.thorough
+def test_a_baseline_tells_the_two_searches_apart(paxiom: Run) -> None:
+    command = "check", *SMALL[:-1], "--baseline", "counts.json"
+
+    assert paxiom(*command, "--update-baseline").code == 0
+    assert paxiom(*command).code == 0
+    changed = paxiom(*command, "--shortest")
+    assert changed.code == 1
+    assert "counts of a different search" in " ".join((changed.out + changed.err).split())
