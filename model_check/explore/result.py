@@ -144,7 +144,7 @@ class Result:
         warnings: Coverage warnings, and signs of an infinite state space.
         states_after_gst: The number of states visited by the search after GST.
         reduced: Whether state-space reduction was used; see docs/explanation/reduction.md.
-        covering: Whether the result is that of the covering search, which takes over when a reduced
+        covering: Whether the result is that of the covering search, which starts when a reduced
             search grows large. A counterexample may then not be a shortest one, and ``depth``
             counts the steps of that search, each of which stands for several of the model.
         unreduced_reason: Why the engine could not use the requested reduction, or a part of it.

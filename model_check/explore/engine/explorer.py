@@ -60,8 +60,8 @@ def explore(
     ``reduce`` enables partial-order reduction and dead-message elimination, which preserve the
     verdict and the length of a shortest counterexample. If these reductions are unsound for a
     model, the engine searches the full state space, and the result gives the reason. Unless
-    ``shortest`` is true, a reduced search that grows large hands over to the covering search, whose
-    counterexamples may be longer; see :mod:`.handover`.
+    ``shortest`` is true, a reduced search that grows large takes turns with the covering search,
+    whose counterexamples may be longer; see :mod:`.handover`.
 
     ``workers`` is the number of threads (default: all cores); it does not affect the result. The
     search ends early, as INCOMPLETE, when it has found ``max_states`` distinct states, has run for
@@ -104,15 +104,18 @@ def explore(
         obstacle = covering_obstacle(
             model, has_checkpoints=bool(writer), is_distributed=bool(communicator)
         )
-        handover = Handover(search, watchdog, is_wanted=not shortest, obstacle=obstacle)
+
+        def resume_search(pause: Callable[[], str | None]) -> None:
+            _run(search, lambda: _must_stop(search, watchdog, writer) or pause(), reader)
+
+        handover = Handover(search, resume_search, watchdog, not shortest, obstacle)
         # A partition may not stop on its own: all of them must stop after the same superstep.
         if search.communicator.count == 1:
             search.memory_limit = watchdog.over_memory
         with closing(search):
             with interruptible(watchdog):
                 try:
-                    search.stopped = handover()  # due already if its budget is zero
-                    _run(search, lambda: _must_stop(search, watchdog, writer) or handover(), reader)
+                    handover.run()
                 except OSError as error:
                     search.communicator.abort(error)
                     search.stopped = (

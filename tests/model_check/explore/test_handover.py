@@ -3,13 +3,15 @@
 import json
 import signal
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from paxiom import Delivery, Faults, Model, Network, Subject, Verdict, check
+from paxiom import Delivery, Faults, Model, ModelError, Network, Subject, Verdict, check
 from paxiom.model_check.analyses.nearest import nearest
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import reference
@@ -76,8 +78,42 @@ def test_components_count_towards_the_budget(budgets: Budgets) -> None:
     budgets(whole.states + 1, 0)
     assert check(gossip()).covering
 
-    budgets(whole.states + whole.components + 1, 0)
+    budgets(whole.states + handover.COMPONENT_WEIGHT * whole.components + 1, 0)
     assert not check(gossip()).covering
+
+
+def never_finish(_: Model, __: object, must_stop: Callable[[SearchProgress], str | None]) -> object:
+    """Stand in for a covering search that gets nowhere, and that distrusts the model's errors."""
+    for _poll in range(10_000):
+        with suppress(ModelError):
+            if reason := must_stop(SearchProgress("exploring")):
+                return SimpleNamespace(stopped=reason, gave_up=None, path=None)
+    return SimpleNamespace(stopped=None, gave_up="starved", path=None)
+
+
+@pytest.mark.parametrize("model", [gossip(), deciding()], ids=["holds", "violated"])
+def test_the_breadth_first_search_gets_turns_until_it_has_too_many_components(
+    budgets: Budgets, monkeypatch: pytest.MonkeyPatch, model: Model
+) -> None:
+    monkeypatch.setattr(covering, "cover", never_finish)
+    budgets(500, 10**6)
+    result = check(model)
+    assert not result.unreduced_reason
+    assert counts(result) == counts(check(model, shortest=True))
+
+    budgets(500, 500)
+    assert "starved" in check(model).unreduced_reason
+
+
+def test_an_error_in_a_turn_of_the_breadth_first_search_is_raised(
+    budgets: Budgets, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(covering, "cover", never_finish)
+    budgets(500, 10**6)
+    raises = invariant(lambda history: 1 / (not history.decisions) > 0, Subject.HISTORY)
+
+    with pytest.raises(ModelError, match="ZeroDivisionError"):
+        check(replace(gossip(), properties=(raises,)))
 
 
 @at_once
@@ -89,7 +125,7 @@ def test_the_covering_search_can_be_declined(options: dict[str, Any]) -> None:
 
 
 def test_a_shortest_counterexample_is_sought_within_the_second_budget(budgets: Budgets) -> None:
-    budgets(10, 10_000)
+    budgets(0, 10**6)
     assert counts(check(deciding())) == counts(check(deciding(), shortest=True))
 
     budgets(10, 10)
@@ -273,7 +309,7 @@ def test_an_interrupt_does_not_lose_the_counterexample(
         if progress.phase == "shortening":
             signal.raise_signal(signal.SIGINT)
 
-    budgets(0, 10_000)
+    budgets(0, 10**6)
     monkeypatch.setattr(limits, "POLL_SECONDS", 0)
     result = check(deciding(), on_progress=interrupt)
 
