@@ -84,7 +84,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
     bug, (action, because) = ZOO[number], BREAKS[number]
     model = bug.model(protocol=bug.protocol, refinement=True, **bug.found_at)
-    violation = explore(model).violation
+    violation = explore(model, shortest=True).violation
 
     assert violation is not None
     assert violation.name == "refines Pbft"

@@ -55,7 +55,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
     model = bug.model(
         protocol=bug.protocol, refinement=True, **bug.misconfiguration, **bug.found_at
     )
-    violation = explore(model).violation
+    violation = explore(model, shortest=True).violation
 
     assert violation is not None
     assert violation.name == "refines RaftMembership"

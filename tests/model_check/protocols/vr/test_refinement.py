@@ -89,7 +89,7 @@ def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
     bug, (action, because) = ZOO[number], BREAKS[number]
     model = refining(bug)
-    violation = explore(model).violation
+    violation = explore(model, shortest=True).violation
 
     assert violation is not None
     assert violation.name == "refines ViewChange"
