@@ -26,6 +26,7 @@ from paxiom.model_check.model.model import Delivery
 from paxiom.model_check.semantics.budgets import Budgets, FirstStep
 
 MAX_CLOSURE = 20_000  # members; a larger closure is a search of its own, which nothing reduces
+LARGE_CLOSURE = 500  # members; from this size on, the search can be stopped within a closure
 DISABLED, VIOLATES = -1, -2  # the results of an operation that has no successor
 Operations = tuple[tuple[int, Memo[int, int]], ...]  # slots, and how their values change
 Edge = tuple[int, Record]  # a member of a closure, and a step that it can take
@@ -232,9 +233,7 @@ class Components:
                     closure.eager.append((self._operations[words], (member, record)))
                 else:
                     leaving.setdefault(words, {}).setdefault(target, (member, record))
-            if len(queue) > MAX_CLOSURE:
-                name = self._steps.model.nodes[node]
-                raise GiveUp(f"silent steps of {name} reach more than {MAX_CLOSURE:,} local states")
+            self._check_size(node, len(queue))
         if closure.eager:  # the search takes these steps first, and then needs another closure
             return closure
         closure.exits = [
@@ -253,6 +252,13 @@ class Components:
         observed = self._objects.observation_of[[*map(self.local_of, queue)]].tolist()
         closure.observations = tuple(sorted(set(observed)))
         return closure
+
+    def _check_size(self, node: int, members: int) -> None:
+        if members > MAX_CLOSURE:
+            name = self._steps.model.nodes[node]
+            raise GiveUp(f"silent steps of {name} reach more than {MAX_CLOSURE:,} local states")
+        if members > LARGE_CLOSURE:
+            self._poll()
 
     def _earliest(self, targets: dict[int, Edge], events: Sequence[int]) -> Iterator[int]:
         """Yield the targets, except those in the closure of an earlier one in every state."""

@@ -91,7 +91,7 @@ def cover(
         passes=search.passes,
         components=len(last.components.local),
         max_multiplicity=last.components.max_multiplicity(),
-        examples=last.checker.examples,
+        examples=search.examples,
         actions={
             steps.objects.actions[each]: 1 for each in sorted(steps.actions | steps.idle_actions)
         },
@@ -141,6 +141,7 @@ class _Search:
         self.newly_visible = set[int]()  # those found in this pass, which must then be repeated
         self.passes, self._work = 0, count()
         self.current = _Pass(self, scouting=1)
+        self.examples = dict(self.current.checker.examples)  # only from passes without a split
 
     def poll(self) -> None:
         """Report progress now and then, and stop if the caller says so."""
@@ -168,6 +169,9 @@ class _Search:
                 continue
             if not self.classes.learn():
                 continue
+            self.examples |= {
+                name: True for name, met in self.current.checker.examples.items() if met
+            }
             if found:
                 return self.current.path(found)
             if not self.current.scouting and self.newly_visible <= self.never_silent:
@@ -317,15 +321,14 @@ class _Pass:
         ranked = [*map(steps.to_least.__getitem__, values)]
         first = min(ranked)[:2]
         elements = [by for each in ranked if each[:2] == first for by in each[2]]
-        rows = [*map(steps.local_images.__getitem__, values)]
-        keys: list[tuple[int, ...]] = [
-            self._reorder[by]([row[by] for row in rows]) for by in elements
-        ]
-        key = min(keys)
-        if len(keys) > 1:
-            elements = [by for by, each in zip(elements, keys, strict=True) if each == key]
+        pick = itemgetter(*elements, elements[0])  # the extra item makes the result a tuple
+        images = zip(*map(pick, map(steps.local_images.__getitem__, values)), strict=True)
+        candidates = [*map(sorted, images)]  # the number of a value determines its slot
+        least = min(candidates)
+        elements = [by for by, each in zip(elements, candidates, strict=False) if each == least]
+        key = tuple(least)
         if steps.is_fifo:  # queues must be equal too
-            keys = [(*self._image(state, by)[:-1], key[-1]) for by in elements]
+            keys = [(*self._image(state, by)[:-1], *key) for by in elements]
             key = min(keys)
             elements = [by for by, each in zip(elements, keys, strict=True) if each == key]
         return key, elements
