@@ -11,6 +11,7 @@ from itertools import count
 from random import Random
 from typing import Any
 
+from hypothesis import assume
 from hypothesis import strategies as st
 from hypothesis.control import BuildContext
 from hypothesis.errors import UnsatisfiedAssumption
@@ -19,7 +20,8 @@ from hypothesis.internal.conjecture.data import ConjectureData
 from paxiom.impl.protocol import Step, Steps
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.result import RAISED
-from paxiom.model_check.model.model import Model, observe_nothing
+from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.model.model import Model, ModelError, observe_nothing
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states
 from support.random.properties import TallyMonitor
 from support.random.protocols import (
@@ -130,6 +132,16 @@ def small_models(draw: st.DrawFn, random: Random) -> Explored | None:
     return None
 
 
+def starts_symmetrically(model: Model) -> bool:
+    """Whether the symmetry is valid: a tally can depend on the order in which nodes start."""
+    try:
+        for state in initial_states(model) if model.symmetry else ():
+            Symmetry.of(model).check_initial_state(state)
+    except ModelError:
+        return False
+    return True
+
+
 def explored_model(seed: Hashable) -> Explored:
     """Return the model of a seed."""
     for attempt in count():
@@ -137,5 +149,6 @@ def explored_model(seed: Hashable) -> Explored:
         data = ConjectureData(random=random)
         with suppress(UnsatisfiedAssumption), BuildContext(data, wrapped_test=explored_model):
             if (found := data.draw(small_models(random))) and len(found.states) >= 10:
+                assume(starts_symmetrically(found.model))
                 return found
     raise AssertionError

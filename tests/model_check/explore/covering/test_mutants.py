@@ -1,9 +1,12 @@
 """The covering search alone finds mutants, with counterexamples that replay."""
 
+from dataclasses import replace
+
 import pytest
 
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
+from paxiom.model_check.protocols.ranges import DUPLICATING
 from support.covering import assert_replays, check_covering_first
 from support.mutants import each
 
@@ -32,3 +35,15 @@ def test_a_mutant_is_found(bug: Bug) -> None:
     assert result.violation
     assert_replays(model, result.violation)
     assert len(result.violation.trace) >= bug.length
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", ["R01", "R19"])
+def test_a_mutant_is_found_without_its_capacity(number: str) -> None:
+    """The zoo needs the capacity only to find a shortest counterexample quickly."""
+    bug = zoo.bug(number)
+    model = replace(bug, found_at={**bug.found_at, "network": DUPLICATING}).mutant_model()
+    result = check_covering_first(model)
+
+    assert result.violation
+    assert_replays(model, result.violation)
