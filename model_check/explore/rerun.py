@@ -6,7 +6,7 @@ step's outcome. If a handler offers several steps, the replay takes the one that
 result or, failing that, the recorded number. It chooses each node's initial state in the same way.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import NamedTuple
@@ -177,18 +177,23 @@ def violation_at_end(
     return Violation.of(named[0], trace) if named else None
 
 
-def shrink_violation(model: Model, violation: Violation) -> Violation:
+def shrink_violation(
+    model: Model, violation: Violation, must_stop: Callable[[], object] = lambda: None
+) -> Violation:
     """Shrink a counterexample until no single step can be removed.
 
     This is delta debugging (Zeller and Hildebrandt, IEEE TSE 28(2), 2002): remove chunks of
     decreasing size as long as the remaining steps still violate the same property. The result is a
-    local minimum; a shorter counterexample may exist.
+    local minimum; a shorter counterexample may exist. As soon as ``must_stop`` returns a true
+    value, the best counterexample so far is returned.
     """
     best, chunk = violation, max(1, len(violation.trace) // 2)
     boots = start_of(model, violation.trace)
     while True:
         start, before, steps = 0, best, steps_of(best.trace)
         while start < len(best.trace):
+            if must_stop():
+                return best
             fewer = [*steps[:start], *steps[start + chunk :]]
             candidate = rerun(model, fewer, best.name, start=boots).violation
             if candidate and candidate.name == best.name and len(candidate.trace) < len(best.trace):

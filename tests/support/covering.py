@@ -1,12 +1,15 @@
 """Compare the covering search with the reference explorer."""
 
+from collections.abc import Hashable, Iterator
 from dataclasses import replace
+from itertools import chain, product
+from typing import Any
 
 import pytest
 
 from paxiom.model_check.explore.check import check
 from paxiom.model_check.explore.engine import handover
-from paxiom.model_check.explore.engine.covering.search import Combination, Covering, cover
+from paxiom.model_check.explore.engine.covering.search import _Search
 from paxiom.model_check.explore.result import RAISED, Result, Violation, verdict_of
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model
@@ -16,12 +19,12 @@ from paxiom.spec.property import Kind
 from support.random.covering import Explored
 
 
-def check_covering_first(model: Model, *, deadlock: bool = False) -> Result:
+def check_covering_first(model: Model, **options: Any) -> Result:
     """Check a model without any budget for the breadth-first search."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(handover, "COVERING_BUDGET", 0)
         patch.setattr(handover, "SHORTEST_BUDGET", 0)
-        return check(model, workers=1, deadlock=deadlock)
+        return check(model, workers=1, **options)
 
 
 def assert_replays(model: Model, violation: Violation) -> None:
@@ -57,14 +60,31 @@ def assert_same_verdict(full: Explored) -> Result:
     return result
 
 
-def assert_same_combinations(full: Explored) -> Covering:
-    """The covering search finds the reference's combinations of observations and histories."""
-    model, found = replace(full.model, properties=()), set[Combination]()
-    covering = cover(model, Symmetry.of(model) if model.symmetry else None, combinations=found)
+def combinations(search: _Search) -> Iterator[tuple[tuple[Hashable, ...], Hashable]]:
+    """Yield the observations and histories that the stored states and their images stand for."""
+    last, objects, images = search.current, search.steps.objects, search.steps.local_images
+    for stored in chain.from_iterable(last._antichains.values()):  # noqa: SLF001
+        closures = last.components.saturate([*stored.state])
+        members = [[*map(last.components.local_of, each.members)] for each in closures]
+        for by, reorder in enumerate(last._reorder):  # noqa: SLF001
+            sets = [
+                {objects.observations[objects.observation_of[images[x][by]]] for x in each}
+                for each in (*members, [stored.state[-2]])
+            ]
+            for *nodes, history in product(*reorder([*sets, None])[:-1]):
+                yield tuple(nodes), history
 
-    assert (covering.path, covering.gave_up) == (None, None)
-    assert found == {
+
+def assert_same_combinations(full: Explored) -> None:
+    """The covering search finds the reference's combinations of observations and histories."""
+    model = replace(full.model, properties=())
+    group = Symmetry.of(model) if model.symmetry else None
+    search = _Search(
+        model, group if group and group.order > 1 else None, lambda _: None, lambda: None
+    )
+
+    assert search.run() is None
+    assert set(combinations(search)) == {
         (tuple(observation(model, local) for local in state.locals), state.history)
         for state in full.states
     }
-    return covering

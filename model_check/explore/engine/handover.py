@@ -11,20 +11,17 @@ therefore depends neither on the clock nor on the number of workers.
 """
 
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from math import inf
 from typing import TYPE_CHECKING
 
-from paxiom.model_check.explore.engine.covering.path import CoveringPath, Move
 from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.progress import SearchProgress
-from paxiom.model_check.explore.rerun import shrink_violation, violation_at_end
-from paxiom.model_check.explore.result import INTERRUPTED, RAISED, Result, Violation, verdict_of
+from paxiom.model_check.explore.rerun import shrink_violation
+from paxiom.model_check.explore.result import Result, verdict_of
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.semantics.global_state import booted
-from paxiom.model_check.semantics.trace import Goal, ReplayError, Trace, replay
 
 if TYPE_CHECKING:
     from paxiom.model_check.explore.engine.covering.search import Covering
@@ -42,8 +39,9 @@ DECIDED = "the breadth-first search has finished first"
 class Handover:
     """Runs a breadth-first search and, if that grows large, the covering search.
 
-    If the covering search finds a violation, the breadth-first search continues within a second
-    budget, to find a shortest counterexample. If it gives up, that search continues to its end.
+    If the covering search finds a violation, its trace is shrunk, and the breadth-first search
+    continues within a second budget to find a shortest one. If the covering search gives up, the
+    other continues to its end.
 
     Attributes:
         search: The breadth-first search.
@@ -61,7 +59,6 @@ class Handover:
 
     def __post_init__(self) -> None:
         self._covering: Covering | None = None  # set only if it has something to report
-        self._violation: Violation | None = None
         self._gave_up, self._polls = "", 0
         self._error: ModelError | None = None
 
@@ -94,7 +91,7 @@ class Handover:
             self.search.stopped = None
             self.resume(pause)
 
-    def _take_turn(self, progress: SearchProgress) -> str | None:
+    def _take_turn(self) -> str | None:
         """Let the breadth-first search catch up; return a reason to stop the covering search."""
         self._polls += 1
         try:
@@ -102,65 +99,46 @@ class Handover:
                 self._advance(COVERING_BUDGET * (1 + self._polls / POLLS_PER_BUDGET))
         except ModelError as error:  # the covering search would blame it on its own assumptions
             self._error = error
-        if self._error or self.search.violations or not self.search.stopped:
-            return DECIDED
-        return self.watchdog(progress)
+        return DECIDED if self._error or self.search.violations or not self.search.stopped else None
 
     def _cover(self) -> None:
         from paxiom.model_check.explore.engine.covering.search import cover  # noqa: PLC0415 - slow
 
-        model = self.search.model
-        covering = cover(model, self.search.tables.symmetry, self._take_turn)
+        search, watchdog = self.search, self.watchdog
+        covering = cover(search.model, search.tables.symmetry, watchdog, self._take_turn)
         if self._error:
             raise self._error
-        # Only the breadth-first search can spill its states to disk.
-        is_full = covering.stopped == self.watchdog.out_of_memory
-        if reason := covering.stopped if is_full else covering.gave_up:
-            self._gave_up = f"the covering search gave up: {reason}"
+        if covering.gave_up:
+            self._gave_up = f"the covering search gave up: {covering.gave_up}"
             self._advance(inf)
         elif covering.stopped != DECIDED:
             self._covering = covering
-        if covering.path:
-            self._violation = replayed(model, covering.path)
+        if covering.violation:
+            shrinking = partial(watchdog, SearchProgress("tracing"))
+            shrunk = shrink_violation(search.model, covering.violation, shrinking)
+            self._covering = replace(covering, violation=shrunk)
             self.watchdog.phase = "shortening"
             self._advance(SHORTEST_BUDGET)
 
     def result(self, breadth_first: Result) -> Result:
         """Return the result of the check, given that of the breadth-first search."""
-        covering, violation = self._covering, self._violation
+        covering = self._covering
         if covering is None or breadth_first.violation:
             reasons = [breadth_first.unreduced_reason, self._gave_up]
             if self.is_wanted and self.obstacle and self._exceeds(COVERING_BUDGET):
                 reasons.append(f"no covering search, because {self.obstacle}")
             return replace(breadth_first, unreduced_reason="; ".join(filter(None, reasons)))
-        if violation and breadth_first.stopped != INTERRUPTED:
-            if self.watchdog.on_progress:
-                self.watchdog.on_progress(self.watchdog.progress("tracing"))
-            with suppress(KeyboardInterrupt):  # report the counterexample as it is
-                violation = shrink_violation(self.search.model, violation)
-        tables = covering.tables
         return replace(
             breadth_first,
             covering=True,
-            verdict=verdict_of(violation, covering.stopped, covering.examples),
-            violation=violation,
-            stopped=None if violation else covering.stopped,
-            states=covering.states,
-            transitions=covering.transitions,
-            depth=covering.depth,
-            examples=covering.examples,
-            actions=covering.actions,
-            pruned=covering.pruned,
-            max_multiplicity=covering.max_multiplicity,
+            verdict=verdict_of(covering.violation, covering.stopped, covering.counts["examples"]),
+            violation=covering.violation,
+            stopped=covering.stopped,
             workers=1,
             seconds=self.watchdog.seconds,
             memory=0,
             disk=0,
-            tables=tables.memory,
-            handler_calls=tables.handlers.count,
-            evaluations=tables.evaluations.count,
-            local_states=len(tables.objects.locals),
-            components=covering.components,
+            **covering.counts,
         )
 
 
@@ -177,21 +155,3 @@ def covering_obstacle(model: Model, *, has_checkpoints: bool, is_distributed: bo
     if has_checkpoints:
         return "it has no checkpoints"
     return "it does not run on Ray" if is_distributed else ""
-
-
-def replayed(model: Model, path: CoveringPath) -> Violation:
-    """Replay a covering path on global states, and return the violation at its end.
-
-    Raises:
-        ReplayError: If a move is not enabled, or the path does not end in its violation.
-    """
-
-    def makes(move: Move) -> Goal:
-        return lambda _, step: (step.node, step.event, step.outcome) == move
-
-    trace = replay(model, booted(model, path.starts), [*map(makes, path.moves)])
-    name = path.violated.name if path.violated else RAISED
-    violation = violation_at_end(model, Trace(trace.initial, trace.steps[:-1]).end, trace, name)
-    if violation is None or violation.name != name:
-        raise ReplayError(f"{model.name}: the path of the search does not violate {name!r}")
-    return violation

@@ -43,11 +43,6 @@ class Watchdog:
         """The elapsed time."""
         return time.monotonic() - self.start_time
 
-    @property
-    def out_of_memory(self) -> str:
-        """The reason to stop at the memory limit."""
-        return f"reached {(self.limits.memory or 0) / 1e9:.2f} GB of memory"
-
     def __call__(self, covering: SearchProgress | None = None) -> str | None:
         """Report progress if it is due, and return the reason to stop, if there is one.
 
@@ -77,7 +72,7 @@ class Watchdog:
         if not limit or self._resident() + size <= limit:
             return None
         if store.on_disk:
-            return self.out_of_memory
+            return f"reached {limit / 1e9:.2f} GB of memory"
         store.move_to_disk()
         return self.over_memory(size)
 

@@ -5,8 +5,8 @@ import signal
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
+from itertools import count
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -17,14 +17,13 @@ from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import handover, limits
 from paxiom.model_check.explore.engine.covering import search as covering
-from paxiom.model_check.explore.engine.covering.path import CoveringPath, Move
+from paxiom.model_check.explore.engine.covering.witness import Witness
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.rerun import rerun, steps_of
-from paxiom.model_check.explore.result import INTERRUPTED, RAISED, Result
+from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.semantics.adapter import AdapterError
-from paxiom.model_check.semantics.global_state import boot_combinations
 from paxiom.model_check.semantics.trace import ReplayError
 from support.adapted import election
 from support.command import SMALL, STUBBORN, Run, write
@@ -82,13 +81,14 @@ def test_components_count_towards_the_budget(budgets: Budgets) -> None:
     assert not check(gossip()).covering
 
 
-def never_finish(_: Model, __: object, must_stop: Callable[[SearchProgress], str | None]) -> object:
+def never_finish(*arguments: Any) -> covering.Covering:
     """Stand in for a covering search that gets nowhere, and that distrusts the model's errors."""
+    take_turn = arguments[-1]
     for _poll in range(10_000):
         with suppress(ModelError):
-            if reason := must_stop(SearchProgress("exploring")):
-                return SimpleNamespace(stopped=reason, gave_up=None, path=None)
-    return SimpleNamespace(stopped=None, gave_up="starved", path=None)
+            if reason := take_turn():
+                return covering.Covering(stopped=reason)
+    return covering.Covering(gave_up="starved")
 
 
 @pytest.mark.parametrize("model", [gossip(), deciding()], ids=["holds", "violated"])
@@ -186,35 +186,16 @@ def test_the_result_does_not_depend_on_the_workers(budgets: Budgets, model: Mode
 # --- traces ------------------------------------------------------------------------------------
 
 
-def shortest_path(model: Model) -> CoveringPath:
-    violation = reference.explore(model).violation
-    assert violation
-    moves = tuple(Move(step.node, step.event, step.outcome) for step in violation.trace.steps)
-    return CoveringPath(next(boot_combinations(model)), moves, undecided)
-
-
-def test_a_path_is_replayed() -> None:
-    model = deciding()
-
-    assert handover.replayed(model, shortest_path(model)) == reference.explore(model).violation
-
-
+@at_once
 @pytest.mark.parametrize("omitted", range(4))
-def test_a_path_that_lacks_a_step_is_rejected(omitted: int) -> None:
-    model = deciding()
-    path = shortest_path(model)
+def test_a_path_that_lacks_a_step_is_rejected(
+    omitted: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    real, numbers = Witness._step, count()  # noqa: SLF001
+    monkeypatch.setattr(Witness, "_step", lambda *given: next(numbers) == omitted or real(*given))
 
     with pytest.raises(ReplayError):
-        handover.replayed(
-            model, replace(path, moves=path.moves[:omitted] + path.moves[omitted + 1 :])
-        )
-
-
-def test_a_path_on_which_no_handler_raises_is_rejected() -> None:
-    model = deciding()
-
-    with pytest.raises(ReplayError, match=RAISED):
-        handover.replayed(model, replace(shortest_path(model), violated=None))
+        check(deciding())
 
 
 @at_once
@@ -278,12 +259,11 @@ def test_the_covering_search_stops_at_the_time_limit() -> None:
 
 
 @at_once
-def test_the_covering_search_gives_up_at_the_memory_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_covering_search_stops_at_the_memory_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "POLL_SECONDS", 0)
     result = check(gossip(), max_memory=10_000_000)
 
-    assert result.verdict is Verdict.INCOMPLETE
-    assert result.unreduced_reason == "the covering search gave up: reached 0.01 GB of memory"
+    assert (result.covering, result.stopped) == (True, "reached 0.01 GB of memory")
 
 
 @at_once
@@ -314,6 +294,34 @@ def test_an_interrupt_does_not_lose_the_counterexample(
     result = check(deciding(), on_progress=interrupt)
 
     assert (result.covering, result.verdict) == (True, Verdict.VIOLATED)
+
+
+@at_once
+def test_an_interrupt_ends_the_shrinking(monkeypatch: pytest.MonkeyPatch) -> None:
+    def interrupt(*arguments: Any, **options: Any) -> Any:
+        reruns.append(arguments)
+        signal.raise_signal(signal.SIGINT)
+        return rerun(*arguments, **options)
+
+    reruns = list[object]()
+    monkeypatch.setattr("paxiom.model_check.explore.rerun.rerun", interrupt)
+    result = check(deciding())
+
+    assert (result.covering, result.verdict, len(reruns)) == (True, Verdict.VIOLATED, 1)
+
+
+@at_once
+def test_the_time_limit_ends_the_shrinking(monkeypatch: pytest.MonkeyPatch) -> None:
+    def take_an_hour(*arguments: Any, **options: Any) -> Any:
+        reruns.append(arguments)
+        return rerun(*arguments, **options)
+
+    reruns = list[object]()
+    monkeypatch.setattr("paxiom.model_check.explore.rerun.rerun", take_an_hour)
+    monkeypatch.setattr(limits.Watchdog, "seconds", property(lambda _: 3600 * len(reruns)))
+    result = check(deciding(), max_seconds=60)
+
+    assert (result.covering, result.verdict, len(reruns)) == (True, Verdict.VIOLATED, 1)
 
 
 # --- other features ----------------------------------------------------------------------------

@@ -82,13 +82,13 @@ class MessageClasses:
     def _cells(self, least: int, message: int) -> tuple[Numbers, Numbers]:
         """Return the cells of the table that hold the future of a message."""
         needed = len(self._least), len(self._steps.objects.envelopes)
-        rows, columns = shape = self._behaviours.shape
+        rows, columns = shape = (old := self._behaviours).shape
         if rows < needed[0] or columns < needed[1]:
-            growth = [
-                (0, n + n // 4 - old if n > old else 0)
-                for n, old in zip(needed, shape, strict=True)
+            sizes = [
+                n + n // 4 if n > size else size for n, size in zip(needed, shape, strict=True)
             ]
-            self._behaviours = np.pad(self._behaviours, growth)
+            self._behaviours = np.zeros(sizes, np.int32)  # takes no memory until it is written
+            self._behaviours[:rows, :columns] = old
         later, elements = self._later[least]
         return later, self._images[message][elements]
 
@@ -98,6 +98,7 @@ class MessageClasses:
         state, envelope = steps.state(local), steps.objects.envelopes[message]
         if state.status in (Status.DOWN, Status.STOPPED):
             return NO_EFFECT
+        steps.check_limits()
         is_handled = state.status is Status.UP and not bypasses_handler(state, envelope)
         if is_handled and responds_with(model, state, envelope, None):
             return NO_EFFECT

@@ -16,6 +16,7 @@ class ProductChecker:
         self._tables, self._model, self._poll = tables, tables.model, poll
         properties = self._model.properties
         self.examples = {prop.name: False for prop in properties if prop.kind is Kind.REACHABLE}
+        self.combinations = 0  # the most that any property has passed
         ranks = defaultdict[tuple[Subject, Role], list[int]](list)
         for rank, prop in enumerate(properties):
             if prop.kind in (Kind.ALWAYS, Kind.REACHABLE):
@@ -30,21 +31,24 @@ class ProductChecker:
                 slots = group + (tables.history_slot,) * subject.reads_history
                 self._groups.append((shared, slots, itemgetter(*slots), *passed))
 
-    def violation(self, sets: Sequence[tuple[int, ...]]) -> tuple[int, dict[int, int]] | None:
-        """Return the rank of a violated invariant, and the slots' observations that violate it.
+    def violation(self, sets: Sequence[tuple[int, ...]]) -> dict[int, int] | None:
+        """Return observations of some slots that violate an invariant, if there are any.
 
         ``sets`` has the possible observations of each node, and then that of the history.
         """
         for ranks, slots, select, passed_sets, passed in self._groups:
-            if ranks and (key := select(sets)) not in passed_sets:
-                for combination in product(*(sets[slot] for slot in slots)):
-                    if combination not in passed:
-                        for rank in [*ranks]:
-                            if self._fails(rank, combination, ranks):
-                                return rank, dict(zip(slots, combination, strict=True))
-                        passed.add(combination)
-                        self._poll()
-                passed_sets.add(key)
+            if (key := select(sets)) in passed_sets:
+                continue
+            for combination in product(*(sets[slot] for slot in slots)):
+                if not ranks:  # only reachability properties were left, and they are satisfied
+                    break
+                if combination not in passed:
+                    if any(self._fails(rank, combination, ranks) for rank in [*ranks]):
+                        return dict(zip(slots, combination, strict=True))
+                    passed.add(combination)
+                    self.combinations = max(self.combinations, len(passed))
+                    self._poll()
+            passed_sets.add(key)
         return None
 
     def _fails(self, rank: int, combination: tuple[int, ...], undecided: list[int]) -> bool:

@@ -7,101 +7,70 @@ messages are learned. A later pass is exhaustive, and is repeated if an assumpti
 """
 
 from collections import deque
-from collections.abc import Callable, Hashable, Iterator, Sequence
-from dataclasses import dataclass
-from itertools import chain, count, islice, product
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import chain, count, islice
 from operator import itemgetter
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from paxiom.model_check.explore.engine.covering.classes import MessageClasses
 from paxiom.model_check.explore.engine.covering.closures import Closure, Components, Edge
-from paxiom.model_check.explore.engine.covering.path import CoveringPath
 from paxiom.model_check.explore.engine.covering.properties import ProductChecker
-from paxiom.model_check.explore.engine.covering.steps import RAISED, GiveUp, LocalSteps, Memo
+from paxiom.model_check.explore.engine.covering.steps import GiveUp, LocalSteps, Memo, Record
 from paxiom.model_check.explore.engine.covering.witness import Witness
-from paxiom.model_check.explore.engine.kernel.encoding import operation_number, operation_slot
-from paxiom.model_check.explore.engine.tables.steps import Tables
+from paxiom.model_check.explore.engine.kernel.encoding import operation_slot
 from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import BYZANTINE, Model, ModelError
 from paxiom.model_check.semantics.budgets import Budgets, Cost
-from paxiom.model_check.semantics.environment import Outcome, violated_bound
+from paxiom.model_check.semantics.environment import Outcome
 from paxiom.model_check.semantics.global_state import boot_combinations, booted, observation
-from paxiom.spec.property import Property
 
 SCOUTING_PASSES = 2
+MAX_SCOUTING_DEPTH = 100  # a depth-first pass would never leave an infinite branch
 MAX_GROUP_ORDER = 1_440  # each local state and message has a list of all its images
-POLL_INTERVAL = 32  # units of work, such as expansions, between two calls of ``must_stop``
-
-Combination = tuple[tuple[Hashable, ...], Hashable]  # each node's observation, and the history
+POLL_INTERVAL = 32  # units of work, such as expansions, between two calls of ``take_turn``
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True)
 class Covering:
     """The result of a covering search. It is exhaustive unless one of the first three is set."""
 
-    path: CoveringPath | None  # leads to a violation
-    stopped: str | None  # what ``must_stop`` returned
-    gave_up: str | None  # why another search must decide
-    states: int
-    transitions: int
-    depth: int
-    passes: int
-    components: int
-    max_multiplicity: int
-    examples: dict[str, bool]  # whether each ``@reachable`` property is satisfied
-    actions: dict[str, int]  # positive for each action that is enabled somewhere
-    pruned: dict[str, int]  # positive for each bound that has pruned a step
-    tables: Tables  # has the counts of handler calls, evaluations and local states
+    violation: Violation | None = None  # replayed, but rarely a shortest one
+    stopped: str | None = None  # what ``must_stop`` or ``take_turn`` returned
+    gave_up: str | None = None  # why another search must decide
+    counts: dict[str, Any] = field(default_factory=dict)  # fields of a ``Result``
 
 
 def cover(
     model: Model,
     symmetry: Symmetry | None,
-    must_stop: Callable[[SearchProgress], str | None] = lambda _: None,
-    *,
-    combinations: set[Combination] | None = None,
+    must_stop: Callable[[SearchProgress], str | None],
+    take_turn: Callable[[], str | None],
 ) -> Covering:
     """Check the safety and ``@reachable`` properties of ``model`` by a covering search.
 
     The caller must rule out a capacity, rounds, GST, temporal properties, properties of messages
-    and action properties of all nodes. ``must_stop`` is called often; it may return a reason to
-    stop. If ``combinations`` is given, an exhaustive search adds all reachable ones to it,
-    including their images under ``symmetry``.
+    and action properties of all nodes. ``must_stop`` is called before each use of a handler, and
+    ``take_turn`` after a fixed amount of work. Either may return a reason to stop.
     """
-    is_too_large = symmetry and symmetry.order > MAX_GROUP_ORDER
-    group = symmetry if symmetry and symmetry.order > 1 and not is_too_large else None
-    search, path, stopped, gave_up = _Search(model, group, must_stop), None, None, None
+    if symmetry and symmetry.order > MAX_GROUP_ORDER:
+        return Covering(gave_up=f"the symmetry group has over {MAX_GROUP_ORDER:,} permutations")
+    search = _Search(model, symmetry, must_stop, take_turn)
     try:
-        if is_too_large:
-            raise GiveUp(f"the symmetry group has more than {MAX_GROUP_ORDER:,} permutations")  # noqa: TRY301
-        path = search.run(combinations)
+        return Covering(search.run(), counts=search.counts())
     except GiveUp as reason:
-        gave_up = str(reason)
+        return Covering(gave_up=str(reason))
+    except MemoryError:
+        return Covering(gave_up="its tables do not fit in memory")
     except _Stopped as reason:
-        stopped = str(reason)
-    last, steps = search.current, search.steps
-    return Covering(
-        path=path,
-        stopped=stopped,
-        gave_up=gave_up,
-        states=last.states,
-        transitions=last.transitions,
-        depth=last.depth,
-        passes=search.passes,
-        components=len(last.components.local),
-        max_multiplicity=last.components.max_multiplicity(),
-        examples=search.examples,
-        actions={
-            steps.objects.actions[each]: 1 for each in sorted(steps.actions | steps.idle_actions)
-        },
-        pruned={model.bounds[each].name: 1 for each in sorted(last.components.pruned)},
-        tables=steps.tables,
-    )
+        counts = search.counts() | {"states": search.current.visited}
+        return Covering(stopped=str(reason), counts=counts)
 
 
 class _Stopped(Exception):  # noqa: N818 - not an error
-    """``must_stop`` has returned a reason."""
+    """The caller has given a reason to stop."""
 
 
 @dataclass(slots=True, eq=False)
@@ -115,15 +84,15 @@ class _Stored:
     origin: int  # the index among the parent's successors, or among the initial states
     element: int
     depth: int
+    covered_by: "_Stored | None" = None
 
 
 class _Found(NamedTuple):
-    """A violation: the last steps from a stored state, each as a node, a member and a step."""
+    """A violation: a stored state, and the last steps from it."""
 
     stored: _Stored
     members: dict[int, int]  # the member that each of these nodes must reach
-    last: Edge | None = None  # for a violating step, which the only node in ``members`` takes
-    rank: int = 0  # for an invariant
+    last: Record | None = None  # a violating step, which the only node in ``members`` then takes
 
 
 class _Search:
@@ -134,8 +103,10 @@ class _Search:
         model: Model,
         symmetry: Symmetry | None,
         must_stop: Callable[[SearchProgress], str | None],
+        take_turn: Callable[[], str | None],
     ) -> None:
-        self.model, self.steps, self._must_stop = model, LocalSteps(model, symmetry), must_stop
+        self.model, self._must_stop, self._take_turn = model, must_stop, take_turn
+        self.steps = LocalSteps(model, symmetry, self._check_limits)
         self.classes = MessageClasses(self.steps, self.poll)
         self.never_silent = set[int]()  # operations that some history ignores, but a later one not
         self.newly_visible = set[int]()  # those found in this pass, which must then be repeated
@@ -143,17 +114,41 @@ class _Search:
         self.current = _Pass(self, scouting=1)
         self.examples = dict(self.current.checker.examples)  # only from passes without a split
 
-    def poll(self) -> None:
-        """Report progress now and then, and stop if the caller says so."""
-        if next(self._work) % POLL_INTERVAL == 0:
-            now = self.current
-            phase = "scouting" if now.scouting else "exploring"
-            progress = SearchProgress(phase, now.states, now.depth, len(now.frontier))
-            if reason := self._must_stop(progress):
-                raise _Stopped(reason)
+    def _check_limits(self) -> None:
+        now = self.current
+        phase = "scouting" if now.scouting else "exploring"
+        progress = SearchProgress(phase, now.visited, now.depth, len(now.frontier))
+        if reason := self._must_stop(progress):
+            raise _Stopped(reason)
 
-    def run(self, combinations: set[Combination] | None) -> CoveringPath | None:
-        """Return the path to a violation, or None if there is none."""
+    def poll(self) -> None:
+        """Count a unit of work, and stop if the caller says so."""
+        if next(self._work) % POLL_INTERVAL == 0:
+            if reason := self._take_turn():
+                raise _Stopped(reason)
+            self._check_limits()
+
+    def counts(self) -> dict[str, Any]:
+        """Return the statistics of the latest pass. Actions and bounds are not really counted."""
+        last, steps, tables = self.current, self.steps, self.steps.tables
+        actions = sorted(steps.actions | steps.idle_actions)
+        return {
+            "states": last.states,
+            "transitions": last.transitions,
+            "depth": last.depth,
+            "components": len(last.components.local),
+            "max_multiplicity": last.components.max_multiplicity(),
+            "examples": self.examples,
+            "actions": {steps.objects.actions[each]: 1 for each in actions},
+            "pruned": {self.model.bounds[each].name: 1 for each in sorted(last.components.pruned)},
+            "tables": tables.memory,
+            "handler_calls": tables.handlers.count,
+            "evaluations": tables.evaluations.count,
+            "local_states": len(steps.objects.locals),
+        }
+
+    def run(self) -> Violation | None:
+        """Return a violation, or None if there is none."""
         while True:
             self.passes += 1
             self.classes.forget()
@@ -173,13 +168,10 @@ class _Search:
                 name: True for name, met in self.current.checker.examples.items() if met
             }
             if found:
-                return self.current.path(found)
+                return self.current.replay(found)
             if not self.current.scouting and self.newly_visible <= self.never_silent:
-                break
-        self.classes.confirm()
-        if combinations is not None:
-            combinations.update(self.current.combinations())
-        return None
+                self.classes.confirm()
+                return None
 
 
 class _Pass:
@@ -196,7 +188,7 @@ class _Pass:
         self.components = Components(steps, search.classes, search.never_silent, search.poll)
         self.checker = ProductChecker(steps.tables, search.poll)
         self.frontier = deque[_Stored]()
-        self.states = self.transitions = self.depth = 0
+        self.states = self.transitions = self.depth = self._insertions = 0
         self._antichains = dict[tuple[int, ...], list[_Stored]]()
         self._budgets = Memo(self._split_budgets)
         self._features = set[object]()
@@ -207,14 +199,25 @@ class _Pass:
             for by in steps.elements.values()
         ]
 
+    @property
+    def visited(self) -> int:
+        """A lower bound on the number of distinct states seen, including those covered since.
+
+        Unlike ``states``, it grows for as long as the pass runs, so a limit on it ends the pass.
+        """
+        return max(self._insertions, self.checker.combinations // len(self._reorder))
+
     def run(self) -> _Found | None:
         """Search until a property fails or no state is left."""
         for origin, starts in enumerate(boot_combinations(self._search.model)):
             self._insert(self._initial(starts), None, origin)
             self._search.poll()
         take = self.frontier.pop if self.scouting else self.frontier.popleft
-        while self.frontier:
+        while self.frontier and not (self.scouting and self.depth >= MAX_SCOUTING_DEPTH):
             stored = take()
+            # A state takes the turn of one that it covers, or it could be overtaken for ever.
+            while stored.covered_by and not self.scouting:
+                stored = stored.covered_by
             if closures := stored.closures:
                 stored.closures, self.depth = None, max(self.depth, stored.depth)
                 if found := self._violation(stored, closures):
@@ -238,25 +241,21 @@ class _Pass:
             state[slot] = self.components.results[word][state[slot]]
         return state
 
-    def _observations(self, state: Sequence[int], closures: list[Closure]) -> list[tuple[int, ...]]:
-        history = int(self._objects.observation_of[state[-2]])
-        return [*(each.observations for each in closures), (history,)]
-
     def _violation(self, stored: _Stored, closures: list[Closure]) -> _Found | None:
-        if violation := self.checker.violation(self._observations(stored.state, closures)):
-            rank, observed = violation
-            observation_of, local_of = self._objects.observation_of, self.components.local_of
+        observation_of, local_of = self._objects.observation_of, self.components.local_of
+        sets = [*(each.observations for each in closures), (int(observation_of[stored.state[-2]]),)]
+        if observed := self.checker.violation(sets):
             members = {
                 node: next(x for x in each.members if observation_of[local_of(x)] == observed[node])
                 for node, each in enumerate(closures)
                 if node in observed
             }
-            return _Found(stored, members, rank=rank)
+            return _Found(stored, members)
         self._steps.tables.auxiliary.check_idle_steps()
         self._steps.require_stuttering()
         for node, closure in enumerate(closures):
             if closure.violation:
-                return _Found(stored, {node: closure.violation[0]}, closure.violation)
+                return _Found(stored, {node: closure.violation[0]}, closure.violation[1])
         return None
 
     @staticmethod
@@ -290,7 +289,7 @@ class _Pass:
         """Return the part of the budgets that must be equal, and a mask of the rest.
 
         More of a budget disables no step. That is false of clocks and markers, and the Byzantine
-        budget decides which steps are silent.
+        budget decides whether a node's first step is silent.
         """
         slot, budgets = self._objects.locals[number]
         assert isinstance(budgets, Budgets)
@@ -351,11 +350,12 @@ class _Pass:
         kept = [_Stored(tuple(image), masks, closures, parent, origin, elements[0], depth)]
         for other in antichain:
             if any(other.masks[0] & larger == other.masks[0] for larger in masks):
-                other.closures = None
+                other.covered_by, other.closures = kept[0] if other.closures else None, None
             else:
                 kept.append(other)
         self.states += len(kept) - len(antichain)
         self._antichains[key] = kept
+        self._insertions += 1
         self.frontier.append(kept[0])
 
     def _is_novel(self, state: Sequence[int]) -> bool:
@@ -370,13 +370,13 @@ class _Pass:
                     features.add((least, size, values is inbox, image))
         return len(features) > known
 
-    def path(self, found: _Found) -> CoveringPath:
-        """Reconstruct the path to a violation, by repeating the steps that led to it."""
-        components, lineage = self.components, [found.stored]
+    def replay(self, found: _Found) -> Violation:
+        """Repeat the steps that led to a violation, this time on global states too."""
+        model, components, lineage = self._search.model, self.components, [found.stored]
         while parent := lineage[-1].parent:
             lineage.append(parent)
-        starts = next(islice(boot_combinations(self._search.model), lineage[-1].origin, None))
-        witness = Witness(self._steps, self._search.classes, components, starts)
+        starts = next(islice(boot_combinations(model), lineage[-1].origin, None))
+        witness = Witness(self._steps, self._search.classes, components, booted(model, starts))
         state, closures = self._initial(starts), list[Closure]()
         for stored in reversed(lineage):
             if stored.parent:
@@ -388,43 +388,5 @@ class _Pass:
             for closure, edge in eager:
                 witness.take(closure, *edge)
         for node, member in found.members.items():
-            witness.take(closures[node], member, found.last[1] if found.last else None)
-        return CoveringPath(starts, tuple(witness.moves), self._violated(found))
-
-    def _violated(self, found: _Found) -> Property | None:
-        """Return the violated property; raise any error that was deferred until this step."""
-        model, tables, objects = self._search.model, self._steps.tables, self._objects
-        if not found.last:
-            return model.properties[found.rank]
-        (node,), (member, record) = found.members, found.last
-        if record.flags & RAISED:
-            return None
-        violated_bound(model, self._steps.state(record.target))
-        observation(model, self._steps.state(record.target))
-        history = after = found.stored.state[-2]
-        for word in record.operations:
-            if operation_slot(word) == objects.history_slot:
-                after = tables.auxiliary.record(history, operation_number(word))
-        ranks = list[int]()
-        for slot, *pair in (
-            (node, self.components.local_of(member), record.target),
-            (objects.history_slot, history, after),
-        ):
-            observed = objects.observation_of[pair].tolist()
-            ranks += tables.evaluations.violated_by_step(slot, *observed)
-        return model.properties[min(ranks)]
-
-    def combinations(self) -> Iterator[Combination]:
-        """Yield the combinations that the stored states and their images stand for."""
-        objects, local_of = self._objects, self.components.local_of
-        images = self._steps.local_images
-        for stored in chain.from_iterable(self._antichains.values()):
-            closures = self.components.saturate([*stored.state])
-            members = [[*map(local_of, each.members)] for each in closures]
-            for by, reorder in enumerate(self._reorder):
-                sets = [
-                    {objects.observations[objects.observation_of[images[x][by]]] for x in each}
-                    for each in (*members, [stored.state[-2]])
-                ]
-                for *nodes, history in product(*reorder([*sets, None])[:-1]):
-                    yield tuple(nodes), history
+            witness.take(closures[node], member, found.last)
+        return witness.violation()

@@ -54,7 +54,10 @@ class LocalSteps:
     a list with one entry for each element. The least image represents its orbit.
     """
 
-    def __init__(self, model: Model, symmetry: Symmetry | None) -> None:
+    def __init__(
+        self, model: Model, symmetry: Symmetry | None, check_limits: Callable[[], None]
+    ) -> None:
+        self.check_limits = check_limits  # precedes each use of a handler, which may be slow
         # With ``reduced``, the tables report an action property that a stuttering step violates.
         self.model, self.tables = model, Tables(model, symmetry, reduced=True)
         self.tables.handlers.dead_messages = None
@@ -101,6 +104,7 @@ class LocalSteps:
         """Return whether an event has an effect, and its outcomes. The handler is fully checked."""
         key, tables = encoding.make_key(local, event), self.tables
         if key not in tables.outcomes.starts:
+            self.check_limits()
             tables.handlers.resolve([key])
             self.interned = len(self.objects.locals)
             self.require_stuttering()

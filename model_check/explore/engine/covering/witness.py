@@ -1,41 +1,40 @@
-"""Turns the steps of a covering search into moves with real names and real messages."""
+"""Replays the steps of a covering search on global states, with real names and real messages."""
 
-from collections.abc import Iterable, Sequence
+from collections import defaultdict
 
 from paxiom.model_check.explore.engine.covering.classes import MessageClasses
 from paxiom.model_check.explore.engine.covering.closures import Closure, Components
-from paxiom.model_check.explore.engine.covering.path import Move
-from paxiom.model_check.explore.engine.covering.steps import (
-    LOST,
-    RAISED,
-    LocalSteps,
-    Record,
-    decoded,
-)
+from paxiom.model_check.explore.engine.covering.steps import RAISED, LocalSteps, Record, decoded
 from paxiom.model_check.explore.engine.tables.outcomes import LOCAL_EVENTS
-from paxiom.model_check.semantics.environment import (
-    Deliver,
-    Event,
-    Lose,
-    Outcome,
-    cached_outcomes,
-    local_events,
+from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.semantics.environment import Deliver, Envelope, Lose
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    observation,
+    steps_at,
+    violated_by_state,
+    violated_by_step,
 )
+from paxiom.model_check.semantics.trace import ReplayError, Trace
 
 
 class Witness:
-    """Follows a path of stored states, and keeps the messages that are really in flight."""
+    """Follows a path of stored states with steps of the reference semantics.
+
+    The search only selects among the enabled steps, so no fault in it can produce a false trace.
+    """
 
     def __init__(
         self,
         steps: LocalSteps,
         classes: MessageClasses,
         components: Components,
-        starts: Sequence[Outcome],
+        initial: GlobalState,
     ) -> None:
         self._steps, self._classes, self._components = steps, classes, components
-        self.moves = list[Move]()
-        self._flight = [envelope for boot in starts for envelope in boot.sent]
+        self._initial = self._before = self._state = initial
+        self._taken = list[Transition]()
         self._permutations = [*steps.elements]
         self._to_real = 0  # the element that maps the current stored state to the real one
 
@@ -54,43 +53,63 @@ class Witness:
             self._step(self._components.local_of(source), record)
 
     def _step(self, local: int, record: Record) -> None:
+        """Take the real step that corresponds to ``record``."""
         steps, element = self._steps, self._to_real
         local = steps.local_images[local][element]
-        node, state = steps.model.nodes[steps.objects.locals[local][0]], steps.state(local)
-        events: Iterable[Event] = ()
-        if record.event == LOCAL_EVENTS:
-            events = local_events(steps.model, state)
-        else:
-            message = self._real_message(local, steps.message_images[record.event][element])
-            events = [(Lose if record.flags & LOST else Deliver)(steps.objects.envelopes[message])]
         target = (
             record.target if record.flags & RAISED else steps.local_images[record.target][element]
         )
         words = {steps.operation_images[each][element] for each in record.operations}
-        for event in events:
-            for outcome in cached_outcomes(steps.model, node, state, event):
-                real = decoded(record.event, steps.tables.encoder.encode(local, event, outcome))
-                if (real.target, real.flags, set(real.operations)) == (target, record.flags, words):
-                    self.moves.append(Move(node, event, outcome))
-                    self._flight += outcome.sent
-                    return
-        raise AssertionError(f"{node} has no step like {record} in {state}")
+        if record.event == LOCAL_EVENTS:
+            candidates = self._enabled(local)[None]
+        else:
+            candidates = self._receptions(local, steps.message_images[record.event][element])
+        for step in candidates:
+            real = decoded(0, steps.tables.encoder.encode(local, step.event, step.outcome))
+            if (real.target, real.flags, set(real.operations)) == (target, record.flags, words):
+                self._append(step)
+                return
+        raise ReplayError(f"{steps.model.name}: cannot reproduce step {len(self._taken) + 1}")
 
-    def _real_message(self, local: int, representative: int) -> int:
-        """Receive a message in flight that is equivalent to ``representative``."""
-        steps, future = self._steps, self._classes.future
-        wanted = steps.objects.envelopes[representative]
-        for envelope in [each for each in self._flight if each.to == wanted.to]:
-            if steps.is_fifo and envelope.source != wanted.source:
-                continue
-            message = steps.objects.envelope(envelope)
-            if future(local, message) == future(local, representative):
-                if not self._components.duplicates:
-                    self._flight.remove(envelope)
-                return message
-            if steps.is_fifo:  # the search has dropped this message as dead
-                event = Deliver(envelope)
-                discarded = cached_outcomes(steps.model, wanted.to, steps.state(local), event)[0]
-                self.moves.append(Move(wanted.to, event, discarded))
-                self._flight.remove(envelope)
-        raise AssertionError(f"no message like {wanted} is in flight")
+    def _enabled(self, local: int) -> defaultdict[Envelope | None, list[Transition]]:
+        """Return the enabled steps of a node, by the message that they deliver or lose."""
+        enabled = defaultdict[Envelope | None, list[Transition]](list)
+        for step in steps_at(self._steps.model, self._state, self._steps.objects.locals[local][0]):
+            envelope = step.event.envelope if isinstance(step.event, Deliver | Lose) else None
+            enabled[envelope].append(step)
+        return enabled
+
+    def _receptions(self, local: int, representative: int) -> list[Transition]:
+        """Return the steps of a real message that is equivalent to ``representative``."""
+        objects, future, is_fifo = self._steps.objects, self._classes.future, self._steps.is_fifo
+        source = objects.envelopes[representative].source
+        while True:
+            for envelope, found in self._enabled(local).items():
+                if envelope is None or (is_fifo and envelope.source != source):
+                    continue
+                if future(local, objects.envelope(envelope)) == future(local, representative):
+                    return found
+                if is_fifo:  # the search has dropped this message as dead
+                    self._append(found[0])
+                    break
+            else:
+                return []
+
+    def _append(self, step: Transition) -> None:
+        if step.pruned_by:
+            raise ReplayError(f"{self._steps.model.name}: a step exceeds {step.pruned_by!r}")
+        self._taken.append(step)
+        self._before, self._state = self._state, step.target or self._state
+
+    def violation(self) -> Violation:
+        """Return the violation that the steps end in; raise ReplayError if there is none."""
+        model, trace = self._steps.model, Trace(self._initial, tuple(self._taken))
+        violated = []
+        for last in trace.steps[-1:]:
+            if last.outcome.error:
+                return Violation.of(None, trace)
+            observation(model, last.outcome.local)  # the search has deferred any error in it
+            violated += violated_by_step(model, self._before, last)
+        if violated := violated or violated_by_state(model, self._state):
+            return Violation.of(violated[0], trace)
+        raise ReplayError(f"{model.name}: the path of the covering search violates no property")

@@ -11,6 +11,7 @@ import pytest
 
 from paxiom import (
     Bound,
+    ByzantineProtocol,
     Decide,
     Delivery,
     Emitted,
@@ -28,9 +29,12 @@ from paxiom import (
     Verdict,
     node_ids,
 )
+from paxiom.model_check.explore.engine.covering import closures, search
 from paxiom.model_check.model.model import MonitorEvent
+from paxiom.model_check.semantics.budgets import Breakage, Budgets, Unnoticed
 from paxiom.spec.property import Kind
 from support.covering import assert_same_combinations, assert_same_verdict, check_covering_first
+from support.gossip import gossip
 from support.random.covering import Explored, explore_all
 
 A, B = node_ids(2)
@@ -278,6 +282,115 @@ def test_clocks_must_be_equal() -> None:
     assert_exact(full)
 
 
+class Corruptible(Automata, ByzantineProtocol[str, Letter]):
+    """Automata whose Byzantine nodes have nothing to say."""
+
+    def byzantine_messages(self, node: NodeId) -> Iterable[Letter]:
+        return ()
+
+
+def test_the_byzantine_budget_must_be_equal() -> None:
+    """A's step only uses up that budget, so the initial state would cover its successor.
+
+    The argument needs both, because the step is silent in one of them and not in the other.
+    """
+    protocol = Corruptible({("a0", "go"): Step("a0")})
+    faults = Faults(byzantine=1, nodes=(B,))
+    model = Model(protocol=protocol, properties=(NEVER_BAD,), faults=faults, network=DUPLICATING)
+    result = check_covering_first(model)
+
+    # Nothing has happened, A has moved, B is Byzantine. With the budget spent, A's step is silent.
+    assert (result.covering, result.states) == (True, 3)
+
+
+def test_broken_connections_must_be_equal() -> None:
+    """No model shows this today, because equal local states and queues imply equal markers."""
+    model = Model(
+        protocol=Automata({}), properties=(), network=Network(delivery=Delivery.FIFO, resets=1)
+    )
+    run = search._Search(model, None, lambda _: None, lambda: None)  # noqa: SLF001
+    objects = run.steps.objects
+
+    def key(*left: Any) -> object:
+        budgets = Budgets(frozenset((each, 1) for each in left))
+        return run.current._split_budgets(objects.local(objects.budget_slot, budgets))[0]  # noqa: SLF001
+
+    assert key(Breakage()) == key()
+    assert key(Unnoticed(A, B)) != key()
+
+
+# --- infinite models ---------------------------------------------------------------------------
+
+# A may send X for ever. It goes first, so each state with more copies covers an unexpanded one.
+FLOOD = {
+    ("a0", "go"): sending("a0", "X"),
+    ("b0", "X"): sending("b1", "Y", to=A),
+    ("a0", "Y"): sending("a0", "Z"),
+    ("b1", "X"): Step("b1", (Send(A, Letter("Y")),)),
+    ("b1", "Z"): Step("bad"),
+}
+
+
+def test_a_state_that_is_covered_again_and_again_is_expanded(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(search, "SCOUTING_PASSES", 0)
+    model = Model(protocol=Automata(FLOOD), properties=(NEVER_BAD,))
+    result = check_covering_first(model, max_states=300)
+
+    assert (result.covering, result.verdict) == (True, Verdict.VIOLATED)
+
+
+def test_scouting_leaves_a_long_branch(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A depth-first search follows the last step of a state, which here starts a long chain."""
+    monkeypatch.setattr(search, "MAX_SCOUTING_DEPTH", 20)
+    rules = {
+        **{(f"a{at}", "go"): sending(f"a{at + 1}", "Y") for at in range(1, 100)},
+        ("a0", "fail"): sending("bad", "X"),
+        ("a0", "go"): sending("a1", "Y"),
+        ("b0", "Y"): Step("b1"),
+    }
+    model = Model(protocol=Automata(rules), properties=(NEVER_BAD,))
+    result = check_covering_first(model, max_states=50)
+
+    assert (result.covering, result.verdict) == (True, Verdict.VIOLATED)
+
+
+def test_covered_states_count_towards_the_limit() -> None:
+    """Each state covers the one before it, so only one is ever stored."""
+    rules = {("a0", "go"): sending("a0", "X"), ("b0", "X"): Step("b1"), ("b1", "X"): Step("b0")}
+    model = Model(protocol=Automata(rules), properties=(NEVER_BAD,))
+    result = check_covering_first(model, max_states=50, max_seconds=60)
+
+    assert (result.covering, result.stopped) == (True, "reached 50 states")
+
+
+SILENT_COUNTERS = {(f"{x}{at}", "go"): Step(f"{x}{at + 1}") for x in "ab" for at in range(20)}
+
+
+def test_combinations_count_towards_the_limit() -> None:
+    """One stored state stands for 21 * 21 combinations."""
+    anything = prop(Kind.ALWAYS, Subject.NODES, lambda _: True)
+    model = Model(protocol=Automata(SILENT_COUNTERS), properties=(anything,))
+    result = check_covering_first(model, max_states=100)
+
+    assert (result.covering, result.stopped) == (True, "reached 100 states")
+
+
+def test_limits_are_checked_between_calls_of_a_slow_handler() -> None:
+    fired = set[str]()
+
+    class Slow(Automata):
+        def fire(self, state: str, timer: Hashable) -> Step[str]:
+            fired.add(state)
+            return super().fire(state, timer)
+
+    model = Model(protocol=Slow(SILENT_COUNTERS), properties=())
+    result = search.cover(model, None, lambda _: "late" if len(fired) > 2 else None, lambda: None)
+
+    assert (result.stopped, len(fired)) == ("late", 3)
+
+
 # --- checks that need another search -----------------------------------------------------------
 
 ONE_MESSAGE = {("a0", "go"): sending("a1", "X")}
@@ -289,6 +402,20 @@ def assert_falls_back(full: Explored, reason: str) -> None:
 
     assert not result.covering
     assert reason in result.unreduced_reason
+
+
+def test_a_large_closure_is_left_to_the_other_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(closures, "MAX_CLOSURE", 20)
+
+    assert_falls_back(explored(SILENT_COUNTERS, NEVER_BAD), "reach more than 20 local states")
+
+
+def test_a_large_group_is_left_to_the_other_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(search, "MAX_GROUP_ORDER", 1)
+    result = check_covering_first(gossip())
+
+    assert (result.verdict, result.covering) == (Verdict.HOLDS, False)
+    assert "the symmetry group has over 1 permutations" in result.unreduced_reason
 
 
 def test_a_capacity_is_respected() -> None:
