@@ -14,7 +14,6 @@ from paxiom.model_check.explore.result import RAISED, Result, Violation, verdict
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics import global_state
-from paxiom.model_check.semantics.global_state import observation
 from paxiom.spec.property import Kind
 from support.random.covering import Explored
 
@@ -61,14 +60,14 @@ def assert_same_verdict(full: Explored) -> Result:
 
 
 def combinations(search: _Search) -> Iterator[tuple[tuple[Hashable, ...], Hashable]]:
-    """Yield the observations and histories that the stored states and their images stand for."""
+    """Yield the local states and histories that the stored states and their images stand for."""
     last, objects, images = search.current, search.steps.objects, search.steps.local_images
     for stored in chain.from_iterable(last._antichains.values()):  # noqa: SLF001
         closures = last.components.saturate([*stored.state])
         members = [[*map(last.components.local_of, each.members)] for each in closures]
         for by, reorder in enumerate(last._reorder):  # noqa: SLF001
             sets = [
-                {objects.observations[objects.observation_of[images[x][by]]] for x in each}
+                {objects.locals[images[x][by]][1] for x in each}
                 for each in (*members, [stored.state[-2]])
             ]
             for *nodes, history in product(*reorder([*sets, None])[:-1]):
@@ -76,7 +75,10 @@ def combinations(search: _Search) -> Iterator[tuple[tuple[Hashable, ...], Hashab
 
 
 def assert_same_combinations(full: Explored) -> None:
-    """The covering search finds the reference's combinations of observations and histories."""
+    """The covering search finds the reference's combinations of whole local states and histories.
+
+    Observations would not do: without properties, a model observes nothing.
+    """
     model = replace(full.model, properties=())
     group = Symmetry.of(model) if model.symmetry else None
     search = _Search(
@@ -84,7 +86,4 @@ def assert_same_combinations(full: Explored) -> None:
     )
 
     assert search.run() is None
-    assert set(combinations(search)) == {
-        (tuple(observation(model, local) for local in state.locals), state.history)
-        for state in full.states
-    }
+    assert set(combinations(search)) == {(state.locals, state.history) for state in full.states}

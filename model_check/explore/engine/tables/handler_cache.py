@@ -298,9 +298,12 @@ class HandlerCache:
         self.count += 1
         try:
             with logging_to(None):
-                results = outcomes(
-                    self._speculative_model, self.model.nodes[slot], local, event, once=True
-                )
-                return any(has_effect(local, each) for each in results)
+                model = self._speculative_model
+                results = [*outcomes(model, model.nodes[slot], local, event, once=True)]
         except ModelError:
             return True
+        if any(has_effect(local, each) for each in results):
+            return True
+        # An action property also sees a delivery without effect, and a loss.
+        is_step = bool(results) or self.model.network.lossy
+        return is_step and self._encoder.forbids_stuttering(key_high(key))

@@ -110,6 +110,11 @@ class OutcomeEncoder:
             flags |= int(encoding.VIOLATION) if self._evaluations.violates(slot, *pair) else 0
         return [target, make_info(action, flags, len(operations)), *operations]
 
+    def forbids_stuttering(self, local: int) -> bool:
+        """Whether a step that leaves this local state unchanged violates an action property."""
+        observed = int(self._objects.observation_of[local])
+        return self._evaluations.violates(self._objects.locals[local][0], observed, observed)
+
     def _action(self, slot: int, event: Event, outcome: Outcome) -> int:
         if not self.is_temporal:
             return self._objects.action(outcome.action)

@@ -37,7 +37,7 @@ from support.covering import assert_same_combinations, assert_same_verdict, chec
 from support.gossip import gossip
 from support.random.covering import Explored, explore_all
 
-A, B = node_ids(2)
+A, B, C = node_ids(3)
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
 each_delivery = pytest.mark.parametrize("delivery", [*Delivery], ids=lambda each: each.value)
 
@@ -178,6 +178,59 @@ def test_a_message_whose_step_is_pruned_blocks_its_queue() -> None:
     assert_exact(full)
 
 
+def test_the_end_of_a_stream_blocks_its_queue() -> None:
+    """B cannot close its end of the connection, so Y, on the next connection, never arrives."""
+    rules = {("a0", "?"): sending("a1", "Y"), ("b0", "?"): Step("out"), ("b0", "Y"): Step("bad")}
+    inside = Bound("inside", lambda state: state != "out")
+    network = Network(delivery=Delivery.FIFO, resets=1)
+    full = explored(rules, NEVER_BAD, network=network, bounds=(inside,))
+
+    assert not full.violated
+    assert_exact(full)
+
+
+def test_messages_in_different_queues_are_not_equivalent() -> None:
+    """B can receive its own X and then A's before Y, and cannot receive Y before both."""
+    rules = {
+        ("a0", "go"): sending("a1", "PXY"),
+        ("b0", "P"): sending("b1", "X"),
+        ("b1", "X"): Step("b2"),
+        ("b2", "X"): Step("b3"),
+        ("b1", "Y"): Step("bad"),
+        ("b2", "Y"): Step("b4"),
+    }
+
+    assert_exact(explored(rules, NEVER_BAD, network=Network(delivery=Delivery.FIFO)))
+
+
+@pytest.mark.parametrize("lossy", [False, True], ids=["a delivery", "a loss"])
+@pytest.mark.parametrize("shortest", [False, True], ids=["covering", "breadth-first"])
+def test_an_action_property_sees_a_dead_message_in_a_later_state(
+    *, lossy: bool, shortest: bool
+) -> None:
+    """W is dead from the start, but only in "b2" is a step that changes nothing forbidden."""
+    rules = {("a0", "go"): sending("a1", "W"), ("b0", "P"): Step("b1"), ("b1", "go"): Step("b2")}
+    rules |= {("a1", "go"): sending("a2", "P")} | ({} if lossy else {("b2", "W"): Step("b2")})
+    leaves = prop(Kind.STEP, Subject.NODE, lambda *pair: pair != ("b2", "b2"))
+    full = explored(rules, leaves, network=Network(lossy=lossy))
+
+    assert full.violated
+    assert check_covering_first(full.model, shortest=shortest).violation
+
+
+def test_an_action_property_sees_a_dead_message_in_a_state_that_scouting_misses() -> None:
+    """W is dropped before "b2" is reached, so only the final check of the classes delivers it."""
+    rules = {
+        case: Step(step.state, (*step.effects, Send(B, Letter("W")))) if case[0] == "a0" else step
+        for case, step in hidden_state("X", "XY").items()
+    }
+    changes = prop(Kind.STEP, Subject.NODE, lambda before, after: before != after)
+    full = explored({**rules, ("b2", "W"): Step("b2")}, changes, network=DUPLICATING)
+
+    assert full.violated
+    assert_same_verdict(full)
+
+
 # --- silent steps ------------------------------------------------------------------------------
 
 
@@ -197,8 +250,12 @@ class AfterOpening(Monitor):
 
 
 @each_delivery
-def test_a_step_is_not_postponed_if_a_later_history_would_record_it(delivery: Delivery) -> None:
+@pytest.mark.parametrize("scouting", [0, 2])
+def test_a_step_is_not_postponed_if_a_later_history_would_record_it(
+    delivery: Delivery, scouting: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The violation needs B's step first, although that step changes nothing else."""
+    monkeypatch.setattr(search, "SCOUTING_PASSES", scouting)
     rules = {
         ("a0", "go"): Step("a1", (Decide("open"),)),
         ("b0", "go"): Step("b1", (Decide("late"),)),
@@ -270,6 +327,28 @@ def test_a_longer_queue_does_not_cover_a_shorter_one() -> None:
     full = explored(rules, NEVER_BAD, network=Network(delivery=Delivery.FIFO))
 
     assert full.violated
+    assert_exact(full)
+
+
+def test_queues_must_be_equal_under_symmetry() -> None:
+    def to_both(letter: str) -> Step[str]:
+        return Step("a1", (Send(B, Letter(letter)), Send(C, Letter(letter))))
+
+    rules = {
+        ("a0", "one"): to_both("X"),
+        ("a0", "other"): to_both("Y"),
+        ("b0", "X"): Step("b1"),
+        ("b0", "Y"): Step("b2"),
+    }
+    model = Model(
+        protocol=Automata(rules, (A, B, C)),
+        properties=(NEVER_BAD,),
+        network=Network(delivery=Delivery.FIFO),
+        symmetry=((B, C),),
+    )
+    full = explore_all(model)
+
+    assert full
     assert_exact(full)
 
 
@@ -377,18 +456,20 @@ def test_combinations_count_towards_the_limit() -> None:
     assert (result.covering, result.stopped) == (True, "reached 100 states")
 
 
-def test_limits_are_checked_between_calls_of_a_slow_handler() -> None:
-    fired = set[str]()
+def test_limits_are_checked_between_any_two_calls_of_a_handler() -> None:
+    """A handler of existing code may take long. Calls that only learn classes count too."""
+    calls, checked = set[object](), set[int]()
 
-    class Slow(Automata):
-        def fire(self, state: str, timer: Hashable) -> Step[str]:
-            fired.add(state)
-            return super().fire(state, timer)
+    class Counting(Automata):
+        def receive(self, state: str, source: NodeId, message: Letter) -> Step[str] | None:
+            calls.add((state, message))
+            return super().receive(state, source, message)
 
-    model = Model(protocol=Slow(SILENT_COUNTERS), properties=())
-    result = search.cover(model, None, lambda _: "late" if len(fired) > 2 else None, lambda: None)
+    model = Model(protocol=Counting(hidden_state("X", "XY")), properties=())
+    search.cover(model, None, lambda _: checked.add(len(calls)), lambda: None)
 
-    assert (result.stopped, len(fired)) == ("late", 3)
+    assert calls
+    assert checked >= set(range(len(calls)))
 
 
 # --- checks that need another search -----------------------------------------------------------

@@ -2,17 +2,15 @@
 
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import replace
 from itertools import count
 from typing import Any
 
 import pytest
 
-from paxiom import Delivery, Model, Roles
+from paxiom import Delivery, Roles
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.covering.classes import DEAD
 from paxiom.model_check.explore.result import RAISED
-from paxiom.model_check.model.model import observe_state
 from paxiom.model_check.semantics.global_state import has_several_starts
 from support.covering import assert_same_combinations, assert_same_verdict
 from support.random.covering import Explored, explored_model
@@ -40,7 +38,7 @@ def spy_on_passes(patch: pytest.MonkeyPatch) -> set[str]:
             return found
 
         def _expand(self, stored: Any, closures: Any) -> None:
-            if any(len(each.observations) > 1 for each in closures):
+            if any(len({*map(self.components.local_of, each.members)}) > 1 for each in closures):
                 used.add("closures")
             super()._expand(stored, closures)
 
@@ -80,11 +78,6 @@ def features(full: Explored) -> Iterator[str]:
     return filter(found.get, found)
 
 
-def observing_everything(model: Model) -> Model:
-    """Equal combinations of whole states imply equal combinations of any observations."""
-    return replace(model, observe=observe_state, properties=())
-
-
 def compare(models: int, patch: pytest.MonkeyPatch) -> Counter[str]:
     """Compare verdicts and combinations on this many models; count what occurs in them.
 
@@ -100,7 +93,7 @@ def compare(models: int, patch: pytest.MonkeyPatch) -> Counter[str]:
                 continue
             with patch.context() as spying:
                 used = spy_on_passes(spying)
-                assert_same_combinations(replace(full, model=observing_everything(full.model)))
+                assert_same_combinations(full)
         except Exception as error:
             error.add_note(f"in explored_model({seed})")
             raise
