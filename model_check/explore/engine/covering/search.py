@@ -110,15 +110,12 @@ class _Search:
         self.classes = MessageClasses(self.steps, self.poll)
         self.never_silent = set[int]()  # operations that some history ignores, but a later one not
         self.newly_visible = set[int]()  # those found in this pass, which must then be repeated
-        self.passes, self._work = 0, count()
+        self.passes, self._work, self._progress = 0, count(), SearchProgress("scouting")
         self.current = _Pass(self, scouting=1)
         self.examples = dict(self.current.checker.examples)  # only from passes without a split
 
     def _check_limits(self) -> None:
-        now = self.current
-        phase = "scouting" if now.scouting else "exploring"
-        progress = SearchProgress(phase, now.visited, now.depth, len(now.frontier))
-        if reason := self._must_stop(progress):
+        if reason := self._must_stop(self._progress):
             raise _Stopped(reason)
 
     def poll(self) -> None:
@@ -126,6 +123,9 @@ class _Search:
         if next(self._work) % POLL_INTERVAL == 0:
             if reason := self._take_turn():
                 raise _Stopped(reason)
+            now = self.current
+            phase = "scouting" if now.scouting else "exploring"
+            self._progress = SearchProgress(phase, now.visited, now.depth, len(now.frontier))
             self._check_limits()
 
     def counts(self) -> dict[str, Any]:
