@@ -1,7 +1,6 @@
 """Mutants of Raft that affect elections and the persistence of votes.
 
-The ``note`` of a mutant derives the length of its counterexample by hand. Steps that only lose a
-message, so that the network stays within its capacity, are counted separately. With three nodes, an
+The ``note`` of a mutant derives the length of its counterexample by hand. With three nodes, an
 election takes three steps: the candidate times out, one server votes, and the candidate counts that
 vote.
 """
@@ -21,13 +20,11 @@ from paxiom.impl.raft import (
     Stable,
     term_at,
 )
-from paxiom.model_check.model.model import Delivery, Faults, Network
+from paxiom.model_check.model.model import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.model import raft
 
 CRASH, NO_FAULT = Faults(crashes=1), Faults()
-# At most one message is in flight to each node, so that three terms can be explored exhaustively.
-ONE_AT_A_TIME = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 # These bounds allow only elections: no log entry is ever created.
 ONE_TERM = {"nodes": 3, "terms": 1, "max_log": 0, "noop": False}
 LIVENESS = {"nodes": 3, "terms": 1, "max_log": 1, "liveness": True}
@@ -59,12 +56,12 @@ def without_vote(server: Server) -> Server:
 @bugs.add(
     "R03",
     violates="leader completeness",
-    length=17,
-    found_at={"nodes": 3, "terms": 3, "max_log": 2, "network": ONE_AT_A_TIME},
+    length=12,
+    found_at={"nodes": 3, "terms": 3, "max_log": 2},
     missed_at={"terms": 2},
     source="sile/noraft#22; liferaft#8",
     note="Two leaders are elected in turn (6 steps), the second commits an entry (2), and the "
-    "first is elected again (4). Five messages are lost.",
+    "first is elected again (4).",
 )
 class ComparesLengthsOnly(Raft):
     """A voter compares only the lengths of the logs, not the terms of their last entries."""
@@ -76,12 +73,12 @@ class ComparesLengthsOnly(Raft):
 @bugs.add(
     "R04",
     violates="leader completeness",
-    length=15,
-    found_at={"nodes": 3, "terms": 2, "requests": 1, "noop": True, "network": ONE_AT_A_TIME},
+    length=10,
+    found_at={"nodes": 3, "terms": 2, "requests": 1, "noop": True},
     missed_at={"max_log": 1},
     source="a classic error, the opposite of R03",
-    note="A client request adds a second entry in the same term. The trace has ten steps plus "
-    "five message losses.",
+    note="A leader is elected (3 steps), and a voter stores its no-op (1). The leader appends a "
+    "client request, and commits it with another server (3). The first voter is then elected (3).",
 )
 class ComparesLastTermsOnly(Raft):
     """A voter compares only the terms of the last entries, not the lengths of the logs."""
@@ -140,14 +137,14 @@ class ForgetsTerm(Raft):
 
 @bugs.add(
     "R09",
-    length=15,
-    found_at={**TWO_TERMS, "faults": CRASH, "network": ONE_AT_A_TIME},
+    length=10,
+    found_at={**TWO_TERMS, "faults": CRASH},
     missed_at={"terms": 1},
     source=f"sofastack/sofa-jraft#1241; baidu/braft: two files for term and vote ({SPECULA})",
     note="A leader is elected (3 steps). A voter times out and rejects the leader's heartbeat, so "
     "the leader learns the new term and crashes between its two writes (3). It recovers with "
-    "its old term and no vote (1), and a second leader is elected in that term (3). Five "
-    "messages are lost. Writing in the opposite order is safe: see R09b.",
+    "its old term and no vote (1), and a second leader is elected in that term (3). "
+    "Writing in the opposite order is safe: see R09b.",
 )
 class WritesVoteThenTerm(Raft):
     """A server persists its vote, then its term, in two writes.
@@ -166,7 +163,7 @@ class WritesVoteThenTerm(Raft):
 
 @bugs.survivor(
     "R09b",
-    found_at={**TWO_TERMS, "faults": CRASH, "network": ONE_AT_A_TIME},
+    found_at={**TWO_TERMS, "faults": CRASH},
     source="willemt/raft#47 forbids this order of writes",
 )
 class WritesTermThenVote(Raft):

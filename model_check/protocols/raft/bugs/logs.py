@@ -28,20 +28,21 @@ from paxiom.impl.raft import (
 from paxiom.impl.raft.core import with_log
 from paxiom.model_check.model.model import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
-from paxiom.model_check.protocols.raft.bugs.elections import CRASH, NO_FAULT, ONE_AT_A_TIME
+from paxiom.model_check.protocols.raft.bugs.elections import CRASH, NO_FAULT
 from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.ranges import LOW_CAPACITY
 
 Effects = tuple[Effect, ...]
 IN_ORDER = Network(delivery=Delivery.FIFO, capacity=2)
 ONE_ENTRY = {"nodes": 2, "terms": 1, "max_log": 1}
 ONE_COMMAND = {**ONE_ENTRY, "noop": False, "requests": 1}
 RESTART = {**ONE_ENTRY, "requests": 1, "noop": True, "faults": CRASH}
-FIGURE_8 = {"nodes": 3, "max_log": 2, "batch": 1, "network": ONE_AT_A_TIME}
-OLD_LOGS = {**ONE_COMMAND, "nodes": 3, "terms": 2, "network": ONE_AT_A_TIME}
-STALE_TAIL = {"nodes": 3, "terms": 2, "max_log": 1, "network": ONE_AT_A_TIME}
+FIGURE_8 = {"nodes": 3, "max_log": 2, "batch": 1, "network": LOW_CAPACITY}
+OLD_LOGS = {**ONE_COMMAND, "nodes": 3, "terms": 2}
+STALE_TAIL = {"nodes": 3, "terms": 2, "max_log": 1}
 SHORT_MESSAGES = {"nodes": 3, "terms": 1, "max_log": 2, "requests": 1, "batch": 1}
 THREE_TERMS = {"nodes": 2, "terms": 3, "max_log": 2}
-FAR_BEHIND = {**THREE_TERMS, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
+FAR_BEHIND = {**THREE_TERMS, "noop": False, "requests": 2}
 ONLY_VIOLATION = "No other property is violated within these bounds."
 
 bugs = Bugs(
@@ -158,7 +159,7 @@ class ResumesWithoutTail(Raft):
 @bugs.add(
     "R15",
     violates="log matching",
-    length=13,
+    length=8,
     found_at=OLD_LOGS,
     missed_at={"nodes": 2},
     source="hashicorp/raft#695; camunda/camunda#5360",
@@ -208,7 +209,7 @@ class EmptyHeartbeats(Raft):
 @bugs.add(
     "R19",
     violates="state machine safety",
-    length=15,
+    length=10,
     found_at=STALE_TAIL,
     missed_at={"terms": 1},
     source="copycat#265; scylladb#9965; rabbitmq/ra#508; etcd#1203",
@@ -290,7 +291,7 @@ class NextStaysBehind(Raft):
 @bugs.add(
     "R24",
     violates="durability",
-    length=17,
+    length=10,
     found_at=OLD_LOGS,
     missed_at={"terms": 1},
     source="microsoft/CCF#6001, #6016",

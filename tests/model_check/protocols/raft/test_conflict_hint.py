@@ -10,13 +10,13 @@ import pytest
 
 from paxiom.impl.raft import AppendEntries, Raft, Server
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.protocols.raft.bugs.elections import ONE_AT_A_TIME
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
+from paxiom.model_check.protocols.ranges import LOW_CAPACITY
 from support.agreement import both_hold
 from support.fault_free import raft
 from support.mutants import assert_holds
 
-TWO_ENTRIES: dict[str, Any] = {"max_log": 2, "noop": False, "requests": 2, "network": ONE_AT_A_TIME}
+TWO_ENTRIES: dict[str, Any] = {"max_log": 2, "noop": False, "requests": 2, "network": LOW_CAPACITY}
 SHORT_LOG: dict[str, Any] = {**TWO_ENTRIES, "nodes": 2, "terms": 3}
 CONFLICTING_TERM: dict[str, Any] = {**TWO_ENTRIES, "nodes": 3, "terms": 3}
 
