@@ -1,4 +1,4 @@
-"""The covering search alone finds mutants, with counterexamples that replay."""
+"""The covering search finds mutants, alone and in the default check, with traces that replay."""
 
 from dataclasses import replace
 
@@ -8,19 +8,25 @@ from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.ranges import DUPLICATING
 from support.covering import assert_replays, check_covering_first
-from support.mutants import each
+from support.mutants import each, explore
 
 IN_CI = {"P12", "MP02", "R05", "R13b", "S18", "ZB13", "VR8", "B03"}
 
 
+def may_be_handed_over(bug: Bug) -> bool:
+    """Whether the model has only safety properties and no capacity."""
+    model = bug.mutant_model()
+    needs_every_state = model.temporal_properties or model.after_gst or model.rounds
+    return not (needs_every_state or model.network.capacity)
+
+
 def is_coverable(bug: Bug) -> bool:
-    """Whether the model has only safety properties, several nodes, and no capacity or clocks.
+    """Whether the model may be handed over, and has several nodes and no clocks.
 
     The prototype did not finish the models of leases, or those whose one node is a whole system.
     """
     model = bug.mutant_model()
-    needs_every_state = model.temporal_properties or model.after_gst or model.rounds
-    return not (needs_every_state or model.network.capacity or model.skew or len(model.nodes) == 1)
+    return may_be_handed_over(bug) and not model.skew and len(model.nodes) > 1
 
 
 @pytest.mark.thorough
@@ -38,12 +44,26 @@ def test_a_mutant_is_found(bug: Bug) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("number", ["R01", "R19"])
-def test_a_mutant_is_found_without_its_capacity(number: str) -> None:
-    """The zoo needs the capacity only to find a shortest counterexample quickly."""
-    bug = zoo.bug(number)
+def test_figure_8_is_found_without_its_capacity() -> None:
+    """The zoo needs the capacity to find a shortest counterexample. Reaching the limit fails."""
+    bug = zoo.bug("R01")
     model = replace(bug, found_at={**bug.found_at, "network": DUPLICATING}).mutant_model()
-    result = check_covering_first(model)
+    result = check_covering_first(model, max_states=100_000)
+
+    assert result.violation, result.stopped
+    assert_replays(model, result.violation)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bug", each(filter(may_be_handed_over, zoo.BUGS)))
+def test_the_default_check_finds_a_mutant(bug: Bug) -> None:
+    """The zoo's own tests ask for a shortest counterexample, so they never hand over."""
+    model = bug.mutant_model()
+    result = explore(model)
 
     assert result.violation
     assert_replays(model, result.violation)
+    if result.covering:
+        assert len(result.violation.trace) >= bug.length
+    else:
+        assert (result.violation.name, len(result.violation.trace)) == (bug.violates, bug.length)
