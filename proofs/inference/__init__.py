@@ -1,0 +1,1 @@
+"""Inference of inductive invariants; :func:`~paxiom.proofs.inference.infer.infer` starts it."""
