@@ -1,0 +1,314 @@
+"""Lemmas as Python source: ``@invariant`` methods to paste into a spec.
+
+The source follows the file that defines the spec. It refers to sorts and connectives by the names
+that they have there, and gives variables the letters that the spec uses for their sorts.
+"""
+
+import re
+import sys
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass, replace
+from itertools import chain, count
+from keyword import iskeyword
+from types import ModuleType
+
+from paxiom.spec.logic.formulas import (
+    LE,
+    And,
+    Equal,
+    Exists,
+    ForAll,
+    Formula,
+    Holds,
+    Iff,
+    Implies,
+    LogicError,
+    Not,
+    Or,
+    Sort,
+    Terms,
+    conjunction,
+    disjunction,
+    exists,
+    forall,
+    iff,
+    implies,
+)
+from paxiom.spec.logic.rewriting import free_variables, rewritten, vocabulary, walk
+from paxiom.spec.logic.system import Spec, invariant
+
+WIDTH = 80
+INDENT = " " * 4
+MAX_BOUND = 4  # forall and exists have type hints for up to this many variables
+IN_PAXIOM_LOGIC = (invariant, forall, exists, implies, iff)
+
+
+@dataclass(frozen=True)
+class Source:
+    """Methods to add to a spec, and the imports that its file lacks for them.
+
+    Attributes:
+        imports: Import statements.
+        methods: The text of each method, indented for a class body, by the method's name.
+    """
+
+    imports: tuple[str, ...]
+    methods: dict[str, str]
+
+
+def lemma_source(spec: Spec, lemmas: Iterable[Formula]) -> Source:
+    """Write closed formulas as ``@invariant`` methods of ``spec``, under names that are new."""
+    writer, methods = _Writer(spec), dict[str, str]()
+    for lemma in lemmas:
+        parameters, body = _parameters_and_body(lemma)
+        name = _unused(_method_name(spec, body), {*dir(spec), *methods})
+        methods[name] = "\n".join(writer.method(name, parameters, body))
+    return Source(writer.file.imports(), methods)
+
+
+def _parameters_and_body(lemma: Formula) -> tuple[Terms, Formula]:
+    """Strip the outer universal quantifiers; group their variables by sort."""
+    body = rewritten(lemma)  # now no variable is bound twice
+    while isinstance(body, ForAll):
+        body = body.body
+    variables = dict.fromkeys(free_variables(body))
+    sorts = [type(each) for each in variables]
+    return tuple(sorted(variables, key=lambda each: sorts.index(type(each)))), body
+
+
+# --- names -------------------------------------------------------------------------------------
+
+
+def _method_name(spec: Spec, body: Formula) -> str:
+    """Name a lemma after the state that it mentions, as in "vote_implies_proposal"."""
+    system = spec.system
+
+    def state_in(formula: Formula) -> list[str]:
+        symbols = (each[0] for each in vocabulary(formula) if isinstance(each, tuple))
+        return [each for each in symbols if each not in system.rigid.keys() | system.functions]
+
+    premises, conclusions = list[str](), state_in(body)
+    if isinstance(body, Implies):
+        premises, conclusions = state_in(body.left), state_in(body.right)
+    elif isinstance(body, Not):
+        premises, conclusions = conclusions, []
+    match list(dict.fromkeys(premises)), conclusions:
+        case [first, *_], [conclusion, *_]:
+            return f"{first}_implies_{conclusion}"
+        case [first, second, *_], [] if isinstance(body, Not):
+            return f"{first}_excludes_{second}"
+        case [first], [] if premises[1:] and isinstance(body, Implies):
+            return f"unique_{first}" if isinstance(body.right, Equal) else f"{first}_lemma"
+        case [first], [] if isinstance(body, Not) and isinstance(body.body, Holds):
+            return f"no_{first}"
+        case _:
+            mentioned = list(dict.fromkeys(premises + conclusions))
+            return "_".join([*mentioned[:2], "lemma"])
+
+
+def _unused(name: str, taken: Collection[str]) -> str:
+    """Return ``name``, with a number if it is taken."""
+    candidates = chain([name], (f"{name}_{number}" for number in count(2)))
+    return next(each for each in candidates if each not in taken and not iskeyword(each))
+
+
+def _letters(spec: Spec) -> dict[type[Sort], list[str]]:
+    """Return the single letters that a spec uses for variables of each sort, commonest first."""
+    system = spec.system
+    variables = [each for action in system.actions.values() for each in action.parameters]
+    guards = (guard for action in system.actions.values() for guard in action.guards)
+    for formula in (*system.inductive.values(), *guards):
+        variables += _bound_in(formula)
+    uses = Counter((type(each), each.name) for each in variables if len(each.name) == 1)
+    return {
+        sort: [name for (other, name), _ in uses.most_common() if other is sort]
+        for sort in system.sorts
+    }
+
+
+def _bound_in(formula: Formula) -> list[Sort]:
+    quantifiers = (each for each in walk(formula) if isinstance(each, ForAll | Exists))
+    return [variable for each in quantifiers for variable in each.variables]
+
+
+def _variable_names(
+    sort: type[Sort], number: int, letters: Iterable[str], taken: Collection[str]
+) -> list[str]:
+    """Name ``number`` variables of a sort: m and n if there are enough letters, else n1 and n2."""
+    free = [each for each in letters if each not in taken]
+    if len(free) >= number:
+        return sorted(free[:number])
+    word = re.sub("(?<=[a-z])(?=[A-Z])", "_", sort.__name__).lower()
+    stem = next((each for each in (*free, word[0]) if each not in taken), word)
+    separator = "_" if stem[-1].isdigit() else ""
+    names = [f"{stem}{separator}{at}" for at in range(1, number + 1)] if number > 1 else [stem]
+    return [_unused(each, taken) for each in names]
+
+
+class _File:
+    """The global names of the file that defines a spec, and the imports to add to it."""
+
+    def __init__(self, spec: Spec) -> None:
+        module = sys.modules.get(type(spec).__module__)
+        self.globals = dict(vars(module)) if module else {}
+        self._missing: dict[str, list[str]] = {}
+
+    def find(self, value: object, name: str) -> str | None:
+        """Return an expression for ``value`` that is valid in the file, if there is one."""
+        names = [key for key, each in self.globals.items() if each is value]
+        qualified = (
+            f"{key}.{name}"
+            for key, each in self.globals.items()
+            if isinstance(each, ModuleType) and getattr(each, name, None) is value
+        )
+        return name if name in names else next(chain(names, qualified), None)
+
+    def name_of(self, value: object) -> str:
+        """Return an expression for a class or function, and import it if necessary."""
+        name: str = value.__name__  # type: ignore[attr-defined]
+        if found := self.find(value, name):
+            return found
+        module = "paxiom.logic" if value in IN_PAXIOM_LOGIC else value.__module__
+        if getattr(sys.modules.get(value.__module__), name, None) is not value:
+            return name  # it is defined in a function, and so is the spec
+        alias = _unused(name, self.globals)
+        self.globals[alias] = value
+        self._missing.setdefault(module, []).append(name if alias == name else f"{name} as {alias}")
+        return alias
+
+    def imports(self) -> tuple[str, ...]:
+        """Return the statements that import what :meth:`name_of` did not find."""
+        return tuple(
+            f"from {module} import {', '.join(sorted(names))}"
+            for module, names in sorted(self._missing.items())
+        )
+
+
+# --- layout ------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class _Code:
+    """An expression: a name, a call, or operands joined by an operator."""
+
+    opening: str = ""
+    parts: "tuple[_Code, ...]" = ()
+    operator: str = ""  # the parts of a call have none, and are separated by commas
+    closing: str = ""
+
+    def __str__(self) -> str:
+        separator = f" {self.operator} " if self.operator else ", "
+        return f"{self.opening}{separator.join(map(str, self.parts))}{self.closing}"
+
+    def after(self, prefix: str) -> "_Code":
+        return replace(self, opening=prefix + self.opening)
+
+    def operand(self) -> "_Code":
+        """Return this expression in a form that binds more tightly than any binary operator."""
+        is_bare = self.operator and not self.closing
+        return replace(self, opening=f"{self.opening}(", closing=")") if is_bare else self
+
+    def lines(self, indent: str, before: str = "", after: str = "") -> Iterator[str]:
+        """Lay the expression out as Black does, by breaking at the outermost brackets first."""
+        line = f"{indent}{before}{self}{after}"
+        if len(line) <= WIDTH or not self.parts:
+            yield line
+        elif self.opening:
+            code = self.operand()
+            yield f"{indent}{before}{code.opening}"
+            yield from replace(code, opening="", closing="").lines(indent + INDENT)
+            yield f"{indent}{code.closing}{after}"
+        elif self.operator:
+            for at, part in enumerate(self.parts, start=1):
+                start = before if at == 1 else f"{self.operator} "
+                yield from part.lines(indent, start, after if at == len(self.parts) else "")
+        else:
+            for part in self.parts:
+                yield from part.lines(indent, after=",")
+
+
+def _call(function: str, arguments: Iterable[_Code]) -> _Code:
+    return _Code(f"{function}(", tuple(arguments), closing=")")
+
+
+# --- formulas ----------------------------------------------------------------------------------
+
+
+class _Writer:
+    """Writes formulas as methods of one spec."""
+
+    def __init__(self, spec: Spec) -> None:
+        self.spec = spec
+        self.file = _File(spec)
+        self.letters = _letters(spec)
+        self.names: dict[Sort, str] = {}  # of the variables of the current method
+
+    def method(self, name: str, parameters: Terms, body: Formula) -> Iterator[str]:
+        """Yield the lines of an ``@invariant`` method."""
+        self._name_variables([*parameters, *_bound_in(body)])
+        declared = (f"{self.names[each]}: {self.file.name_of(type(each))}" for each in parameters)
+        result = self.file.find(Formula, "Formula")
+        yield f"{INDENT}@{self.file.name_of(invariant)}"
+        yield from _call(f"def {name}", map(_Code, ("self", *declared))).lines(
+            INDENT, after=f" -> {result}:" if result else ":"
+        )
+        yield from self._formula(body).after("return ").lines(INDENT * 2)
+
+    def _name_variables(self, variables: list[Sort]) -> None:
+        """Give each variable its own name, which hides no global name."""
+        sorts = dict.fromkeys(map(type, variables))
+        self.names, reserved = {}, {"self", *map(self.file.name_of, sorts), *self.file.globals}
+        for sort in sorts:
+            own = [each for each in variables if type(each) is sort]
+            taken = {*reserved, *self.names.values()}
+            names = _variable_names(sort, len(own), self.letters[sort], taken)
+            self.names.update(zip(own, names, strict=True))
+
+    def _formula(self, formula: Formula) -> _Code:
+        match formula:
+            case Not(Not(body)) | And((body,)) | Or((body,)):
+                return self._formula(body)
+            case Holds(symbol, (left, right)) if symbol.name.endswith(LE):
+                return self._comparison(left, "<=", right)
+            case Not(Holds(symbol, (left, right))) if symbol.name.endswith(LE):
+                return self._comparison(right, "<", left)
+            case Equal(left, right):
+                return self._comparison(left, "==", right)
+            case Not(Equal(left, right)):
+                return self._comparison(left, "!=", right)
+            case Holds(symbol, terms):
+                return _call(f"self.{symbol.name}", map(self._term, terms))
+            case Not(body):
+                return self._formula(body).operand().after("~")
+            case And(()) | Or(()):
+                function = conjunction if isinstance(formula, And) else disjunction
+                return _call(self.file.name_of(function), ())
+            case And(parts) | Or(parts):
+                operands = tuple(self._formula(each).operand() for each in parts)
+                return _Code(parts=operands, operator="&" if isinstance(formula, And) else "|")
+            case Implies(premise, conclusion) | Iff(premise, conclusion):
+                name = self.file.name_of(implies if isinstance(formula, Implies) else iff)
+                return _call(name, map(self._formula, (premise, conclusion)))
+            case ForAll() | Exists():
+                return self._quantified(formula)
+            case _:
+                raise LogicError(f"unknown kind of formula: {formula!r}")
+
+    def _quantified(self, formula: ForAll | Exists) -> _Code:
+        outer, inner = formula.variables[:MAX_BOUND], formula.variables[MAX_BOUND:]
+        body = self._formula(type(formula)(inner, formula.body) if inner else formula.body)
+        sorts = (_Code(self.file.name_of(type(each))) for each in outer)
+        function = body.after(f"lambda {', '.join(self.names[each] for each in outer)}: ")
+        name = self.file.name_of(forall if isinstance(formula, ForAll) else exists)
+        return _call(name, (*sorts, function))
+
+    def _comparison(self, left: Sort, operator: str, right: Sort) -> _Code:
+        return _Code(parts=(self._term(left), self._term(right)), operator=operator)
+
+    def _term(self, term: Sort) -> _Code:
+        if term.arguments is None:
+            return _Code(self.names[term])
+        if isinstance(getattr(self.spec, term.name), Sort):
+            return _Code(f"self.{term.name}")
+        return _call(f"self.{term.name}", map(self._term, term.arguments))
