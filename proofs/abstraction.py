@@ -5,7 +5,7 @@ The invariants of the concrete spec may be assumed, since they are proved separa
 
 from collections.abc import Iterator
 
-from paxiom.proofs.obligations import Obligation, guards, named
+from paxiom.proofs.obligations import Obligation, guards, initial_conditions, named
 from paxiom.spec.logic.abstraction import Abstraction
 from paxiom.spec.logic.system import System
 
@@ -13,13 +13,14 @@ from paxiom.spec.logic.system import System
 def abstraction_obligations(system: System, abstraction: Abstraction) -> Iterator[Obligation]:
     """Yield the obligations that make ``system`` a refinement of the abstract spec."""
     axioms = named("axiom", system.axioms)
-    initial_formulas = dict(zip(system.initial, system.initial_formulas, strict=True))
-    initial = {**axioms, **named("initially", initial_formulas)}
+    initial = {**axioms, **initial_conditions(system)}
     yield Obligation(
         name=f"initially: an initial state of {abstraction.abstract.name}",
         given=tuple(initial.values()),
-        goal=abstraction.initiation(),
+        goal=abstraction.initiation(system.initial),
+        parameters=system.initial.parameters,
         sources=tuple(initial),
+        symbols=system.initial.symbols,
     )
     for action in system.actions.values():
         given = {**axioms, **named("invariant", system.inductive), **guards(action)}
@@ -30,4 +31,5 @@ def abstraction_obligations(system: System, abstraction: Abstraction) -> Iterato
             parameters=action.parameters,
             action=action.name,
             sources=tuple(given),
+            symbols=action.symbols,
         )

@@ -64,7 +64,7 @@ def audit(
 
 
 def _omissions(system: System) -> Iterator[Omission]:
-    for action in system.actions.values():
+    for action in (system.initial, *system.actions.values()):
         for index, (source, guard) in enumerate(guards(action).items()):
             name, unneeded = f"{action.name}[{index}]", index in action.unneeded
             yield Omission("guard", name, text(guard), source, unneeded)

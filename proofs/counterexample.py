@@ -4,21 +4,21 @@ The state satisfies the axioms and the inductive formulas (the safety properties
 but it need not be reachable. So either the protocol is wrong or those formulas are too weak.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from paxiom.proofs.finite import Structure, smallest
 from paxiom.proofs.obligations import Obligation
 from paxiom.proofs.solving import LIMITS, SolverLimits
-from paxiom.spec.logic.formulas import ForAll, Formula, Ordered, Sort, Terms
-from paxiom.spec.logic.structure import Row, Rows, Scope, State
+from paxiom.spec.logic.formulas import AnySymbol, ForAll, Formula, Function, Ordered, Sort, Terms
+from paxiom.spec.logic.structure import Inputs, Row, Rows, Scope, State
 from paxiom.spec.logic.system import System
-from paxiom.spec.logic.text import element, text
+from paxiom.spec.logic.text import element, input_text, own_name, text
 
 
 @dataclass(frozen=True, eq=False)
 class Counterexample:
-    """A step from ``state`` to a violation, taken with the action parameters ``row``.
+    """A step from ``state`` to a violation, taken with the inputs ``row``.
 
     If the obligation has no action, ``state`` is an initial state.
     """
@@ -26,7 +26,7 @@ class Counterexample:
     scope: Scope
     state: State
     obligation: Obligation
-    row: Row
+    row: Inputs
 
     @property
     def after(self) -> State:
@@ -56,17 +56,21 @@ def counterexample(
 ) -> Counterexample | None:
     """Return a smallest counterexample, confirmed by evaluation, or None if Z3 finds none."""
     formulas = (*obligation.given, ~obligation.goal)
-    structure = smallest(system, formulas, obligation.parameters, limits=limits)
+    structure = smallest(
+        system, formulas, obligation.parameters, symbols=obligation.symbols, limits=limits
+    )
     if structure is None:
         return None
     scope = scope_of(system, structure)
     state = tuple(structure.relations.values())
+    inputs = *obligation.parameters, *obligation.symbols
+    row: Inputs = (*structure.values, *structure.symbols)
     for formula in formulas:
-        if not scope.compiled(formula, obligation.parameters)(state, *structure.values):
+        if not scope.compiled(formula, inputs)(state, *row):
             raise AssertionError(
                 f"{obligation.name}: Z3 and the evaluator disagree about {text(formula)}"
             )
-    return Counterexample(scope, state, obligation, structure.values)
+    return Counterexample(scope, state, obligation, row)
 
 
 def scope_of(system: System, structure: Structure) -> Scope:
@@ -77,17 +81,19 @@ def scope_of(system: System, structure: Structure) -> Scope:
 # --- as text -----------------------------------------------------------------------------------
 
 
-def assignment(variables: Terms, row: Row) -> str:
-    """Format the values of variables, as in "n = node0, r = round1"."""
-    pairs = zip(variables, row, strict=True)
-    return ", ".join(f"{each.name} = {element(type(each), at)}" for each, at in pairs)
+def assignment(inputs: Sequence[Sort | AnySymbol], row: Inputs) -> str:
+    """Format the values of variables and symbols, as in "n = node0, lost = {(node0, node1)}"."""
+    pairs = zip(inputs, row, strict=True)
+    return ", ".join(f"{own_name(x)} = {input_text(x, value, element)}" for x, value in pairs)
 
 
-def atoms(name: str, sorts: tuple[type[Sort], ...], rows: Rows) -> Iterator[str]:
-    """Yield the tuples of a relation, in order."""
+def atoms(symbol: AnySymbol, rows: Rows) -> Iterator[str]:
+    """Yield the tuples of a relation, or the equations of a function, in order."""
     for row in sorted(rows):
-        arguments = ", ".join(map(element, sorts, row))
-        yield f"{name}({arguments})" if row else name
+        arguments = ", ".join(map(element, symbol.sorts, row))
+        applied = f"{symbol.name}({arguments})" if symbol.sorts else symbol.name
+        is_function = isinstance(symbol, Function)
+        yield f"{applied} = {element(symbol.columns[-1], row[-1])}" if is_function else applied
 
 
 def scope_rows(scope: Scope) -> Iterator[tuple[str, str]]:
@@ -96,21 +102,17 @@ def scope_rows(scope: Scope) -> Iterator[tuple[str, str]]:
         separator = " < " if issubclass(sort, Ordered) else ", "
         yield "elements", separator.join(element(sort, number) for number in range(size))
     for name, rows in scope.rigid.items():
-        yield "rigid", ", ".join(atoms(name, scope.system.rigid[name].sorts, rows)) or f"no {name}"
+        yield "rigid", ", ".join(atoms(scope.system.rigid[name], rows)) or f"no {name}"
     for name, values in scope.functions.items():
-        function = scope.system.functions[name]
-        for row, value in sorted(values.items()):
-            (applied,) = atoms(name, function.sorts, frozenset([row]))
-            yield "rigid", f"{applied} = {element(function.result, value)}"
+        graph = frozenset((*row, result) for row, result in values.items())
+        for equation in atoms(scope.system.functions[name], graph):
+            yield "rigid", equation
 
 
 def state_atoms(scope: Scope, state: State) -> dict[str, list[str]]:
-    """Return the tuples of each relation in a state."""
-    symbols = scope.system.relations.values()
-    return {
-        each.name: list(atoms(each.name, each.sorts, rows))
-        for each, rows in zip(symbols, state, strict=True)
-    }
+    """Return the tuples of each relation, and the equations of each variable, in a state."""
+    pairs = zip(scope.system.state.values(), state, strict=True)
+    return {symbol.name: list(atoms(symbol, rows)) for symbol, rows in pairs}
 
 
 def changes(scope: Scope, before: State, after: State) -> Iterator[str]:
@@ -128,7 +130,7 @@ def rows_of(cti: Counterexample) -> Iterator[tuple[str, str]]:
     before = [atom for each in state_atoms(scope, cti.state).values() for atom in each]
     yield "state before" if action else "initial state", ", ".join(before) or "nothing holds"
     if action:
-        yield "step", f"{action}({assignment(cti.obligation.parameters, cti.row)})"
+        yield "step", f"{action}({assignment(scope.system.actions[action].inputs, cti.row)})"
         for change in [*changes(scope, cti.state, cti.after)] or ["nothing"]:
             yield "changes", change
     yield "violates", f"{cti.obligation.formula or 'goal'}: {text(cti.violated)}"

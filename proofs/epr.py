@@ -2,8 +2,9 @@
 
 An obligation is proved by showing that its assumptions and its negated goal are together
 unsatisfiable. The quantifier alternation graph of these formulas has an edge from sort A to sort B
-for each alternation "∀ a: A. ∃ b: B" and for each function from A to B. If the graph is acyclic,
-the obligation is in (extended) EPR, the effectively propositional fragment of first-order logic.
+for each alternation "∀ a: A. ∃ b: B" and for each function from A to B, be it immutable, a state
+variable or a parameter of the action. If the graph is acyclic, the obligation is in (extended) EPR,
+the effectively propositional fragment of first-order logic.
 
 An existential variable depends only on the universal variables that occur free in its formula,
 since only those variables are arguments of its Skolem function. Specs should therefore push
@@ -18,7 +19,7 @@ from dataclasses import dataclass
 import networkx as nx
 
 from paxiom.proofs.obligations import Obligation
-from paxiom.spec.logic.formulas import Exists, ForAll, Formula, Iff, Implies, Not, Sort
+from paxiom.spec.logic.formulas import Exists, ForAll, Formula, Function, Iff, Implies, Not, Sort
 from paxiom.spec.logic.rewriting import free_variables, subformulas
 from paxiom.spec.logic.system import System
 
@@ -43,7 +44,8 @@ def alternations(system: System, obligation: Obligation) -> "nx.DiGraph[str]":
     """Return the quantifier alternation graph."""
     graph: nx.DiGraph[str] = nx.DiGraph()
     graph.add_nodes_from(sort.__name__ for sort in system.sorts)
-    for function in system.functions.values():
+    chosen = (each for each in obligation.symbols if isinstance(each, Function))
+    for function in (*system.functions.values(), *system.variables.values(), *chosen):
         for sort in function.sorts:
             _add(graph, Edge(sort.__name__, function.result.__name__, f"function {function.name}"))
     constants: Dependence = dict.fromkeys(obligation.parameters, frozenset())

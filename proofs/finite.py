@@ -21,7 +21,7 @@ from paxiom.proofs.solving import (
     new_solver,
     satisfiable,
 )
-from paxiom.spec.logic.formulas import LE, Formula, Ordered, Sort, Terms
+from paxiom.spec.logic.formulas import LE, AnySymbol, Formula, Function, Ordered, Sort, Terms
 from paxiom.spec.logic.structure import Row, Rows
 from paxiom.spec.logic.system import System
 
@@ -33,10 +33,11 @@ class Structure:
     """A model found by Z3. Elements are numbered, in ascending order if their sort is ordered."""
 
     sizes: Mapping[type[Sort], int]
-    relations: Mapping[str, Rows]
+    relations: Mapping[str, Rows]  # the state: the relations, then the graphs of the variables
     rigid: Mapping[str, Rows]  # the rigid relations, except orders
     functions: Mapping[str, Mapping[Row, int]]
     values: Row  # the values of the parameters
+    symbols: tuple[Rows, ...] = ()  # the tuples of each symbol that was asked for
 
 
 def smallest(
@@ -44,6 +45,7 @@ def smallest(
     formulas: Iterable[Formula],
     parameters: Terms = (),
     *,
+    symbols: tuple[AnySymbol, ...] = (),
     limits: SolverLimits = LIMITS,
     elements: int = MAX_ELEMENTS,
     minimize_tuples: bool = True,
@@ -51,19 +53,19 @@ def smallest(
     """Find a model with at most ``elements`` elements per sort, or return None.
 
     The sizes of the sorts are minimal unless Z3 gives up. With ``minimize_tuples``, the number of
-    tuples is minimized too.
+    tuples is minimized too. ``symbols`` are the symbols of an action whose values are wanted.
     """
     finder = _ModelFinder(system, formulas, parameters, limits, elements)
     sizes = finder.smallest_sizes()
     if sizes is None:
         return None
     finder.fix_sizes(sizes)
-    atoms = finder.atoms(sizes)
+    atoms = finder.atoms(sizes, symbols)
     if minimize_tuples:
         finder.minimize_atoms(
             [atom for relation_atoms in atoms.values() for atom in relation_atoms.values()]
         )
-    return finder.structure(sizes, atoms)
+    return finder.structure(sizes, atoms, symbols)
 
 
 def possible(
@@ -159,16 +161,16 @@ class _ModelFinder:
         terms = (self.elements[sort][number] for sort, number in zip(sorts, row, strict=True))
         return self.lowering.symbols[name](*terms)
 
-    def atoms(self, sizes: Sizes) -> Atoms:
+    def atoms(self, sizes: Sizes, chosen: tuple[AnySymbol, ...]) -> Atoms:
         """Return the atoms of each relation except orders."""
-        symbols = (*self.system.relations.values(), *self.system.rigid.values())
+        symbols = (*self.system.relations.values(), *self.system.rigid.values(), *chosen)
         return {
             each.name: {
                 row: self.applied(each.name, each.sorts, row)
                 for row in self.rows(each.sorts, sizes)
             }
             for each in symbols
-            if not each.name.endswith(LE)
+            if not isinstance(each, Function) and not each.name.endswith(LE)
         }
 
     def minimize_atoms(self, atoms: list[Any]) -> None:
@@ -184,7 +186,9 @@ class _ModelFinder:
 
     # --- the result ----------------------------------------------------------------------------
 
-    def structure(self, sizes: Sizes, atoms: Atoms) -> Structure | None:
+    def structure(
+        self, sizes: Sizes, atoms: Atoms, chosen: tuple[AnySymbol, ...]
+    ) -> Structure | None:
         if check_sat(self.solver).answer is not SatResult.SAT:
             return None
         model = self.solver.model()
@@ -200,19 +204,23 @@ class _ModelFinder:
             name: frozenset(row for row, atom in each.items() if z3.is_true(value(atom)))
             for name, each in atoms.items()
         }
-        functions = {
+        tables = {
             each.name: {
                 row: numbers[each.result][str(value(self.applied(each.name, each.sorts, row)))]
                 for row in self.rows(each.sorts, sizes)
             }
-            for each in self.system.functions.values()
+            for each in (*self.system.functions.values(), *self.system.variables.values(), *chosen)
+            if isinstance(each, Function)
         }
+        for name, table in tables.items():
+            true_rows[name] = frozenset((*row, result) for row, result in table.items())
         return Structure(
             sizes=sizes,
-            relations={name: true_rows[name] for name in self.system.relations},
+            relations={name: true_rows[name] for name in self.system.state},
             rigid={name: true_rows[name] for name in true_rows if name in self.system.rigid},
-            functions=functions,
+            functions={name: tables[name] for name in self.system.functions},
             values=tuple(
                 numbers[type(v)][str(value(self.constants[id(v)]))] for v in self.parameters
             ),
+            symbols=tuple(true_rows[each.name] for each in chosen),
         )

@@ -14,6 +14,7 @@ from paxiom.spec.logic.formulas import (
     Exists,
     ForAll,
     Formula,
+    Function,
     Holds,
     Iff,
     Implies,
@@ -33,10 +34,16 @@ class Lowering:
         self.context = context or z3.Context()
         self.sorts = {s: z3.DeclareSort(_escaped(s.__name__), self.context) for s in system.sorts}
         self.symbols: dict[str, Any] = {}
-        for symbol in (*system.relations.values(), *system.rigid.values()):
-            self._declare(symbol.name, symbol.sorts, z3.BoolSort(self.context))
-        for function in system.functions.values():
-            self._declare(function.name, function.sorts, self.sorts[function.result])
+        actions = (system.initial, *system.actions.values())
+        for symbol in (
+            *system.state.values(),
+            *system.rigid.values(),
+            *system.functions.values(),
+            *(each for action in actions for each in action.symbols),
+        ):
+            is_function = isinstance(symbol, Function)
+            result = self.sorts[symbol.columns[-1]] if is_function else z3.BoolSort(self.context)
+            self._declare(symbol.name, symbol.sorts, result)
 
     def _declare(self, name: str, sorts: tuple[type[Sort], ...], result: z3.SortRef) -> None:
         self.symbols[name] = z3.Function(

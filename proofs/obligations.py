@@ -9,13 +9,13 @@ argument itself.
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from paxiom.spec.logic.formulas import Formula, Terms
+from paxiom.spec.logic.formulas import AnySymbol, Formula, Terms
 from paxiom.spec.logic.system import Action, System
 
 
 @dataclass(frozen=True, eq=False)
 class Obligation:
-    """The claim that ``goal`` follows from ``given``, for all values of ``parameters``."""
+    """The claim that ``goal`` follows from ``given``, for all ``parameters`` and ``symbols``."""
 
     name: str  # such as "initially: agreement" or "cast: agreement"
     given: tuple[Formula, ...]
@@ -24,6 +24,7 @@ class Obligation:
     formula: str = ""  # the name of the inductive formula
     action: str = ""  # the action that must preserve the formula; empty for the initial state
     sources: tuple[str, ...] = ()  # the names of the formulas in ``given``
+    symbols: tuple[AnySymbol, ...] = ()  # the relations and functions that the action chooses
 
 
 def obligations(system: System) -> Iterator[Obligation]:
@@ -44,14 +45,17 @@ def obligations(system: System) -> Iterator[Obligation]:
         ['initially: validity', 'initially: agreement', 'propose: validity']
     """
     axioms = named("axiom", system.axioms)
-    initial_formulas = {
-        f"initially {name}": formula
-        for name, formula in zip(system.initial, system.initial_formulas, strict=True)
-    }
-    initial = {**axioms, **initial_formulas}
+    initial = {**axioms, **initial_conditions(system)}
     for name, formula in system.inductive.items():
-        title = f"initially: {name}"
-        yield Obligation(title, (*initial.values(),), formula, (), name, "", (*initial,))
+        yield Obligation(
+            name=f"initially: {name}",
+            given=tuple(initial.values()),
+            goal=formula,
+            parameters=system.initial.parameters,
+            formula=name,
+            sources=tuple(initial),
+            symbols=system.initial.symbols,
+        )
     for action in system.actions.values():
         given = {**axioms, **named("invariant", system.inductive), **guards(action)}
         for name, formula in system.inductive.items():
@@ -63,7 +67,14 @@ def obligations(system: System) -> Iterator[Obligation]:
                 formula=name,
                 action=action.name,
                 sources=tuple(given),
+                symbols=action.symbols,
             )
+
+
+def initial_conditions(system: System) -> dict[str, Formula]:
+    """Return the formulas that define the initial states, by name."""
+    names = *guards(system.initial), *(f"initially {name}" for name in system.initial.updates)
+    return dict(zip(names, system.initial_formulas, strict=True))
 
 
 def named(kind: str, formulas: Mapping[str, Formula]) -> dict[str, Formula]:

@@ -10,36 +10,45 @@ executing it.
 """
 
 from collections.abc import Iterator
+from copy import copy
 from dataclasses import dataclass, replace
-from typing import Any
+from itertools import islice
 
 from paxiom.proofs.counterexample import assignment, changes, scope_of, scope_rows
 from paxiom.proofs.finite import possible, smallest
 from paxiom.proofs.obligations import guards
 from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, in_parallel, satisfiable
-from paxiom.spec.logic.formulas import Formula, Holds, Relation, Sort, Terms, conjunction, iff
+from paxiom.spec.logic.formulas import Formula, Relation, Sort, Terms, Variable, conjunction
 from paxiom.spec.logic.rewriting import rewritten
-from paxiom.spec.logic.structure import Row, Scope
-from paxiom.spec.logic.system import Action, Scenario, System, closed
+from paxiom.spec.logic.structure import Inputs, Scope, State
+from paxiom.spec.logic.system import Action, Scenario, System, definition, immutable_copy
 
 
 @dataclass(frozen=True, eq=False)
 class ScenarioTrace:
-    """A trace from the initial state of ``scope``; each step is an action and its arguments."""
+    """A trace in ``scope``; each step is an action and its inputs."""
 
     scope: Scope
-    steps: tuple[tuple[str, Row], ...]
+    steps: tuple[tuple[str, Inputs], ...]
+    start: Inputs = ()  # the inputs of the action that creates the initial state
+
+    @property
+    def initial(self) -> State:
+        """The state in which the trace starts."""
+        return self.scope.initial.apply(self.scope.blank, self.start)
 
     def lines(self) -> Iterator[str]:
         """Describe the scope and each step."""
         for _, line in scope_rows(self.scope):
             yield line
-        state = self.scope.initial
+        state = self.initial
+        if self.start:
+            yield f"initially({assignment(self.scope.system.initial.inputs, self.start)})"
         for name, row in self.steps:
             action = self.scope.actions[name]
             after = action.apply(state, row)
             effects = "; ".join(changes(self.scope, state, after)) or "no change"
-            yield f"{name}({assignment(action.action.parameters, row)}): {effects}"
+            yield f"{name}({assignment(action.action.inputs, row)}): {effects}"
             state = after
 
 
@@ -59,7 +68,11 @@ def checks(
     axioms = tuple(system.axioms.values())
     inductive = (*axioms, *system.inductive.values())
     queries: list[tuple[str, tuple[Formula, ...], Terms]] = [
-        ("axioms and initial state", (*axioms, *system.initial_formulas), ()),
+        (
+            "axioms and initial state",
+            (*axioms, *system.initial_formulas),
+            system.initial.parameters,
+        ),
         ("axioms and invariants", inductive, ()),
     ]
     for name, formula in system.safety.items():
@@ -80,12 +93,9 @@ def checks(
 
 
 def _changes(system: System, action: Action) -> Formula:
-    """Return the formula "``action`` changes some relation"."""
-    unchanged = (
-        closed(each.variables, iff(each.body, Holds(system.relations[name], each.variables)))
-        for name, each in action.updates.items()
-    )
-    return ~conjunction(*unchanged)
+    """Return the formula "``action`` changes some relation or variable"."""
+    state = system.state
+    return ~conjunction(*(definition(state[name], each) for name, each in action.updates.items()))
 
 
 # --- scenarios ---------------------------------------------------------------------------------
@@ -94,29 +104,33 @@ def _changes(system: System, action: Action) -> Formula:
 def reach(system: System, name: str, scenario: Scenario, limits: SolverLimits = LIMITS) -> Check:
     """Find parameters with which the actions of a scenario lead to its goal."""
     unrolled = _Unrolled(system)
-    for step in scenario.steps:
-        unrolled.take(system.actions[step])
+    for action in (system.initial, *(system.actions[step] for step in scenario.steps)):
+        unrolled.take(action)
     formulas = (*unrolled.formulas, unrolled.current(scenario.goal))
-    unrolled_system = replace(system, relations=unrolled.relations)
-    parameters = tuple(each for step_parameters in unrolled.parameters for each in step_parameters)
+    parameters = tuple(each for step in unrolled.steps for each in step.parameters)
+    symbols = tuple(each for step in unrolled.steps for each in step.symbols)
     structure = smallest(
-        unrolled_system, formulas, parameters, limits=limits, minimize_tuples=False
+        unrolled.system, formulas, parameters, symbols=symbols, limits=limits, minimize_tuples=False
     )
     title = f"reachable: {name}"
     if structure is None:
-        answer = satisfiable(unrolled_system, formulas, parameters, limits).answer
-        return Check(title, answer)
-    values, rows = iter(structure.values), []
-    for step, step_parameters in zip(scenario.steps, unrolled.parameters, strict=True):
-        rows.append((step, tuple(next(values) for _ in step_parameters)))
-    trace = ScenarioTrace(scope_of(system, structure), tuple(rows))
+        return Check(title, satisfiable(unrolled.system, formulas, parameters, limits).answer)
+    elements, tuples = iter(structure.values), iter(structure.symbols)
+    rows: list[Inputs] = [
+        (*islice(elements, len(step.parameters)), *islice(tuples, len(step.symbols)))
+        for step in unrolled.steps
+    ]
+    steps = tuple(zip(scenario.steps, rows[1:], strict=True))
+    trace = ScenarioTrace(scope_of(system, structure), steps, rows[0])
     _confirm(trace, scenario)
     return Check(title, SatResult.SAT, trace)
 
 
 def _confirm(trace: ScenarioTrace, scenario: Scenario) -> None:
     """Replay the trace in the evaluator, and raise AssertionError if it disagrees with Z3."""
-    state = trace.scope.initial
+    if not trace.scope.initial.enabled(trace.scope.blank, *trace.start):
+        raise AssertionError("Z3 and the evaluator disagree about the initial state")
+    state = trace.initial
     for name, row in trace.steps:
         action = trace.scope.actions[name]
         if not action.enabled(state, *row):
@@ -127,37 +141,43 @@ def _confirm(trace: ScenarioTrace, scenario: Scenario) -> None:
 
 
 class _Unrolled:
-    """A bounded unrolling of a spec: each update introduces a fresh relation symbol."""
+    """A bounded unrolling of a spec: each step has fresh inputs, and each update a fresh symbol."""
 
     def __init__(self, system: System) -> None:
-        self.names = {name: f"{name}@0" for name in system.relations}
-        self.symbols = system.relations
-        self.relations: dict[str, Relation[Any]] = {
-            self.names[name]: Relation(self.names[name], symbol.sorts)
-            for name, symbol in system.relations.items()
-        }
-        self.formulas = [*system.axioms.values(), *map(self.current, system.initial_formulas)]
-        self.parameters: list[Terms] = []
+        self.system = replace(system, relations={}, variables={}, actions={})
+        self.formulas = list(system.axioms.values())
+        self.steps: list[Action] = []  # the inputs of each step
+        self._state = system.state
+        self._names: dict[str, str] = {}  # the latest copy of each relation and variable
 
     def current(self, formula: Formula) -> Formula:
         """Rewrite a formula so that it refers to the state after the steps taken so far."""
-        return rewritten(formula, names=self.names)
+        return rewritten(formula, names=self._names)
 
     def take(self, action: Action) -> None:
         """Extend the unrolling by one step of ``action``."""
-        count = len(self.parameters) + 1
-        step_parameters = tuple(type(each)(f"{each.name}@{count}") for each in action.parameters)
-        substitution: dict[Sort, Sort] = dict(zip(action.parameters, step_parameters, strict=True))
-        self.parameters.append(step_parameters)
-        for guard in action.guards:
-            self.formulas.append(rewritten(guard, terms=substitution, names=self.names))
-        after = dict(self.names)
-        for name, update in action.updates.items():
-            after[name] = f"{name}@{count}"
-            symbol: Relation[Any] = Relation(after[name], self.symbols[name].sorts)
-            self.relations[symbol.name] = symbol
-            fresh = tuple(type(each)(each.name) for each in update.variables)
-            terms = {**substitution, **dict(zip(update.variables, fresh, strict=True))}
-            body = rewritten(update.body, terms=terms, names=self.names)
-            self.formulas.append(closed(fresh, iff(Holds(symbol, fresh), body)))
-        self.names = after
+        suffix = f"@{len(self.steps)}"
+        parameters = tuple(type(each)(each.name + suffix) for each in action.parameters)
+        symbols = tuple(immutable_copy(each, each.name + suffix) for each in action.symbols)
+        self.steps.append(Action((), parameters=parameters, symbols=symbols))
+        copies = {name: copy(self._state[name]) for name in action.updates}
+        for each in copies.values():
+            each.name += suffix
+        terms: dict[Sort, Sort] = dict(zip(action.parameters, parameters, strict=True))
+        names = self._names | {each.name: each.name + suffix for each in action.symbols}
+        definitions = (definition(copies[name], each) for name, each in action.updates.items())
+        for formula in (*action.guards, *definitions):
+            self.formulas.append(rewritten(formula, terms=terms, names=names))
+        self._names |= {name: each.name for name, each in copies.items()}
+        self.system = replace(
+            self.system,
+            relations={
+                **self.system.relations,
+                **{x.name: x for x in copies.values() if isinstance(x, Relation)},
+            },
+            variables={
+                **self.system.variables,
+                **{x.name: x for x in copies.values() if isinstance(x, Variable)},
+            },
+            actions={**self.system.actions, suffix: self.steps[-1]},
+        )

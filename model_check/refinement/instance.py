@@ -15,7 +15,7 @@ from paxiom.impl.names import MAX_LABELS
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import ModelError, require_counts
 from paxiom.spec.logic.formulas import LE, LogicError, Ordered, Rigid, Sort
-from paxiom.spec.logic.structure import Row, Rows, Scope
+from paxiom.spec.logic.structure import Row, Rows, Scope, TooManyInputsError
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import element
 
@@ -103,6 +103,21 @@ def _scope(
         return Scope(system, sizes, rigid, functions)
     except LogicError as error:
         raise ModelError(str(error)) from None
+
+
+def require_enumerable(scope: Scope) -> None:
+    """Raise ModelError if a scope has no initial state, or too many inputs to enumerate."""
+    try:
+        for action in scope.actions.values():
+            _ = action.choices
+        states = scope.initial_states
+    except TooManyInputsError as error:
+        raise ModelError(str(error)) from None
+    if not states:
+        raise ModelError(
+            f"{scope.system.name} has no initial state in this instance, because the guards of "
+            "initial() never hold: weaken them, or use other sizes"
+        )
 
 
 def instance_parameters(system: System) -> dict[str, int | None]:

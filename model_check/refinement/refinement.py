@@ -18,6 +18,7 @@ nothing, everything would hold vacuously. Two further properties are therefore c
 relation must become non-empty, and every output to clients or to the application must be recorded.
 """
 
+from collections import Counter
 from collections.abc import Container, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import chain, combinations, product
@@ -34,10 +35,12 @@ from paxiom.model_check.refinement.facts import (
     StrictMonitor,
     covered,
 )
+from paxiom.model_check.refinement.instance import require_enumerable
 from paxiom.model_check.semantics.environment import all_boots
 from paxiom.model_check.semantics.global_state import booted
 from paxiom.spec.logic.formulas import (
     LE,
+    AnySymbol,
     Formula,
     Function,
     LogicError,
@@ -46,19 +49,21 @@ from paxiom.spec.logic.formulas import (
     Update,
     conjunction,
     disjunction,
+    fresh_variables,
 )
 from paxiom.spec.logic.reasons import Reason, Reasons, is_literal
 from paxiom.spec.logic.structure import (
     Compiled,
     CompiledAction,
     FalseAxiomError,
+    Inputs,
     Row,
     Rows,
     Scope,
     State,
 )
-from paxiom.spec.logic.system import Action, System
-from paxiom.spec.logic.text import text
+from paxiom.spec.logic.system import System
+from paxiom.spec.logic.text import input_text, own_name, text
 from paxiom.spec.property import Explanation, Kind, Property, Subject
 
 MAX_GUARD_LENGTH = 100  # a message quotes at most this many characters of a guard
@@ -73,10 +78,10 @@ Symbol = TypeVar("Symbol")
 
 @dataclass(frozen=True, slots=True)
 class SpecStep:
-    """An action of the spec with its parameters."""
+    """An action of the spec with its inputs."""
 
     action: str
-    row: Row
+    row: Inputs
 
 
 class NoInstanceError(ModelError):
@@ -155,10 +160,11 @@ class Refinement:
             raise self._no_instance(error) from error
         except LogicError as error:
             raise ModelError(f"the model is not an instance of {error}") from error
+        require_enumerable(self.scope)
         self._actions = [
             _ActionMatcher(self.scope, action) for action in self.scope.actions.values()
         ]
-        self._relations = {name: index for index, name in enumerate(system.relations)}
+        self._relations = {name: index for index, name in enumerate(system.state)}
         self._monotonic = [
             index for name, index in self._relations.items() if name not in non_monotonic
         ]
@@ -203,7 +209,11 @@ class Refinement:
         )
 
     def state(self, facts: Facts) -> State:
-        """Return the state of the spec that the facts define."""
+        """Return the state of the spec that the facts define.
+
+        Raises:
+            ModelError: If the facts do not give a variable exactly one value at all arguments.
+        """
         cached = self._states.get(facts)
         if cached is None:
             rows: list[set[Row]] = [set() for _ in self._relations]
@@ -212,21 +222,34 @@ class Refinement:
                     continue
                 index, row = self._rows.get(fact) or self._row(fact)
                 rows[index].add(row)
+            for name, variable in self.scope.system.variables.items():
+                self._require_function(variable, rows[self._relations[name]])
             cached = self._states[facts] = tuple(map(frozenset, rows))
         return cached
 
+    def _require_function(self, variable: Function[Any], graph: set[Row]) -> None:
+        counts = Counter(row[:-1] for row in graph)
+        for row in self.scope.elements(fresh_variables(variable.sorts)):
+            if counts[row] != 1:
+                arguments = ", ".join(self._element_names(variable.sorts, row))
+                raise ModelError(
+                    f"the monitor records {counts[row]} values of {variable.name}({arguments}): "
+                    "keep exactly one fact for it, with the value as the last argument"
+                )
+
     def _row(self, fact: Fact) -> tuple[int, Row]:
-        sorts = _symbol(self.scope.system.relations, fact.relation).sorts
+        sorts = _symbol(self.scope.system.state, fact.relation).columns
         row = self._indexed(fact.relation, sorts, fact.arguments)
         self._rows[fact] = self._relations[fact.relation], row
         return self._rows[fact]
 
     def is_initial(self, facts: Facts) -> bool:
-        """Whether the facts define the spec's initial state, or a state one step after it.
+        """Whether the facts define an initial state of the spec, or a state one step after one.
 
         That step may consist of up to ``steps`` actions, because nodes emit effects as they start.
         """
-        return self._find_steps(self.scope.initial, self.state(facts)) is not None
+        state, starts = self.state(facts), self.scope.initial_states
+        return state in starts or any(self._find_steps(each, state) is not None for each in starts)
 
     # Properties.
 
@@ -352,21 +375,27 @@ class Refinement:
                 if near and self._find_steps(result, after) is not None:
                     yield _DisabledAction(state, action, row, failing, len(prior_steps))
 
-    def _format_action(self, action: CompiledAction, row: Row) -> str:
-        pairs = zip(action.action.parameters, row, strict=True)
-        arguments = ", ".join(f"{v.name}={self._element_name(type(v), at)}" for v, at in pairs)
+    def _format_action(self, action: CompiledAction, row: Inputs) -> str:
+        arguments = ", ".join(
+            f"{own_name(each)}={input_text(each, value, self._element_name)}"
+            for each, value in zip(action.action.inputs, row, strict=True)
+        )
         return f"{action.action.name}({arguments})"
 
     def _describe_guard(self, disabled: "_DisabledAction", index: int) -> str:
         """Describe a failing guard, and explain why it does not hold."""
         action = disabled.action.ground.action
-        guards, bindings = action.guards, dict(zip(action.parameters, disabled.row, strict=True))
+        guards, values = action.guards, list(zip(action.inputs, disabled.row, strict=True))
+        bindings = {x: at for x, at in values if isinstance(x, Sort) and isinstance(at, int)}
+        symbols: dict[AnySymbol, Rows] = {
+            x: at for x, at in values if not isinstance(x, Sort) and not isinstance(at, int)
+        }
         numbered = f" \N{HORIZONTAL ELLIPSIS} (guard {index + 1} of {len(guards)})"
         guard = Reason(guards[index], bindings).describe(self._element_name)
         failure = f"{shorten(guard, MAX_GUARD_LENGTH, placeholder=numbered)} does not hold"
         if is_literal(guards[index]):
             return failure
-        causes = Reasons(self.scope, disabled.state).of(guards[index], bindings)
+        causes = Reasons(self.scope, disabled.state, symbols).of(guards[index], bindings)
         reasons = dict.fromkeys(each.describe(self._element_name) for each in causes)
         return f"{failure}, because {', '.join(reasons)}"
 
@@ -375,9 +404,9 @@ class Refinement:
 
     def _changes(self, diff: tuple[Rows, ...]) -> str:
         """Format the tuples in ``diff`` as a comma-separated list."""
-        relations = self.scope.system.relations.values()
+        relations = self.scope.system.state.values()
         return ", ".join(
-            f"{relation.name}({', '.join(self._element_names(relation.sorts, row))})"
+            f"{relation.name}({', '.join(self._element_names(relation.columns, row))})"
             for relation, rows in zip(relations, diff, strict=True)
             for row in sorted(rows)
         )
@@ -492,50 +521,57 @@ class _ActionMatcher:
 
     def __init__(self, scope: Scope, ground: CompiledAction) -> None:
         self.ground, self.name, self._scope = ground, ground.action.name, scope
-        self._enabled = _ParameterSearch(scope, ground.action, ground.action.guards)
+        self._enabled = _ParameterSearch(scope, ground, ground.action.guards)
 
         self._relaxed_searches: dict[int, list[_ParameterSearch]] = {}
 
-    def rows_enabled(self, state: State, after: State, diff: tuple[Rows, ...]) -> list[Row]:
-        """Return the parameters for which the action is enabled and changes a tuple in ``diff``."""
+    def rows_enabled(self, state: State, after: State, diff: tuple[Rows, ...]) -> list[Inputs]:
+        """Return the inputs for which the action is enabled and changes a tuple in ``diff``."""
         return self._enabled.rows(state, after, diff)
 
     def rows_ignoring_guards(
         self, count: int, state: State, after: State, diff: tuple[Rows, ...]
-    ) -> list[Row]:
+    ) -> list[Inputs]:
         """Like :meth:`rows_enabled`, but with any ``count`` of the guards dropped."""
         if count not in self._relaxed_searches:
             action = self.ground.action
             rest = combinations(action.guards, max(len(action.guards) - count, 0))
             self._relaxed_searches[count] = [
-                _ParameterSearch(self._scope, action, guards) for guards in rest
+                _ParameterSearch(self._scope, self.ground, guards) for guards in rest
             ]
         rows = (each.rows(state, after, diff) for each in self._relaxed_searches[count])
-        return sorted(set(chain.from_iterable(rows)))
+        return sorted(set(chain.from_iterable(rows)), key=_in_order)
 
 
 class _ParameterSearch:
     """Finds the parameters for which an action satisfies ``guards`` and changes a given tuple."""
 
-    def __init__(self, scope: Scope, action: Action, guards: tuple[Formula, ...]) -> None:
-        indexes = {name: index for index, name in enumerate(scope.system.relations)}
+    def __init__(self, scope: Scope, ground: CompiledAction, guards: tuple[Formula, ...]) -> None:
+        action, self._choices = ground.action, ground.choices
+        indexes = {name: index for index, name in enumerate(scope.system.state)}
 
         def search(update: Update, body: Formula) -> Compiled:
             disjuncts = body.parts if isinstance(body, Or) else (body,)
             each = disjunction(*(conjunction(*guards, disjunct) for disjunct in disjuncts))
-            return scope.rows_where(action.parameters, each, update.variables)
+            return scope.rows_where(action.parameters, each, (*update.variables, *action.symbols))
 
         self._searches = [
             (indexes[name], search(update, update.body), search(update, ~update.body))
             for name, update in action.updates.items()
         ]
 
-    def rows(self, state: State, after: State, diff: tuple[Rows, ...]) -> list[Row]:
-        rows: set[Row] = set()
+    def rows(self, state: State, after: State, diff: tuple[Rows, ...]) -> list[Inputs]:
+        rows: set[Inputs] = set()
         for index, added, removed in self._searches:
-            for at in diff[index]:
-                rows |= (added if at in after[index] else removed)(state, *at)
-        return sorted(rows)
+            for at, choice in product(diff[index], self._choices):
+                search = added if at in after[index] else removed
+                rows.update(row + choice for row in search(state, *at, *choice))
+        return sorted(rows, key=_in_order)
+
+
+def _in_order(row: Inputs) -> list[list[Row]]:
+    """Return a sort key for inputs, since sets are only partially ordered."""
+    return [[(each,)] if isinstance(each, int) else sorted(each) for each in row]
 
 
 @dataclass(frozen=True)
@@ -544,7 +580,7 @@ class _DisabledAction:
 
     state: State
     action: _ActionMatcher
-    row: Row
+    row: Inputs
     failing: list[int]
     depth: int  # the number of spec actions that precede it in the step
 

@@ -1,28 +1,40 @@
 """Converts a finite instance of a spec into a model, so that every explorer can check it.
 
-The model has a single node. The node's state consists of the spec's relations, and its timers are
-the enabled actions with their parameters. The spec's safety properties and invariants become
-invariants of the model. The goal of each scenario must be reachable; if it is not, the instance is
-too small.
+The model has a single node. The node's state consists of the spec's relations and variables, and
+its timers are the enabled actions with their inputs. The spec's safety properties and invariants
+become invariants of the model. The goal of each scenario must be reachable; if it is not, the
+instance is too small.
 """
 # ruff: noqa: D102 - handlers are documented in Protocol
 
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import make_dataclass
+from operator import getitem
 from typing import Any, Never
 
+from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.refinement.instance import Elements, describe_instance, elements_of
-from paxiom.spec.logic.formulas import Formula, Sort
-from paxiom.spec.logic.structure import Row, Rows, Scope, State
-from paxiom.spec.logic.text import text
+from paxiom.model_check.refinement.instance import (
+    Elements,
+    describe_instance,
+    elements_of,
+    require_enumerable,
+)
+from paxiom.spec.logic.formulas import AnySymbol, Formula, Function, Sort
+from paxiom.spec.logic.structure import Inputs, Rows, Scope, State
+from paxiom.spec.logic.text import own_name, text
 from paxiom.spec.property import Kind, Property, Subject
 
 
 def spec_model(scope: Scope, name: str = "") -> Model:
-    """Return a model of a spec in ``scope``."""
+    """Return a model of a spec in ``scope``.
+
+    Raises:
+        ModelError: If the scope has no initial state, or an action has too many inputs.
+    """
+    require_enumerable(scope)
     protocol, system = SpecProtocol(scope), scope.system
     goals = {each: scenario.goal for each, scenario in system.scenarios.items()}
     return Model(
@@ -48,28 +60,31 @@ class SpecProtocol(Protocol[Any, Never]):
     """Presents a spec as a protocol. Its states and steps refer to elements by name, not index."""
 
     def __init__(self, scope: Scope) -> None:
-        """Create a state class (with one field per relation) and one class per action."""
+        """Create a state class (with one field per symbol) and one class per action."""
         self.nodes = (NodeId("spec"),)
         self.scope = scope
         self.elements = elements_of(scope)
         system, actions = scope.system, scope.system.actions.values()
-        self._state = _record(system.name, system.relations)
-        self._relations = [_Names(self.elements, each.sorts) for each in system.relations.values()]
-        self._steps = {each.name: _record(each.name, each.parameters) for each in actions}
-        self._parameters = {
-            each.name: _Names(self.elements, tuple(map(type, each.parameters))) for each in actions
+        self._state = _record(system.name, system.state)
+        self._symbols = [_Names(self.elements, each) for each in system.state.values()]
+        self._steps = {
+            each.name: _record(each.name, map(own_name, each.inputs)) for each in actions
+        }
+        self._inputs = {
+            each.name: [_Names(self.elements, x) for x in each.inputs] for each in actions
         }
         self._records: dict[State, Any] = {}
         self._states: dict[Any, State] = {}
-        self._actions: dict[Any, tuple[str, Row]] = {}
+        self._actions: dict[Any, tuple[str, Inputs]] = {}
 
-    def start(self, node: NodeId) -> Step[Any]:
-        return Step(self._to_record(self.scope.initial))
+    def start(self, node: NodeId) -> Iterator[Step[Any]]:
+        for state in self.scope.initial_states:
+            yield Step(self._to_record(state))
 
     def timers(self, state: Any) -> Iterator[Hashable]:
         for name, action in self.scope.actions.items():
             for row in action.rows_enabled(self._states[state]):
-                step = self._steps[name](*self._parameters[name].of(row))
+                step = self._steps[name](*map(_Names.of, self._inputs[name], row))
                 self._actions[step] = name, row
                 yield step
 
@@ -86,33 +101,40 @@ class SpecProtocol(Protocol[Any, Never]):
 
     def _to_record(self, state: State) -> Any:
         if state not in self._records:
-            pairs = zip(self._relations, state, strict=True)
-            record = self._state(*(names.of_all(rows) for names, rows in pairs))
+            record = self._state(*map(_Names.of, self._symbols, state))
             self._records[state], self._states[record] = record, state
         return self._records[state]
 
 
 class _Names:
-    """Replaces elements by their names; results for whole relations are cached."""
+    """Replaces the elements in the values of a parameter or a symbol by their names."""
 
-    def __init__(self, elements: Elements, sorts: tuple[type[Sort], ...]) -> None:
+    def __init__(self, elements: Elements, symbol: Sort | AnySymbol) -> None:
+        sorts = (type(symbol),) if isinstance(symbol, Sort) else symbol.columns
         self._elements = [elements[sort] for sort in sorts]
+        self._is_function = isinstance(symbol, Function)
         self._known: dict[Rows, Hashable] = {}
 
-    def of(self, row: Row) -> tuple[Hashable, ...]:
-        return tuple(names[at] for names, at in zip(self._elements, row, strict=True))
+    def of(self, value: int | Rows) -> Hashable:
+        """Return the name of an element, or a relation or function in terms of names."""
+        if isinstance(value, int):
+            return self._elements[0][value]
+        if value not in self._known:
+            self._known[value] = self._named(value)
+        return self._known[value]
 
-    def of_all(self, rows: Rows) -> Hashable:
-        """Return a relation as a set of tuples of names.
+    def _named(self, rows: Rows) -> Hashable:
+        """Return a relation as a set and a function as a mapping, or without arguments, a value."""
+        named = [tuple(map(getitem, self._elements, row)) for row in sorted(rows)]
+        if not self._is_function:
+            return frozenset(map(_unwrapped, named)) if self._elements else bool(rows)
+        if len(self._elements) == 1:
+            return named[0][0]
+        return Map({_unwrapped(row[:-1]): row[-1] for row in named})
 
-        A unary relation becomes a set of names instead, and a nullary one becomes a truth value.
-        """
-        if rows not in self._known:
-            named = map(self.of, rows)
-            is_unary = len(self._elements) == 1
-            members = frozenset(name for (name,) in named) if is_unary else frozenset(named)
-            self._known[rows] = members if self._elements else bool(rows)
-        return self._known[rows]
+
+def _unwrapped(row: tuple[Hashable, ...]) -> Hashable:
+    return row[0] if len(row) == 1 else row
 
 
 def _record(name: str, fields: Iterable[object]) -> type[Any]:

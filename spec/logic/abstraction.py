@@ -4,32 +4,40 @@ Safety properties of the abstract spec then hold of the concrete one. The conver
 concrete spec can do everything the abstract one can, is not claimed.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from itertools import zip_longest
 
 from paxiom.spec.logic.formulas import (
     Formula,
+    Havoc,
     LogicError,
     Sort,
-    Terms,
     Update,
     conjunction,
+    defined,
     disjunction,
     iff,
 )
-from paxiom.spec.logic.rewriting import rewritten
-from paxiom.spec.logic.system import Action, System, closed
+from paxiom.spec.logic.rewriting import rewritten, rewritten_update
+from paxiom.spec.logic.system import INITIALLY, Action, System, closed, immutable_copy
 
-Step = tuple[str, Terms]  # an action and its arguments
+# The inputs of an action: a term for each parameter, then a definition for each symbol.
+Arguments = tuple[Sort | Callable[..., object], ...]
+Step = tuple[str, Arguments]  # an action and its inputs
 
 
 @dataclass(frozen=True, eq=False)
 class Abstraction:
     """A refinement mapping to the spec ``abstract``.
 
-    ``relations`` defines each relation of ``abstract`` in terms of the concrete spec. ``steps``
-    maps a concrete action and its parameters to the abstract step that it implements, unless it
-    stutters. Unlisted actions must stutter. ``sorts`` renames sorts of ``abstract``.
+    ``relations`` defines each relation and variable of ``abstract`` in terms of the concrete spec.
+    ``steps`` maps a concrete action and its inputs to the abstract step that it implements, unless
+    it stutters. Unlisted actions must stutter. ``sorts`` renames sorts of ``abstract``.
+
+    If the abstract action takes a relation or function, the step defines it by a lambda or by a
+    symbol of the concrete spec. Arbitrary updates need no definition. If the abstract initial state
+    has parameters, ``steps`` gives them under the name "initially".
     """
 
     abstract: System
@@ -38,71 +46,86 @@ class Abstraction:
     sorts: Mapping[type[Sort], type[Sort]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        """Reject a mapping that does not define every relation."""
-        given, needed = {each.relation for each in self.relations}, set(self.abstract.relations)
+        """Reject a mapping that does not define every relation and variable."""
+        given, needed = {each.relation for each in self.relations}, set(self.abstract.state)
         if given != needed:
             raise LogicError(
                 f"{self.abstract.name}: define the relations {sorted(needed)}, not {sorted(given)}"
             )
+        for each in self.relations:
+            is_variable = each.relation in self.abstract.variables
+            if isinstance(each, Havoc) or is_variable != (each.value is not None):
+                raise LogicError(f"{self.abstract.name}: define {each.relation} with its becomes()")
 
-    def translate(
-        self, formula: Formula, substitution: Mapping[Sort, Sort] | None = None
-    ) -> Formula:
+    def translate(self, formula: Formula) -> Formula:
         """Translate a formula of ``abstract`` into the vocabulary of the concrete spec."""
-        updates = {each.relation: each for each in self.relations}
-        return rewritten(formula, terms=substitution, updates=updates, sorts=self.sorts)
+        return rewritten(formula, updates=self._definitions, sorts=self.sorts)
 
-    def initiation(self) -> Formula:
-        """Return the formula "the initial state maps to the initial state of ``abstract``"."""
-        return conjunction(
-            *(
-                closed(
-                    variables,
-                    iff(definition, self._after(self.abstract.initial[name], {}, variables)),
-                )
-                for name, variables, definition in self._relations()
-            )
-        )
+    def initiation(self, initial: Action) -> Formula:
+        """Return the formula "this state, created by ``initial``, maps to an initial state"."""
+        step = self.steps.get(INITIALLY)
+        name, inputs = step(*initial.inputs) if step else (INITIALLY, ())
+        if name != INITIALLY:
+            raise LogicError(f"{self.abstract.name}: {INITIALLY} must map to itself, not to {name}")
+        return self._is_step(self.abstract.initial, inputs, self._definitions)
 
     def simulation(self, action: Action) -> Formula:
         """Return the formula "``action`` maps to a step of ``abstract``, or stutters"."""
-        relations = list(self._relations())
-        unchanged = {
-            name: closed(variables, iff(action.after(definition), definition))
-            for name, variables, definition in relations
-        }
-        stutters = conjunction(*unchanged.values())
+        after = {x.relation: rewritten_update(x, updates=action.updates) for x in self.relations}
+        stutters = self._is_step(Action(()), (), after)
         if action.name not in self.steps:
             return stutters
-        name, terms = self.steps[action.name](*action.parameters)
-        abstract_action = self.abstract.actions[name]
-        substitution = dict(zip(abstract_action.parameters, terms, strict=True))
-        guards = (self.translate(guard, substitution) for guard in abstract_action.guards)
-        changes = (
-            closed(
-                variables,
-                iff(
-                    action.after(definition),
-                    self._after(abstract_action.updates[name], substitution, variables),
-                ),
-            )
-            if name in abstract_action.updates
-            else unchanged[name]
-            for name, variables, definition in relations
-        )
-        return disjunction(stutters, conjunction(*guards, *changes))
+        name, inputs = self.steps[action.name](*action.inputs)
+        return disjunction(stutters, self._is_step(self.abstract.actions[name], inputs, after))
 
-    def _relations(self) -> Iterator[tuple[str, Terms, Formula]]:
-        """Yield each relation of ``abstract`` with the formula that defines it."""
-        for each in self.relations:
-            variables = tuple(type(variable)(variable.name) for variable in each.variables)
-            terms = dict(zip(each.variables, variables, strict=True))
-            yield each.relation, variables, rewritten(each.body, terms=terms)
+    @property
+    def _definitions(self) -> dict[str, Update]:
+        return {each.relation: each for each in self.relations}
 
-    def _after(
-        self, update: Update, substitution: Mapping[Sort, Sort], variables: Terms
-    ) -> Formula:
-        """Translate an update of ``abstract``, applied to ``variables``."""
-        return self.translate(
-            update.body, {**substitution, **dict(zip(update.variables, variables, strict=True))}
-        )
+    def _is_step(self, action: Action, inputs: Arguments, after: Mapping[str, Update]) -> Formula:
+        """Return the formula "the abstract ``action`` leads to the abstract state ``after``"."""
+        terms, symbols = self._bound(action, inputs, after)
+        updates = self._definitions | symbols
+        parts = [
+            rewritten(x, terms=terms, updates=updates, sorts=self.sorts) for x in action.guards
+        ]
+        for name, before in self._definitions.items():
+            variables = tuple(type(each)(each.name) for each in before.variables)
+            update = action.updates.get(name, before)
+            at = dict(zip(update.variables, variables, strict=True))
+            if name in action.updates:
+                expected = rewritten(
+                    update.body, terms=terms | at, updates=updates, sorts=self.sorts
+                )
+            else:
+                expected = rewritten(before.body, terms=at)
+            at = dict(zip(before.variables, variables, strict=True))
+            parts.append(closed(variables, iff(rewritten(after[name].body, terms=at), expected)))
+        return conjunction(*parts)
+
+    def _bound(
+        self, action: Action, inputs: Arguments, after: Mapping[str, Update]
+    ) -> tuple[dict[Sort, Sort], dict[str, Update]]:
+        """Return the term for each parameter of ``action``, and the definition of each symbol."""
+        terms, symbols = dict[Sort, Sort](), dict[str, Update]()
+        where = f"{self.abstract.name}: a step of {action.name}"
+        if len(inputs) > len(action.inputs):
+            raise LogicError(f"{where} has too many arguments")
+        for each, given in zip_longest(action.inputs, inputs):
+            own_name = each.name.removeprefix(f"{action.name}.")
+            if isinstance(each, Sort):
+                sort = self.sorts.get(type(each), type(each))
+                if not isinstance(given, Sort) or type(given) is not sort:
+                    raise LogicError(f"{where} needs a term of sort {sort.__name__} for {own_name}")
+                terms[each] = given
+            elif callable(given):
+                symbols[each.name] = defined(immutable_copy(each, each.name, self.sorts), given)
+            elif (
+                given is None
+                and own_name in after
+                and self.abstract.state[own_name].columns == each.columns
+            ):
+                symbols[each.name] = after[own_name]  # an arbitrary update chose the next value
+            else:
+                raise LogicError(f"{where} needs a lambda or a symbol for {own_name}")
+        return terms, symbols

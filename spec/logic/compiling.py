@@ -5,11 +5,13 @@ and each conjunct is evaluated as soon as its variables are bound.
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import lru_cache
 from typing import Any
 
 from paxiom.spec.logic.formulas import (
     LE,
     And,
+    AnySymbol,
     Equal,
     Exists,
     ForAll,
@@ -29,6 +31,8 @@ from paxiom.spec.logic.rewriting import free_variables
 Row = tuple[int, ...]
 Rows = frozenset[Row]
 Compiled = Callable[..., Any]
+# A compiled function takes an element for each variable, and the tuples for each symbol.
+Parameters = Sequence[Sort | AnySymbol]
 Unbound = dict[int, Sort]  # the variables that no loop has bound yet, keyed by id()
 
 
@@ -42,25 +46,32 @@ class Compiler:
         rigid: Mapping[str, Rows],
         functions: Mapping[str, Mapping[Row, int]],
     ) -> None:
-        """``indices`` maps each mutable relation to its index in a state."""
-        self.indices, self.sizes, self.rigid, self.functions = indices, sizes, rigid, functions
+        """``indices`` maps each relation and variable to its index in a state."""
+        self.sizes, self.rigid, self.functions = sizes, rigid, functions
         self.names: dict[int, str] = {}
-        self.namespace: dict[str, Any] = {}
+        self.namespace: dict[str, Any] = {"table": _table}
+        # The code for the tuples of each symbol that is part of the state, or a parameter.
+        self.varying = {name: f"S[{index}]" for name, index in indices.items()}
 
-    def predicate(self, parameters: Terms, formula: Formula) -> Compiled:
+    def predicate(self, parameters: Parameters, formula: Formula) -> Compiled:
         """Compile a formula to a function that evaluates it."""
         return self._function(parameters, lambda: self._formula(formula))
 
-    def rows(self, parameters: Terms, variables: Terms, formula: Formula) -> Compiled:
+    def rows(self, parameters: Parameters, variables: Terms, formula: Formula) -> Compiled:
         """Compile a formula to a function that returns the satisfying values of ``variables``."""
         return self._function(parameters, lambda: self._rows(variables, formula))
 
-    def _function(self, parameters: Terms, body: Callable[[], str]) -> Compiled:
-        signature = ", ".join(["S", *map(self._bind, parameters)])
+    def _function(self, parameters: Parameters, body: Callable[[], str]) -> Compiled:
+        signature = ", ".join(["S", *map(self._parameter, parameters)])
         source = f"lambda {signature}: {body()}"
         return eval(source, self.namespace)  # type: ignore[no-any-return]  # noqa: S307 - own code
 
     # --- terms ---------------------------------------------------------------------------------
+
+    def _parameter(self, parameter: Sort | AnySymbol) -> str:
+        if isinstance(parameter, Sort):
+            return self._bind(parameter)
+        return self.varying.setdefault(parameter.name, f"P{len(self.varying)}")
 
     def _bind(self, variable: Sort) -> str:
         return self.names.setdefault(id(variable), f"v{len(self.names)}")
@@ -68,6 +79,8 @@ class Compiler:
     def _term(self, term: Sort) -> str:
         if term.arguments is None:
             return self.names[id(term)]
+        if term.name in self.varying:
+            return f"table({self.varying[term.name]})[{self._row(term.arguments)}]"
         name = f"F_{term.name}"
         self.namespace[name] = self.functions[term.name]
         return f"{name}[{self._row(term.arguments)}]"
@@ -77,8 +90,8 @@ class Compiler:
 
     def _rows_of(self, symbol: Symbol) -> str:
         """Return the code for the tuples of a relation."""
-        if symbol.name in self.indices:
-            return f"S[{self.indices[symbol.name]}]"
+        if symbol.name in self.varying:
+            return self.varying[symbol.name]
         self.namespace[f"R_{symbol.name}"] = self.rigid[symbol.name]
         return f"R_{symbol.name}"
 
@@ -161,6 +174,12 @@ class Compiler:
             else:
                 names += f"{self._bind(term)}, "
         return f" for ({names}) in {self._rows_of(part.symbol)}{conditions}"
+
+
+@lru_cache(maxsize=4096)
+def _table(graph: Rows) -> dict[Row, int]:
+    """Return the table of the function that has this graph."""
+    return {row[:-1]: row[-1] for row in graph}
 
 
 def _unbound_among(variables: Terms, unbound: Unbound) -> set[int]:

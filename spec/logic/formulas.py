@@ -101,6 +101,44 @@ class Ordered(Sort):
         return ~(self <= other)
 
 
+@dataclass(frozen=True, eq=False)
+class Conditional(Generic[R]):
+    """A choice between two values, built by :func:`if_else`. It is not itself a term."""
+
+    condition: "Formula"
+    if_true: "R | Conditional[R]"
+    if_false: "R | Conditional[R]"
+
+
+Value = Sort | Conditional[Any]  # what can be assigned to a Variable
+
+
+def if_else(
+    condition: "Formula", if_true: R | Conditional[R], if_false: R | Conditional[R]
+) -> Conditional[R]:
+    """Build a conditional value, to be assigned to a :class:`Variable`.
+
+    Args:
+        condition: A formula about the state before the action.
+        if_true: The value if the condition holds: a term, or another conditional value.
+        if_false: The value otherwise.
+
+    Returns:
+        A value for :meth:`Variable.set` and :meth:`Variable.becomes`.
+
+    Raises:
+        LogicError: If the condition is not a formula.
+
+    Example:
+        >>> from paxiom.logic import Ordered, Variable, if_else
+        >>> class Term(Ordered):
+        ...     "An election term."
+        >>> highest, t = Variable("highest", (), Term), Term("t")
+        >>> maximum = highest.set(to=if_else(highest() < t, t, highest()))
+    """
+    return Conditional(_formula(condition), if_true, if_false)
+
+
 def _term(value: object, sort: type[Sort]) -> Sort:
     if type(value) is not sort:
         raise LogicError(f"{value!r} is not a term of sort {sort.__name__}")
@@ -118,12 +156,22 @@ class Symbol:
         self.name = name
         self.sorts = sorts
 
+    @property
+    def columns(self) -> tuple[type[Sort], ...]:
+        """The sorts of the relation's tuples."""
+        return self.sorts
+
+    def contains(self, row: Terms) -> "Formula":
+        """Return the formula "``row`` is a tuple of the relation"."""
+        return Holds(self, _terms(self.name, self.sorts, row))
+
 
 class Rigid(Symbol, Generic[*Ts]):
     """An immutable relation, such as the membership of nodes in quorums.
 
     In a spec, declare it with an annotation, ``member: Rigid[Node, Quorum]``, and constrain it with
-    :func:`axiom`.
+    :func:`axiom`. As the annotation of an action's parameter, it stands for a relation that each
+    step chooses nondeterministically.
 
     Args:
         name: The name of the symbol.
@@ -174,12 +222,15 @@ class Relation(Symbol, Generic[*Ts]):
 
     def becomes(self, body: "Callable[[*Ts], Formula]") -> "Update":
         """Replace the relation by ``body``, evaluated in the state before the action."""
-        variables = _variables(body, self.sorts)
-        return Update(self.name, variables, _formula(body(*variables)))  # type: ignore[arg-type]
+        return defined(self, body)
+
+    def arbitrary(self) -> "Update":
+        """Replace the relation by any relation, chosen nondeterministically."""
+        return Havoc(self.name, fresh_variables(self.columns), And(()))
 
     def add(self, *terms: *Ts) -> "Update":
         """Add a tuple."""
-        variables, same = self._at(terms)
+        variables, same = _at(self, terms)
         return Update(self.name, variables, Holds(self, variables) | same)
 
     def add_where(self, body: "Callable[[*Ts], Formula]") -> "Update":
@@ -189,21 +240,16 @@ class Relation(Symbol, Generic[*Ts]):
 
     def remove(self, *terms: *Ts) -> "Update":
         """Remove a tuple."""
-        variables, same = self._at(terms)
+        variables, same = _at(self, terms)
         return Update(self.name, variables, Holds(self, variables) & ~same)
-
-    def _at(self, terms: tuple[object, ...]) -> "tuple[Terms, Formula]":
-        """Return fresh primed variables, and a formula that equates them with the terms."""
-        at = _terms(self.name, self.sorts, terms)
-        variables = tuple(type(each)(f"{each.name}'") for each in at)
-        return variables, conjunction(*map(Equal, variables, at))
 
 
 class Function(Generic[*Ts, R]):
     """An immutable total function.
 
     In a spec, declare it with an annotation whose last sort is the result sort:
-    ``primary: Function[View, Node]``.
+    ``primary: Function[View, Node]``. As the annotation of an action's parameter, it stands for a
+    function that each step chooses nondeterministically.
 
     Args:
         name: The name of the symbol.
@@ -231,17 +277,113 @@ class Function(Generic[*Ts, R]):
         """Apply the function to terms."""
         return self.result(self.name, _terms(self.name, self.sorts, terms))
 
+    @property
+    def columns(self) -> tuple[type[Sort], ...]:
+        """The sorts of the tuples of the function's graph: the arguments, then the result."""
+        return (*self.sorts, self.result)
+
+    def contains(self, row: Terms) -> "Formula":
+        """Return the formula "``row`` is a tuple of the function's graph"."""
+        return self.result(self.name, _terms(self.name, self.sorts, row[:-1])) == row[-1]
+
+
+class Variable(Function[*Ts, R]):
+    """A state variable: a total function, or a single element, that actions may change.
+
+    In a spec, declare it with an annotation whose last sort is the result sort:
+    ``term: Variable[Node, Term]`` or ``leader: Variable[Node]``. Calling it builds a term, as in
+    ``self.term(n)`` and ``self.leader()``; its other methods build updates for :meth:`Action.then`.
+    Its initial value is arbitrary unless :meth:`Spec.initial` sets it.
+
+    Args:
+        name: The name of the symbol.
+        sorts: The sorts of its arguments.
+        result: The sort of its result.
+
+    Raises:
+        LogicError: If it is applied to the wrong number of terms, or if an argument or an assigned
+            value has the wrong sort.
+
+    Example:
+        >>> from paxiom.logic import Sort, Variable, when
+        >>> class Node(Sort):
+        ...     "A server."
+        >>> leader, n = Variable("leader", (), Node), Node("n")
+        >>> list(when(leader() != n).then(leader.set(to=n)).updates)
+        ['leader']
+    """
+
+    def becomes(self, value: Callable[[*Ts], R | Conditional[R]]) -> "Update":
+        """Replace the function by ``value``, evaluated in the state before the action."""
+        return defined(self, value)
+
+    def set(self, *terms: *Ts, to: R | Conditional[R]) -> "Update":
+        """Change the value at ``terms``, and keep all others."""
+        variables, same = _at(self, terms)
+        value = Conditional(same, to, self.result(self.name, variables)) if variables else to
+        return _assignment(self, variables, value)
+
+    def arbitrary(self) -> "Update":
+        """Replace the function by any function, chosen nondeterministically."""
+        return Havoc(self.name, fresh_variables(self.columns), And(()))
+
+
+AnyFunction = Function[*tuple[Any, ...], Any]
+AnySymbol = Symbol | AnyFunction
+
 
 @dataclass(frozen=True, eq=False)
 class Update:
-    """The new value of a relation.
+    """The new value of a relation, or the new graph of a :class:`Variable`.
 
-    Its tuples are the values of ``variables`` that satisfy ``body`` in the pre-state.
+    Its tuples are the values of ``variables`` that satisfy ``body`` in the pre-state. For a
+    Variable, ``body`` says that the last of ``variables`` equals ``value``, which depends only on
+    the others. The graph is therefore that of a total function.
     """
 
     relation: str
     variables: Terms
     body: "Formula"
+    value: Value | None = None
+
+
+class Havoc(Update):
+    """An update to an arbitrary value. A spec replaces it by a parameter and an ordinary update."""
+
+
+def defined(symbol: AnySymbol, definition: Callable[..., object]) -> Update:
+    """Return the update that gives ``symbol`` the value of ``definition`` at all arguments.
+
+    The definition is a lambda, or another symbol with the same sorts.
+    """
+    is_symbol = isinstance(definition, Symbol | Function)
+    variables = fresh_variables(symbol.sorts) if is_symbol else _variables(definition, symbol.sorts)
+    if isinstance(symbol, Function):
+        return _assignment(symbol, variables, definition(*variables))
+    return Update(symbol.name, variables, _formula(definition(*variables)))
+
+
+def _assignment(function: AnyFunction, arguments: Terms, value: Any) -> Update:
+    result = function.result("result")
+
+    def graph(branch: Value) -> Formula:
+        if isinstance(branch, Conditional):
+            return either(branch.condition, graph(branch.if_true), graph(branch.if_false))
+        return Equal(result, _term(branch, function.result))
+
+    return Update(function.name, (*arguments, result), graph(value), value)
+
+
+def fresh_variables(sorts: tuple[type[Sort], ...]) -> Terms:
+    """Return a new variable of each sort, named after the sort."""
+    return tuple(sort(sort.__name__.lower()) for sort in sorts)
+
+
+def _at(symbol: AnySymbol, terms: tuple[object, ...]) -> "tuple[Terms, Formula]":
+    """Return fresh primed variables, and a formula that equates them with the terms."""
+    at = _terms(symbol.name, symbol.sorts, terms)
+    variables = tuple(type(each)(f"{each.name}'") for each in at)
+    return variables, conjunction(*map(Equal, variables, at))
 
 
 LE = ".le"  # appended to the name of an ordered sort to name its order relation
@@ -519,7 +661,7 @@ def quantified(kind: type[ForAll] | type[Exists], *sorts_and_body: Any) -> Formu
     return kind(variables, formula) if variables else formula
 
 
-def _variables(body: Callable[..., Formula], sorts: tuple[type[Sort], ...]) -> Terms:
+def _variables(body: Callable[..., object], sorts: tuple[type[Sort], ...]) -> Terms:
     names = list(signature(body).parameters)
     if len(names) != len(sorts):
         raise LogicError(

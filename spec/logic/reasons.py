@@ -1,11 +1,22 @@
 """Why a formula is true or false in a state: a few subformulas that determine its truth value."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
-from paxiom.spec.logic.formulas import And, Exists, ForAll, Formula, Iff, Implies, Not, Or, Sort
+from paxiom.spec.logic.formulas import (
+    And,
+    AnySymbol,
+    Exists,
+    ForAll,
+    Formula,
+    Iff,
+    Implies,
+    Not,
+    Or,
+    Sort,
+)
 from paxiom.spec.logic.rewriting import rewritten, subformulas
-from paxiom.spec.logic.structure import Scope, State
+from paxiom.spec.logic.structure import Rows, Scope, State
 from paxiom.spec.logic.text import text
 
 Assignment = Mapping[Sort, int]  # an assignment of elements to variables
@@ -35,12 +46,12 @@ class Reasons:
 
     scope: Scope
     state: State
+    symbols: Mapping[AnySymbol, Rows] = field(default_factory=dict)  # the symbols of an action
 
     def holds(self, formula: Formula, assignment: Assignment) -> bool:
         """Evaluate a formula."""
-        return bool(
-            self.scope.compiled(formula, tuple(assignment))(self.state, *assignment.values())
-        )
+        holds = self.scope.compiled(formula, (*assignment, *self.symbols))
+        return bool(holds(self.state, *assignment.values(), *self.symbols.values()))
 
     def of(self, formula: Formula, assignment: Assignment) -> tuple[Reason, ...]:
         """Return the reasons why a formula is true or false.

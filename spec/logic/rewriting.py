@@ -1,11 +1,13 @@
 """Traversal and substitution of formulas."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from typing import TypeVar, cast
 
 from paxiom.spec.logic.formulas import (
     LE,
     And,
+    Conditional,
     Equal,
     Exists,
     ForAll,
@@ -20,8 +22,12 @@ from paxiom.spec.logic.formulas import (
     Symbol,
     Terms,
     Update,
+    Value,
+    either,
     order_of,
 )
+
+Result = TypeVar("Result")
 
 
 def subformulas(formula: Formula) -> tuple[Formula, ...]:
@@ -99,12 +105,46 @@ def rewritten(
     sorts: Mapping[type[Sort], type[Sort]] | None = None,
     names: Mapping[str, str] | None = None,
 ) -> Formula:
-    """Apply substitutions to the variables, relations, sorts and relation names of a formula.
+    """Apply substitutions to the variables, symbols, sorts and symbol names of a formula.
 
     With the ``updates`` of an action, the result is the weakest precondition: it holds before the
     action if and only if ``formula`` holds after it. Bound variables are renamed to avoid capture.
+    An atom that applies an updated function is split into the cases of the update, which needs no
+    new quantifier.
     """
     return _Rewriting(terms or {}, updates or {}, sorts or {}, names or {}).formula(formula)
+
+
+def rewritten_update(
+    update: Update,
+    *,
+    terms: Mapping[Sort, Sort] | None = None,
+    updates: Mapping[str, Update] | None = None,
+) -> Update:
+    """Apply substitutions to an update, as :func:`rewritten` does to a formula."""
+    rewriting = _Rewriting(terms or {}, updates or {}, {}, {})
+    return Update(
+        update.relation,
+        tuple(rewriting.terms.get(each, each) for each in update.variables),
+        rewriting.formula(update.body),
+        None if update.value is None else rewriting.value(update.value),
+    )
+
+
+def _by_cases(
+    values: tuple[Value, ...],
+    use: Callable[[Terms], Result],
+    join: Callable[[Formula, Result, Result], Result],
+) -> Result:
+    """Call ``use`` on each combination of the branches of ``values``, and ``join`` the results."""
+    for at, value in enumerate(values):
+        if isinstance(value, Conditional):
+            if_true, if_false = (
+                _by_cases((*values[:at], branch, *values[at + 1 :]), use, join)
+                for branch in (value.if_true, value.if_false)
+            )
+            return join(value.condition, if_true, if_false)
+    return use(cast("Terms", values))
 
 
 @dataclass(frozen=True, eq=False)
@@ -117,17 +157,31 @@ class _Rewriting:
     def sort(self, sort: type[Sort]) -> type[Sort]:
         return self.sorts.get(sort, sort)
 
-    def term(self, term: Sort) -> Sort:
-        if term.arguments is None:
-            return self.terms.get(term, term)
-        return self.sort(type(term))(term.name, tuple(map(self.term, term.arguments)))
+    def value(self, value: Value) -> Value:
+        if isinstance(value, Conditional):
+            branches = self.value(value.if_true), self.value(value.if_false)
+            return Conditional(self.formula(value.condition), *branches)
+        if value.arguments is None:
+            return self.terms.get(value, value)
+        arguments = tuple(map(self.value, value.arguments))
+        join: Callable[[Formula, Value, Value], Value] = Conditional
+        return _by_cases(arguments, lambda terms: self.application(value, terms), join)
+
+    def application(self, term: Sort, arguments: Terms) -> Value:
+        if update := self.updates.get(term.name):
+            assert update.value is not None
+            at = dict(zip(update.variables[:-1], arguments, strict=True))
+            return replace(self, terms=at, updates={}).value(update.value)
+        return self.sort(type(term))(self.names.get(term.name, term.name), arguments)
 
     def formula(self, formula: Formula) -> Formula:
         match formula:
             case Holds(symbol, terms):
-                return self.atom(symbol, tuple(map(self.term, terms)))
+                values = tuple(map(self.value, terms))
+                return _by_cases(values, lambda row: self.atom(symbol, row), either)
             case Equal(left, right):
-                return Equal(self.term(left), self.term(right))
+                sides = self.value(left), self.value(right)
+                return _by_cases(sides, lambda row: Equal(*row), either)
             case ForAll(variables, body) | Exists(variables, body):
                 fresh = tuple(self.sort(type(each))(each.name) for each in variables)
                 renaming = dict(zip(variables, fresh, strict=True))

@@ -7,12 +7,15 @@ compiled, once per scope, to Python functions of a state and of the values of pa
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
-from itertools import product
+from itertools import compress, product
+from math import prod
 
-from paxiom.spec.logic.compiling import Compiled, Compiler, Row, Rows
+from paxiom.spec.logic.compiling import Compiled, Compiler, Parameters, Row, Rows
 from paxiom.spec.logic.formulas import (
     LE,
+    AnySymbol,
     Formula,
+    Function,
     LogicError,
     Sort,
     Terms,
@@ -21,9 +24,29 @@ from paxiom.spec.logic.formulas import (
 )
 from paxiom.spec.logic.system import Action, System
 
-__all__ = ["Compiled", "CompiledAction", "FalseAxiomError", "Row", "Rows", "Scope", "State"]
+__all__ = [
+    "Compiled",
+    "CompiledAction",
+    "FalseAxiomError",
+    "Inputs",
+    "Row",
+    "Rows",
+    "Scope",
+    "State",
+    "TooManyInputsError",
+]
 
-State = tuple[Rows, ...]  # the tuples of each relation, in the order of the spec
+# The tuples of each relation, then the graph of each variable, in the order of ``System.state``.
+State = tuple[Rows, ...]
+# The values of ``Action.inputs``: an element for each parameter, then the tuples of each symbol.
+Inputs = tuple[int | Rows, ...]
+
+# Finding the steps from one state tries every combination of values of an action's symbols.
+MAX_COMBINATIONS = 2**16
+
+
+class TooManyInputsError(LogicError):
+    """The relations and functions that an action chooses have too many values to enumerate."""
 
 
 class FalseAxiomError(LogicError):
@@ -71,36 +94,64 @@ class Scope:
         """Yield all values of ``variables``."""
         return product(*(range(self.sizes[type(each)]) for each in variables))
 
+    def count(self, symbol: AnySymbol) -> int:
+        """Return the number of values of a relation or function, or a lower bound if it is huge."""
+        results = self.sizes[symbol.result] if isinstance(symbol, Function) else 2
+        return int(results ** min(prod(self.sizes[sort] for sort in symbol.sorts), 64))
+
+    def values(self, symbol: AnySymbol) -> Iterator[Rows]:
+        """Yield all values of a relation, or all graphs of a function."""
+        rows = list(product(*(range(self.sizes[sort]) for sort in symbol.sorts)))
+        if isinstance(symbol, Function):
+            for results in product(range(self.sizes[symbol.result]), repeat=len(rows)):
+                yield frozenset((*row, result) for row, result in zip(rows, results, strict=True))
+        else:
+            for members in product((False, True), repeat=len(rows)):
+                yield frozenset(compress(rows, members))
+
     @cached_property
-    def initial(self) -> State:
-        """The initial state."""
-        return tuple(frozenset(self.updated(u)(())) for u in self.system.initial.values())
+    def blank(self) -> State:
+        """A placeholder for the state before :attr:`initial`, which that action never reads."""
+        return (frozenset(),) * len(self.system.state)
+
+    @cached_property
+    def initial(self) -> "CompiledAction":
+        """The compiled action that creates the initial states from :attr:`blank`."""
+        return CompiledAction(self, self.system.initial)
+
+    @cached_property
+    def initial_states(self) -> tuple[State, ...]:
+        """The distinct initial states; raises TooManyInputsError if they cannot be enumerated."""
+        rows = self.initial.rows_enabled(self.blank)
+        return tuple(dict.fromkeys(self.initial.apply(self.blank, row) for row in rows))
 
     @cached_property
     def actions(self) -> Mapping[str, "CompiledAction"]:
         """The compiled actions."""
         return {name: CompiledAction(self, each) for name, each in self.system.actions.items()}
 
-    def successors(self, state: State) -> Iterator[tuple[str, Row, State]]:
-        """Yield each step: the action, its parameters and the next state."""
+    def successors(self, state: State) -> Iterator[tuple[str, Inputs, State]]:
+        """Yield each step: the action, its inputs and the next state."""
         for name, action in self.actions.items():
             for row in action.rows_enabled(state):
                 yield name, row, action.apply(state, row)
 
-    def compiled(self, formula: Formula, parameters: Terms = ()) -> Compiled:
+    def compiled(self, formula: Formula, parameters: Parameters = ()) -> Compiled:
         """Compile a formula to a function of a state and of the values of ``parameters``."""
         return self._compiler().predicate(parameters, formula)
 
-    def updated(self, update: Update, parameters: Terms = ()) -> Compiled:
-        """Compile an update to a function that returns the new tuples of the relation."""
+    def updated(self, update: Update, parameters: Parameters = ()) -> Compiled:
+        """Compile an update to a function that returns the new tuples of the symbol."""
         return self.rows_where(update.variables, update.body, parameters)
 
-    def rows_where(self, variables: Terms, formula: Formula, parameters: Terms = ()) -> Compiled:
+    def rows_where(
+        self, variables: Terms, formula: Formula, parameters: Parameters = ()
+    ) -> Compiled:
         """Compile a formula to a function that returns the satisfying values of ``variables``."""
         return self._compiler().rows(parameters, variables, formula)
 
     def _compiler(self) -> Compiler:
-        indices = {name: index for index, name in enumerate(self.system.relations)}
+        indices = {name: index for index, name in enumerate(self.system.state)}
         return Compiler(indices, self.sizes, self.rigid, self.functions)
 
 
@@ -108,27 +159,50 @@ class CompiledAction:
     """An action, compiled for a finite scope."""
 
     def __init__(self, scope: Scope, action: Action) -> None:
-        self.action = action
-        self.guards = [scope.compiled(guard, action.parameters) for guard in action.guards]
-        self.enabled = scope.compiled(conjunction(*action.guards), action.parameters)
-        self._enabled = scope.rows_where(action.parameters, conjunction(*action.guards))
-        indices = {name: index for index, name in enumerate(scope.system.relations)}
+        self.action, self._scope = action, scope
+        guard = conjunction(*action.guards)
+        self.guards = [scope.compiled(each, action.inputs) for each in action.guards]
+        self.enabled = scope.compiled(guard, action.inputs)
+        self._enabled = scope.rows_where(action.parameters, guard, action.symbols)
+        indices = {name: index for index, name in enumerate(scope.system.state)}
         self._updates = [
-            (indices[name], scope.updated(update, action.parameters))
+            (indices[name], scope.updated(update, action.inputs))
             for name, update in action.updates.items()
         ]
 
-    def rows_enabled(self, state: State) -> list[Row]:
-        """Return the parameter values for which all guards hold."""
-        return sorted(self._enabled(state))
+    @cached_property
+    def choices(self) -> tuple[tuple[Rows, ...], ...]:
+        """All combinations of values of the action's symbols.
 
-    def apply(self, state: State, row: Row) -> State:
+        Raises:
+            TooManyInputsError: If there are more than ``MAX_COMBINATIONS``.
+        """
+        scope, symbols = self._scope, self.action.symbols
+        if prod(map(scope.count, symbols)) > MAX_COMBINATIONS:
+            names = ", ".join(each.name for each in symbols)
+            sorts = dict.fromkeys(sort.__name__ for each in symbols for sort in each.columns)
+            raise TooManyInputsError(
+                f"{scope.system.name}: there are more than {MAX_COMBINATIONS:,} ways to choose "
+                f"{names}, which is too many to enumerate: use fewer elements of "
+                f"{' or '.join(sorts)}, or choose single elements instead"
+            )
+        return tuple(product(*map(scope.values, symbols)))
+
+    def rows_enabled(self, state: State) -> list[Inputs]:
+        """Return the inputs for which all guards hold; raises the errors of :attr:`choices`."""
+        return [
+            (*row, *choice)
+            for choice in self.choices
+            for row in sorted(self._enabled(state, *choice))
+        ]
+
+    def apply(self, state: State, row: Inputs) -> State:
         """Return the next state; the guards are not checked."""
         after = list(state)
         for index, rows in self._updates:
             after[index] = frozenset(rows(state, *row))
         return tuple(after)
 
-    def failing(self, state: State, row: Row) -> list[int]:
+    def failing(self, state: State, row: Inputs) -> list[int]:
         """Return the positions of the guards that do not hold."""
         return [index for index, guard in enumerate(self.guards) if not guard(state, *row)]

@@ -33,11 +33,12 @@ from typing import (
 )
 
 from paxiom.spec.logic.formulas import (
+    AnySymbol,
     Exists,
     ForAll,
     Formula,
     Function,
-    Holds,
+    Havoc,
     LogicError,
     Or,
     Ordered,
@@ -47,29 +48,40 @@ from paxiom.spec.logic.formulas import (
     Symbol,
     Terms,
     Update,
+    Variable,
     conjunction,
+    defined,
     forall,
+    fresh_variables,
     iff,
     implies,
     order_of,
 )
-from paxiom.spec.logic.rewriting import free_variables, rewritten
+from paxiom.spec.logic.rewriting import free_variables, rewritten, vocabulary
 from paxiom.spec.logic.roles import Method, SpecType, marked, methods, require_no_shadowing
 from paxiom.spec.logic.wellformed import require_unique, require_well_formed
+
+INITIALLY = "initially"  # the name of the action that creates the initial states
+
+StateSymbol = Relation[Any] | Variable[Any]
+Input = Sort | Rigid[Any] | Function[Any]  # a parameter of an action, first-order or not
 
 
 @dataclass(frozen=True, eq=False)
 class Action:
     """A guarded atomic transition; build one with ``when(...).then(...)``.
 
-    Relations without an update stay unchanged. The parameters are the only nondeterminism.
+    Relations and variables without an update stay unchanged. The inputs, which are the
+    ``parameters`` and the ``symbols``, are the only nondeterminism.
 
     Args:
         guards: The formulas that must all hold for the action to be enabled.
-        updates: The new value of each relation that changes, by name.
+        updates: The new value of each relation or variable that changes, by name.
         name: The name of the spec's method. The spec sets this field and the following ones.
-        parameters: A variable for each parameter of the method.
+        parameters: A variable for each parameter of the method that is annotated with a sort.
         unneeded: The positions of the guards that no proof needs.
+        symbols: The parameters that are relations or functions, followed by the new value of each
+            symbol that becomes arbitrary. Their names start with the action's, as in "lose.lost".
 
     Example:
         >>> from paxiom.logic import Relation, when
@@ -83,12 +95,18 @@ class Action:
     name: str = ""
     parameters: Terms = ()
     unneeded: frozenset[int] = frozenset()  # positions of guards that no proof needs
+    symbols: tuple[Rigid[Any] | Function[Any], ...] = ()
+
+    @property
+    def inputs(self) -> tuple[Input, ...]:
+        """Everything that a step chooses: the parameters, then the symbols."""
+        return (*self.parameters, *self.symbols)
 
     def then(self, *updates: Update) -> Self:
         """Return this action with ``updates``, which all read the state before the action.
 
         Raises:
-            LogicError: If a relation is updated twice.
+            LogicError: If a relation or variable is updated twice.
         """
         require_unique("an action", "updates of", [*self.updates, *(u.relation for u in updates)])
         return replace(self, updates={**self.updates, **{u.relation: u for u in updates}})
@@ -134,13 +152,19 @@ class System:
     rigid: Mapping[str, Rigid[Any]]  # includes the order relation of each ordered sort
     functions: Mapping[str, Function[Any]]  # a constant is a function without arguments
     axioms: Mapping[str, Formula]
-    initial: Mapping[str, Update]  # the initial value of every relation
+    initial: Action  # updates every relation and variable, and reads none
     actions: Mapping[str, Action]
     safety: Mapping[str, Formula]
     invariants: Mapping[str, Formula]  # inductive together with the safety properties
     scenarios: Mapping[str, Scenario] = field(default_factory=dict)
     # Maps the name of each axiom to the theorem that it follows from.
     theorems: Mapping[str, str] = field(default_factory=dict)
+    variables: Mapping[str, Variable[Any]] = field(default_factory=dict)
+
+    @property
+    def state(self) -> Mapping[str, StateSymbol]:
+        """The symbols that actions may change: the relations, then the variables."""
+        return {**self.relations, **self.variables}
 
     @property
     def inductive(self) -> Mapping[str, Formula]:
@@ -149,13 +173,12 @@ class System:
 
     @property
     def initial_formulas(self) -> tuple[Formula, ...]:
-        """The initial state as formulas."""
-        return tuple(
-            closed(
-                update.variables, iff(Holds(self.relations[name], update.variables), update.body)
-            )
-            for name, update in self.initial.items()
-        )
+        """The guards of ``initial``, then the definition of each symbol by its update.
+
+        The initial states are those that satisfy these formulas for some ``initial.inputs``.
+        """
+        state, updates = self.state, self.initial.updates
+        return (*self.initial.guards, *(definition(state[x], updates[x]) for x in updates))
 
 
 # Attributes of decorated methods.
@@ -167,8 +190,8 @@ def action(method: Method) -> Method:
     """Mark a method of a :class:`Spec` as an action.
 
     Args:
-        method: Returns an :class:`Action`. Its parameters, each annotated with a sort, are
-            chosen nondeterministically.
+        method: Returns an :class:`Action`. Its parameters are chosen nondeterministically. Each is
+            annotated with a sort, with ``Rigid[...]`` or with ``Function[...]``.
 
     Returns:
         The same method.
@@ -313,9 +336,10 @@ def reachable(*steps: str) -> Callable[[Method], Method]:
 class Spec(metaclass=SpecType):
     """Base class of specs: first-order transition systems in the style of Ivy.
 
-    Annotations declare the symbols: :class:`Relation`, :class:`Rigid`, :class:`Function`, or a sort
-    for a constant. Methods marked :func:`axiom`, :func:`action`, :func:`safety`, :func:`invariant`
-    and :func:`reachable` define the rest. :attr:`system` is the result, as data.
+    Annotations declare the symbols: :class:`Relation`, :class:`Variable`, :class:`Rigid`,
+    :class:`Function`, or a sort for a constant. :meth:`initial` and the methods marked
+    :func:`axiom`, :func:`action`, :func:`safety`, :func:`invariant` and :func:`reachable` define
+    the rest. :attr:`system` is the result, as data.
 
     Source: Padon, McMillan, Panda, Sagiv, Shoham, "Ivy: Safety Verification by Interactive
     Generalization", PLDI 2016.
@@ -356,8 +380,15 @@ class Spec(metaclass=SpecType):
                     )
                 setattr(self, name, symbol)
 
-    def initial(self) -> tuple[Update, ...]:
-        """Return the initial values of relations; those not listed start empty."""
+    # The signature is open, because an override may take any parameters.
+    def initial(self, *args: Any, **kwargs: Any) -> tuple[Update, ...] | Action:
+        """Define the initial states, by a tuple of updates or by ``when(...).then(...)``.
+
+        Relations without an update start empty, and variables without one start arbitrary. Like an
+        action, an override may take parameters. Its guards constrain them and the initial state
+        itself, so ``when(formula).then(self.holds.arbitrary())`` allows every value of ``holds``
+        that satisfies the formula.
+        """
         return ()
 
     @cached_property
@@ -372,7 +403,7 @@ class Spec(metaclass=SpecType):
             if isinstance(each, Function | Sort)
         ]
         sorts = dict.fromkeys(sort for each in named for sort in each.sorts)
-        sorts |= dict.fromkeys(sort for each in functions for sort in (*each.sorts, each.result))
+        sorts |= dict.fromkeys(sort for each in functions for sort in each.columns)
         ordered = [sort for sort in sorts if issubclass(sort, Ordered)]
         orders = {f"{s.__name__} is ordered": total_order(s) for s in ordered}
         axioms = self._formulas("axiom")
@@ -393,36 +424,46 @@ class Spec(metaclass=SpecType):
             relations={each.name: each for each in named if isinstance(each, Relation)},
             rigid={each.name: each for each in named if isinstance(each, Rigid)}
             | {each.name: each for each in map(order_of, ordered)},
-            functions={each.name: each for each in functions},
+            functions={each.name: each for each in functions if not isinstance(each, Variable)},
             axioms=orders | axioms,
             initial=self._initial(),
-            actions=self._actions(),
+            actions={name: self._action(name) for name in methods(type(self), "action")},
             safety=self._formulas("safety"),
             invariants=self._formulas("invariant"),
             scenarios=self._scenarios(),
             theorems=dict.fromkeys(orders, ORDER) | theorems,
+            variables={each.name: each for each in functions if isinstance(each, Variable)},
         )
+        self._check_unneeded(system)
         require_well_formed(system)
         return system
 
-    def _parameters(self, name: str) -> Terms:
-        """Return a variable for each parameter of a method."""
+    def _inputs(self, name: str, action: str = "") -> dict[str, Input]:
+        """Return a variable for each parameter of a method; an ``action`` may also take symbols."""
         method = getattr(type(self), name)
-        hints = get_type_hints(method)
-        names = list(signature(method).parameters)[1:]
-        for each in names:
-            if not (isinstance(hints.get(each), type) and issubclass(hints[each], Sort)):
+        if method is Spec.initial:
+            return {}
+        hints, inputs = get_type_hints(method), dict[str, Input]()
+        for each in list(signature(method).parameters)[1:]:
+            hint = hints.get(each)
+            if isinstance(hint, type) and issubclass(hint, Sort):
+                inputs[each] = hint(each)
+            elif action and (get_origin(hint) or hint) in (Rigid, Function):
+                inputs[each] = cast("Input", _symbol(f"{action}.{each}", hint))
+            else:
+                others = ", with Rigid[...] or with Function[...]" if action else ""
                 raise LogicError(
-                    f"{type(self).__name__}.{name}: parameter {each} must be annotated with a sort"
+                    f"{type(self).__name__}.{name}: parameter {each} must be annotated with a "
+                    f"sort{others}"
                 )
-        return tuple(hints[each](each) for each in names)
+        return inputs
 
     def _formulas(
         self, role: str, kind: type[ForAll] | type[Exists] = ForAll
     ) -> dict[str, Formula]:
         formulas: dict[str, Formula] = {}
         for name in methods(type(self), role):
-            variables = self._parameters(name)
+            variables = cast("Terms", tuple(self._inputs(name).values()))
             body = self._checked(name, getattr(self, name)(*variables), variables)
             formulas[name.replace("_", " ")] = kind(variables, body) if variables else body
             used = {id(each) for each in free_variables(body)}
@@ -452,9 +493,9 @@ class Spec(metaclass=SpecType):
             raise LogicError(f"{where}: no parameter or quantifier binds the variable {stray[0]!r}")
         return formula
 
-    def _actions(self) -> dict[str, Action]:
-        actions = {name: self._action(name) for name in methods(type(self), "action")}
-        # Validate ``unneeded`` only if this class defines it, not if it is inherited.
+    def _check_unneeded(self, system: System) -> None:
+        """Validate ``unneeded`` if this class defines it, but not if it is inherited."""
+        actions = {INITIALLY: system.initial, **system.actions}
         for name, indices in vars(type(self)).get("unneeded", {}).items():
             count = len(actions[name].guards) if name in actions else 0
             if absent := [index for index in indices if index not in range(count)]:
@@ -464,56 +505,100 @@ class Spec(metaclass=SpecType):
                 raise LogicError(
                     f"{type(self).__name__}.unneeded lists guard {absent[0]} of {name}, {reason}"
                 )
-        return actions
 
     def _action(self, name: str) -> Action:
-        variables = self._parameters(name)
-        result = getattr(self, name)(*variables)
+        inputs = tuple(self._inputs(name, name).values())
+        result = getattr(self, name)(*inputs)
         if not isinstance(result, Action):
             raise LogicError(
                 f"{type(self).__name__}.{name} must return when(...).then(...), not {result!r}"
             )
-        for update in result.updates.values():
-            self._checked(name, update.body, (*variables, *update.variables))
+        return self._completed(name, replace(result, name=name), inputs)
+
+    def _initial(self) -> Action:
+        inputs = tuple(self._inputs("initial", INITIALLY).values())
+        given, where = self.initial(*inputs), f"{type(self).__name__}.initial"
+        if isinstance(given, tuple) and all(isinstance(each, Update) for each in given):
+            require_unique(where, "updates of", [update.relation for update in given])
+            given = when().then(*given)
+        if not isinstance(given, Action):
+            raise LogicError(
+                f"{where} must return a tuple of updates or when(...).then(...), "
+                f"not {type(given).__name__}"
+            )
+        declared = vars(self).values()
+        empty = {
+            each.name: Update(each.name, fresh_variables(each.sorts), Or(()))
+            for each in declared
+            if isinstance(each, Relation) and each.name not in given.updates
+        }
+        arbitrary = {each.name: each.arbitrary() for each in declared if isinstance(each, Variable)}
+        updates = {**empty, **arbitrary, **given.updates}
+        # Keep the order of declaration. Undeclared symbols come last, and are rejected later.
+        updates = {name: updates[name] for name in vars(self) if name in updates} | updates
+        action = self._completed("initial", Action(given.guards, updates, INITIALLY), inputs)
+        for each in vocabulary(conjunction(*action.guards)):
+            if isinstance(each, tuple) and each[0] in empty:
+                raise LogicError(
+                    f"{where} constrains {each[0]}, which starts empty because it has no update: "
+                    f"add self.{each[0]}.arbitrary() to then(...)"
+                )
+        return replace(action, guards=tuple(map(action.after, action.guards)))
+
+    def _completed(self, method: str, action: Action, inputs: tuple[Input, ...]) -> Action:
+        """Check an action, record its inputs, and add an input for each arbitrary update."""
+        parameters = tuple(each for each in inputs if isinstance(each, Sort))
+        symbols = [each for each in inputs if not isinstance(each, Sort)]
+        updates = dict(action.updates)
+        for name, update in action.updates.items():
+            self._checked(method, update.body, (*parameters, *update.variables))
+            target = vars(self).get(name)
+            if isinstance(update, Havoc) and isinstance(target, Relation | Variable):
+                symbols.append(immutable_copy(target, f"{action.name}.{name}"))
+                updates[name] = defined(target, symbols[-1])
         return replace(
-            result,
-            name=name,
-            parameters=variables,
-            guards=tuple(self._checked(name, guard, variables) for guard in result.guards),
-            unneeded=frozenset(self.unneeded.get(name, ())),
+            action,
+            guards=tuple(self._checked(method, guard, parameters) for guard in action.guards),
+            updates=updates,
+            parameters=parameters,
+            symbols=tuple(symbols),
+            unneeded=frozenset(self.unneeded.get(action.name, ())),
         )
 
-    def _initial(self) -> dict[str, Update]:
-        given, where = self.initial(), f"{type(self).__name__}.initial"
-        if not isinstance(given, tuple):
-            raise LogicError(f"{where} must return a tuple of updates, not {type(given).__name__}")
-        require_unique(where, "updates of", [update.relation for update in given])
-        updates = {
-            name: Update(name, tuple(s(s.__name__.lower()) for s in symbol.sorts), Or(()))
-            for name, symbol in vars(self).items()
-            if isinstance(symbol, Relation)
-        }
-        for update in given:
-            self._checked("initial", update.body, update.variables)
-        return updates | {update.relation: update for update in given}
 
-
-def _symbol(name: str, declared: Any) -> Symbol | Function[Any] | Sort | None:
+def _symbol(name: str, declared: Any) -> AnySymbol | Sort | None:
     """Return the symbol that an annotation declares, if any."""
-    kind, sorts = get_origin(declared), get_args(declared)
-    if kind in (Relation, Rigid, Function):
-        for each in sorts:
-            if not (isinstance(each, type) and issubclass(each, Sort)):
-                raise LogicError(f"{name} is declared with {each}, which is not a sort")
-    if kind in (Relation, Rigid):
+    kind, sorts = get_origin(declared) or declared, get_args(declared)
+    if kind not in (Relation, Rigid, Function, Variable):
+        is_constant = isinstance(declared, type) and issubclass(declared, Sort)
+        return declared(name, ()) if is_constant else None
+    for each in sorts:
+        if not (isinstance(each, type) and issubclass(each, Sort)):
+            raise LogicError(f"{name} is declared with {each}, which is not a sort")
+    if kind in (Relation, Rigid):  # without sorts, it is a Boolean flag
         return cast("Symbol", kind(name, sorts))
-    if kind is Function:
-        return Function(name, sorts[:-1], sorts[-1])
-    if declared in (Relation, Rigid):  # nullary: a Boolean flag
-        return cast("Symbol", declared(name, ()))
-    if isinstance(declared, type) and issubclass(declared, Sort):
-        return declared(name, ())
-    return None
+    if not sorts:
+        raise LogicError(f"{name} needs a result sort, as in {kind.__name__}[Node]")
+    return cast("Function[Any]", kind(name, sorts[:-1], sorts[-1]))
+
+
+def immutable_copy(
+    symbol: AnySymbol, name: str, sorts: Mapping[type[Sort], type[Sort]] | None = None
+) -> Rigid[Any] | Function[Any]:
+    """Return a rigid relation or a function like ``symbol``; ``sorts`` replaces its sorts."""
+    columns = tuple((sorts or {}).get(sort, sort) for sort in symbol.columns)
+    if isinstance(symbol, Function):
+        return Function(name, columns[:-1], columns[-1])
+    return Rigid(name, columns)
+
+
+def definition(symbol: AnySymbol, update: Update) -> Formula:
+    """Return the formula "``symbol`` has the value that ``update`` computes"."""
+    if isinstance(symbol, Function):
+        arguments, result = update.variables[:-1], update.variables[-1]
+        applied = symbol.result(symbol.name, arguments)
+        return closed(arguments, rewritten(update.body, terms={result: applied}))
+    return closed(update.variables, iff(symbol.contains(update.variables), update.body))
 
 
 def closed(variables: Terms, body: Formula) -> Formula:

@@ -1,14 +1,19 @@
 """Formulas and specs in mathematical notation."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import replace
 
+from paxiom.spec.logic.compiling import Row, Rows
 from paxiom.spec.logic.formulas import (
     LE,
     And,
+    AnySymbol,
+    Conditional,
     Equal,
     Exists,
     ForAll,
     Formula,
+    Function,
     Holds,
     Iff,
     Implies,
@@ -17,8 +22,9 @@ from paxiom.spec.logic.formulas import (
     Sort,
     Terms,
     Update,
+    Value,
 )
-from paxiom.spec.logic.rewriting import free_variables, rewritten
+from paxiom.spec.logic.rewriting import free_variables, rewritten, rewritten_update
 from paxiom.spec.logic.system import Action, System
 
 # Precedence; a subformula of lower precedence is put in parentheses.
@@ -84,15 +90,51 @@ def _declared(variables: Terms) -> str:
     return ", ".join(f"{each.name}: {type(each).__name__}" for each in variables)
 
 
+def _declared_symbol(symbol: AnySymbol) -> str:
+    kind = "Function" if isinstance(symbol, Function) else "Rigid"
+    sorts = ", ".join(sort.__name__ for sort in symbol.columns)
+    return f"{symbol.name}: {kind}[{sorts}]" if sorts else f"{symbol.name}: {kind}"
+
+
 def element(sort: type[Sort], number: int) -> str:
     """Return the name of an element, such as "round0" or "phase1_0"."""
     name = sort.__name__.lower()
     return f"{name}_{number}" if name[-1].isdigit() else f"{name}{number}"
 
 
+def own_name(parameter: Sort | AnySymbol) -> str:
+    """Return the name of an action's input without the name of the action."""
+    return parameter.name.rpartition(".")[2]
+
+
+def input_text(
+    parameter: Sort | AnySymbol, value: int | Rows, name: Callable[[type[Sort], int], str]
+) -> str:
+    """Format the value of an action's input; ``name`` gives the name of an element.
+
+    A relation looks like "{(node0, node1)}", and a function like "{node0 ↦ term1}".
+    """
+    if isinstance(value, int):
+        assert isinstance(parameter, Sort)
+        return name(type(parameter), value)
+    assert not isinstance(parameter, Sort)
+
+    def entry(row: Row) -> str:
+        names = list(map(name, parameter.columns, row))
+        result = [names.pop()] if isinstance(parameter, Function) else []
+        arguments = f"({', '.join(names)})" if len(names) > 1 else "".join(names)
+        return " ↦ ".join(filter(None, (arguments, *result)))
+
+    if not parameter.columns:
+        return "true" if value else "false"
+    entries = ", ".join(map(entry, sorted(value)))
+    return f"{{{entries}}}" if parameter.sorts else entries
+
+
 def action_lines(action: Action) -> Iterator[str]:
     """Yield the lines of an action: its signature, then one line for each guard and update."""
-    yield f"{action.name}({_declared(action.parameters)})"
+    inputs = _declared(action.parameters), *map(_declared_symbol, action.symbols)
+    yield f"{action.name}({', '.join(filter(None, inputs))})"
     for guard in action.guards:
         yield f"  when  {text(guard)}"
     for update in action.updates.values():
@@ -102,11 +144,23 @@ def action_lines(action: Action) -> Iterator[str]:
 def update_line(update: Update) -> str:
     """Format an update, as in "chosen(v) := ∃ r: Round. decision(r, v)"."""
     variables, body = _named_apart(update.variables, update.body)
-    return f"{update.relation}({', '.join(map(repr, variables))}) := {text(body)}"
+    renamed = rewritten_update(update, terms=dict(zip(update.variables, variables, strict=True)))
+    if renamed.value is None:
+        return f"{update.relation}({', '.join(map(repr, variables))}) := {text(body)}"
+    return f"{Sort(update.relation, variables[:-1])!r} := {_value_text(renamed.value)}"
+
+
+def _value_text(value: Value) -> str:
+    if not isinstance(value, Conditional):
+        return repr(value)
+    if_true, if_false = _value_text(value.if_true), _value_text(value.if_false)
+    if isinstance(value.if_true, Conditional):
+        if_true = f"({if_true})"
+    return f"if {_text(value.condition, IFF)} then {if_true} else {if_false}"
 
 
 def system_lines(system: System) -> Iterator[str]:
-    """Yield the lines of a spec."""
+    """Yield the lines of a spec. Relations that start empty are left out of the initial state."""
     yield system.name
     for title, formulas in (
         ("axioms", system.axioms),
@@ -117,6 +171,12 @@ def system_lines(system: System) -> Iterator[str]:
         yield title
         for name, formula in formulas.items():
             yield f"  {name}: {text(formula)}"
-    for action in system.actions.values():
+    updates = {
+        name: update
+        for name, update in system.initial.updates.items()
+        if not (isinstance(update.body, Or) and not update.body.parts)
+    }
+    initial = [replace(system.initial, updates=updates)] if updates or system.initial.guards else []
+    for action in (*initial, *system.actions.values()):
         yield ""
         yield from action_lines(action)

@@ -1,14 +1,23 @@
 """Well-formedness checks, which ensure that no part of a spec is ignored or misinterpreted."""
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from paxiom.spec.logic.formulas import LE, ForAll, Formula, LogicError, Sort, Update, conjunction
+from paxiom.spec.logic.formulas import (
+    LE,
+    AnySymbol,
+    ForAll,
+    Formula,
+    LogicError,
+    Sort,
+    conjunction,
+    fresh_variables,
+)
 from paxiom.spec.logic.rewriting import Signature, vocabulary
 
 if TYPE_CHECKING:
-    from paxiom.spec.logic.system import System
+    from paxiom.spec.logic.system import Action, System
 
 Symbols = set[type[Sort] | Signature]
 
@@ -21,61 +30,68 @@ def require_unique(where: str, what: str, names: Iterable[str]) -> None:
 
 def require_well_formed(system: "System") -> None:
     """Reject a spec that has nothing to prove or uses undeclared symbols."""
-    relations: Symbols = {(each.name, each.sorts) for each in system.relations.values()}
-    rigid: Symbols = {(each.name, each.sorts) for each in system.rigid.values()}
-    functions = {(f.name, (*f.sorts, f.result)) for f in system.functions.values()}
-    _require_declared(system, relations, {*system.sorts, *relations, *rigid, *functions})
-    for name, axiom in system.axioms.items():
-        remedy = "make it an @invariant, so that it is proved, or declare the relation as Rigid"
-        _require_rigid(f"{system.name}: the axiom '{name}'", axiom, relations, remedy)
-    for name, update in system.initial.items():
-        where, remedy = f"{system.name}: the initial value of {name}", "use rigid symbols only"
-        _require_rigid(where, update.body, relations, remedy)
-    for decorator, methods in {"safety": system.safety, "action": system.actions}.items():
-        if not methods:
-            raise LogicError(f"{system.name} has nothing to prove: mark a method with @{decorator}")
-
-
-def _require_rigid(where: str, formula: Formula, relations: Symbols, remedy: str) -> None:
-    if mutable := [each for each in vocabulary(formula) if each in relations]:
-        raise LogicError(
-            f"{where} depends on {_name(mutable[0])}, which actions may change: {remedy}"
-        )
-
-
-def _require_declared(system: "System", relations: Symbols, declared: Symbols) -> None:
-    """Reject sorts and symbols that no annotation declares."""
+    state = _signatures(system.state.values())
+    immutable = _signatures((*system.rigid.values(), *system.functions.values()))
+    declared: Symbols = {*system.sorts, *state, *immutable}
     for each in declared:
         if not _name(each).removesuffix(LE).isidentifier():
             raise LogicError(
                 f"{system.name}: {_name(each)!r} cannot be the name of a sort or a symbol"
             )
-    all_updates = {
-        "initial": system.initial,
-        **{a.name: a.updates for a in system.actions.values()},
-    }
-    for method, updates in all_updates.items():
-        for name, update in updates.items():
-            if (name, tuple(map(type, update.variables))) not in relations:
-                raise LogicError(
-                    f"{system.name}.{method} updates {name}, which is not one of its relations"
-                )
-    for formula in _formulas(system, all_updates.values()):
-        for each in vocabulary(formula):
-            if each not in declared:
-                raise LogicError(
-                    f"{system.name} uses {_signature_text(each)}, which it does not declare"
-                )
+    if system.initial.name in system.actions:
+        raise LogicError(f"{system.name}: {system.initial.name!r} cannot be the name of an action")
+    for method, action in (("initial", system.initial), *system.actions.items()):
+        _require_action(system, method, action, declared)
+    goals = (scenario.goal for scenario in system.scenarios.values())
+    for formula in (*system.axioms.values(), *system.inductive.values(), *goals):
+        _require_declared(system, formula, declared)
+    for name, axiom in system.axioms.items():
+        remedy = "make it an @invariant, so that it is proved, or declare the symbol as Rigid or Function"
+        _require_rigid(f"{system.name}: the axiom '{name}'", axiom, state, remedy)
+    for name, update in system.initial.updates.items():
+        where = f"{system.name}: the initial value of {name}"
+        _require_rigid(where, update.body, state, "use rigid symbols and parameters only")
+    for decorator, methods in {"safety": system.safety, "action": system.actions}.items():
+        if not methods:
+            raise LogicError(f"{system.name} has nothing to prove: mark a method with @{decorator}")
 
 
-def _formulas(system: "System", all_updates: Iterable[Mapping[str, Update]]) -> Iterator[Formula]:
-    yield from system.axioms.values()
-    yield from system.inductive.values()
-    yield from (scenario.goal for scenario in system.scenarios.values())
-    for action in system.actions.values():
-        yield ForAll(action.parameters, conjunction(*action.guards))
-    for updates in all_updates:
-        yield from (ForAll(each.variables, each.body) for each in updates.values())
+def _signatures(symbols: Iterable[AnySymbol]) -> Symbols:
+    return {(each.name, each.columns) for each in symbols}
+
+
+def _require_rigid(where: str, formula: Formula, state: Symbols, remedy: str) -> None:
+    if mutable := [each for each in vocabulary(formula) if each in state]:
+        raise LogicError(
+            f"{where} depends on {_name(mutable[0])}, which actions may change: {remedy}"
+        )
+
+
+def _require_action(system: "System", method: str, action: "Action", declared: Symbols) -> None:
+    """Reject an action that updates or reads anything but its inputs and the spec's symbols."""
+    where = f"{system.name}.{method}"
+    require_unique(where, "inputs called", [each.name for each in action.symbols])
+    for symbol in action.symbols:
+        if symbol.name.endswith(LE):
+            raise LogicError(f"{where}: the name {LE[1:]} is reserved for orders: choose another")
+        _require_declared(system, ForAll(fresh_variables(symbol.columns), conjunction()), declared)
+    declared = declared | _signatures(action.symbols)
+    for name, update in action.updates.items():
+        targets = system.relations if update.value is None else system.variables
+        if name not in targets or targets[name].columns != tuple(map(type, update.variables)):
+            kind = "relations" if update.value is None else "variables"
+            raise LogicError(f"{where} updates {name}, which is not one of its {kind}")
+        _require_declared(system, ForAll(update.variables, update.body), declared)
+    _require_declared(system, ForAll(action.parameters, conjunction(*action.guards)), declared)
+
+
+def _require_declared(system: "System", formula: Formula, declared: Symbols) -> None:
+    """Reject sorts and symbols that no annotation declares."""
+    for each in vocabulary(formula):
+        if each not in declared:
+            raise LogicError(
+                f"{system.name} uses {_signature_text(each)}, which it does not declare"
+            )
 
 
 def _name(each: type[Sort] | Signature) -> str:

@@ -5,6 +5,7 @@ from .spec.logic.formulas import (
     Sort as Sort,
     Ordered as Ordered,
     Relation as Relation,
+    Variable as Variable,
     Rigid as Rigid,
     Function as Function,
     Formula as Formula,
@@ -12,6 +13,7 @@ from .spec.logic.formulas import (
     exists as exists,
     implies as implies,
     iff as iff,
+    if_else as if_else,
 )
 
 # Specs

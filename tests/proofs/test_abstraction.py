@@ -151,9 +151,9 @@ def test_each_step_in_a_small_scope_is_an_abstract_or_stuttering_step(name: str)
     scope, seen = instance(SPECS[name]().system, **SIZES[name]), ABSTRACTIONS[name]()
     sizes = {sort: scope.sizes[seen.sorts.get(sort, sort)] for sort in seen.abstract.sorts}
     above = Scope(seen.abstract, sizes, {}, {})
-    here = {scope.initial: abstract_state(scope, seen, scope.initial)}
-    assert here[scope.initial] == above.initial
-    frontier, taken = [scope.initial], 0
+    here = {each: abstract_state(scope, seen, each) for each in scope.initial_states}
+    assert tuple(here.values()) == above.initial_states
+    frontier, taken = list(here), 0
     while frontier and len(here) < 3_000:
         state = frontier.pop()
         steps = {after for _, _, after in above.successors(here[state])}

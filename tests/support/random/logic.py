@@ -37,7 +37,7 @@ from paxiom.spec.logic.formulas import (
     order_of,
 )
 from paxiom.spec.logic.structure import Row, Rows, Scope, State
-from paxiom.spec.logic.system import System, total_order
+from paxiom.spec.logic.system import INITIALLY, Action, System, total_order
 
 
 class Red(Sort):
@@ -167,7 +167,7 @@ def systems(draw: st.DrawFn) -> System:
         rigid={each.name: each for each in (*rigid.values(), order_of(Rank))},
         functions=functions,
         axioms={"Rank is ordered": total_order(Rank)},
-        initial=nothing,
+        initial=Action((), nothing, INITIALLY),
         actions={},
         safety={},
         invariants={},
