@@ -120,6 +120,11 @@ def _stop(futures: list[Future[Any]]) -> None:
     for future in futures:
         future.cancel()
     while not all(future.done() for future in futures):
-        for context in tuple(_active):
-            context.interrupt()
+        interrupt_solvers()
         time.sleep(0.01)
+
+
+def interrupt_solvers() -> None:
+    """Make each running call to Z3, in any thread, return "unknown"."""
+    for context in tuple(_active):
+        context.interrupt()

@@ -1,13 +1,12 @@
 """The progress and the result of invariant inference."""
 
-from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
 from paxiom.proofs.counterexample import Counterexample
 from paxiom.proofs.epr import Edge
 from paxiom.spec.logic.formulas import Formula
-from paxiom.spec.logic.structure import Row, Rows, Scope, State
+from paxiom.spec.logic.structure import Inputs, Scope, State
 from paxiom.spec.logic.system import System
 
 
@@ -26,6 +25,7 @@ class StopReason(StrEnum):
     INTERRUPTED = "interrupted"
     NO_LEMMA = "no lemma that inference can express excludes the counterexample to induction"
     UNDECIDED = "the lemmas are inductive on small instances, but Z3 could not decide the proof"
+    NO_INSTANCE = "the axioms and the initial conditions have no small finite model"
 
 
 @dataclass(frozen=True)
@@ -34,14 +34,12 @@ class Step:
 
     Attributes:
         action: The name of the action; "initially" in the first step of a trace.
-        arguments: The values of the action's ``parameters``.
-        symbols: The tuples of each of the action's ``symbols``; for a function, its graph.
+        inputs: The values of the action's ``inputs``.
         state: The state after the step.
     """
 
     action: str
-    arguments: Row
-    symbols: Mapping[str, Rows]
+    inputs: Inputs
     state: State
 
 
