@@ -10,10 +10,19 @@ from dataclasses import dataclass
 from paxiom.proofs.finite import Structure, smallest
 from paxiom.proofs.obligations import Obligation
 from paxiom.proofs.solving import LIMITS, SolverLimits
-from paxiom.spec.logic.formulas import AnySymbol, ForAll, Formula, Function, Ordered, Sort, Terms
+from paxiom.spec.logic.formulas import (
+    AnySymbol,
+    ForAll,
+    Formula,
+    Function,
+    Ordered,
+    Sort,
+    Terms,
+    own_name,
+)
 from paxiom.spec.logic.structure import Inputs, Row, Rows, Scope, State
 from paxiom.spec.logic.system import System
-from paxiom.spec.logic.text import element, input_text, own_name, text
+from paxiom.spec.logic.text import element, input_text, text
 
 
 @dataclass(frozen=True, eq=False)

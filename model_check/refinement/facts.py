@@ -22,8 +22,9 @@ class Fact(NamedTuple):
     of the spec.
 
     Attributes:
-        relation: The name of the relation.
-        arguments: One element for each argument of the relation.
+        relation: The name of the relation, or of a variable.
+        arguments: One element for each argument. For a variable, its value comes last, and the
+            history must hold exactly one fact for all arguments.
 
     Example:
         >>> from paxiom import NodeId

@@ -14,8 +14,9 @@ Results are cached per spec state, so the cost depends on the number of spec sta
 global states.
 
 The monitor is trusted to record the intended meaning of each relation. If the monitor recorded
-nothing, everything would hold vacuously. Two further properties are therefore checked: each
-relation must become non-empty, and every output to clients or to the application must be recorded.
+nothing, everything would hold vacuously. Further properties are therefore checked: each relation
+must become non-empty, each variable that an action updates must vary, and every output to clients
+or to the application must be recorded.
 """
 
 from collections import Counter
@@ -50,6 +51,7 @@ from paxiom.spec.logic.formulas import (
     conjunction,
     disjunction,
     fresh_variables,
+    own_name,
 )
 from paxiom.spec.logic.reasons import Reason, Reasons, is_literal
 from paxiom.spec.logic.structure import (
@@ -63,7 +65,7 @@ from paxiom.spec.logic.structure import (
     State,
 )
 from paxiom.spec.logic.system import System
-from paxiom.spec.logic.text import input_text, own_name, text
+from paxiom.spec.logic.text import input_text, text
 from paxiom.spec.property import Explanation, Kind, Property, Subject
 
 MAX_GUARD_LENGTH = 100  # a message quotes at most this many characters of a guard
@@ -104,12 +106,13 @@ class Refinement:
             constant has the single key ``()``.
         steps: The maximum number of spec actions that one step of the implementation may map to.
             None of these actions may undo the effect of an earlier action.
-        non_monotonic: Relations exempt from that restriction: within one step, a later action may
-            undo an earlier action's change to them.
+        non_monotonic: Relations and variables exempt from that restriction: within one step, a
+            later action may undo or overwrite an earlier action's change to them.
 
     Raises:
-        ModelError: If these elements, relations and functions do not fit the spec's vocabulary, or
-            violate one of its axioms.
+        ModelError: If these elements, relations and functions do not fit the spec's vocabulary or
+            violate one of its axioms, or if the instance has no initial state or too many inputs of
+            an action to enumerate.
 
     Example:
         >>> from paxiom import node_ids
@@ -253,8 +256,8 @@ class Refinement:
 
     # Properties.
 
-    def properties(self) -> tuple[Property, ...]:
-        """Return the properties to check on the history variable."""
+    def properties(self, start: Facts) -> tuple[Property, ...]:
+        """Return the properties to check on the history variable; ``start`` is an initial value."""
         system = self.scope.system
         step_property = Property(
             refines(system),
@@ -269,6 +272,7 @@ class Refinement:
             covered(system.name),
             *(self._invariant(name, each) for name, each in system.inductive.items()),
             *(self._reachable(index, name) for index, name in enumerate(system.relations)),
+            *(self._varies(name, self.state(start)) for name in _assigned(system)),
         )
 
     def _invariant(self, name: str, formula: Formula) -> Property:
@@ -290,6 +294,16 @@ class Refinement:
             Kind.REACHABLE,
             Subject.HISTORY,
             lambda facts: bool(self.state(facts)[index]),
+        )
+
+    def _varies(self, variable: str, start: State) -> Property:
+        index = self._relations[variable]
+        return Property(
+            varies_name(variable),
+            f"The variable {variable} of the spec takes more than one value.",
+            Kind.REACHABLE,
+            Subject.HISTORY,
+            lambda facts: self.state(facts)[index] != start[index],
         )
 
     # Steps.
@@ -417,7 +431,19 @@ class Refinement:
 
 def required(system: System) -> tuple[str, ...]:
     """Return the names of the properties that must all hold for a model to refine a spec."""
-    return refines(system), COVERED, *system.inductive, *map(non_empty_name, system.relations)
+    progress = *map(non_empty_name, system.relations), *map(varies_name, _assigned(system))
+    return refines(system), COVERED, *system.inductive, *progress
+
+
+def _assigned(system: System) -> list[str]:
+    """Return the variables that some action updates."""
+    actions = system.actions.values()
+    return [name for name in system.variables if any(name in each.updates for each in actions)]
+
+
+def varies_name(variable: str) -> str:
+    """Return the name of the property that a variable takes more than one value."""
+    return f"{variable} varies"
 
 
 def non_empty_name(relation: str) -> str:
@@ -475,11 +501,12 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
     refined_model = replace(
         model,
         monitor=StrictMonitor(monitor),
-        properties=refinement.properties(),
+        properties=(),
         _refines=refinement.scope,
         _unrefined=model._unrefined or (model.monitor, model.properties),
     )
     boots = (all_boots(refined_model, node) for node in model.nodes)
+    initial_facts: Hashable = None
     # Only the monitor's events matter here, so keep one boot for each sequence of them.
     for starts in product(
         *({boot.monitor_events: boot for boot in each}.values() for each in boots)
@@ -491,7 +518,8 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
                 f"model {model.name!r}: its initial state is not an initial state of the spec: "
                 f"{set(initial_facts)}"
             )
-    return refined_model
+    assert isinstance(initial_facts, frozenset)
+    return replace(refined_model, properties=refinement.properties(initial_facts))
 
 
 def element_name(element: Hashable) -> str:

@@ -22,9 +22,9 @@ from paxiom.model_check.refinement.instance import (
     elements_of,
     require_enumerable,
 )
-from paxiom.spec.logic.formulas import AnySymbol, Formula, Function, Sort
+from paxiom.spec.logic.formulas import AnySymbol, Formula, Function, Sort, own_name
 from paxiom.spec.logic.structure import Inputs, Rows, Scope, State
-from paxiom.spec.logic.text import own_name, text
+from paxiom.spec.logic.text import text
 from paxiom.spec.property import Kind, Property, Subject
 
 

@@ -18,6 +18,7 @@ from paxiom.spec.logic.formulas import (
     defined,
     disjunction,
     iff,
+    own_name,
 )
 from paxiom.spec.logic.rewriting import rewritten, rewritten_update
 from paxiom.spec.logic.system import INITIALLY, Action, System, closed, immutable_copy
@@ -112,20 +113,20 @@ class Abstraction:
         if len(inputs) > len(action.inputs):
             raise LogicError(f"{where} has too many arguments")
         for each, given in zip_longest(action.inputs, inputs):
-            own_name = each.name.removeprefix(f"{action.name}.")
+            name = own_name(each)
             if isinstance(each, Sort):
                 sort = self.sorts.get(type(each), type(each))
                 if not isinstance(given, Sort) or type(given) is not sort:
-                    raise LogicError(f"{where} needs a term of sort {sort.__name__} for {own_name}")
+                    raise LogicError(f"{where} needs a term of sort {sort.__name__} for {name}")
                 terms[each] = given
             elif callable(given):
                 symbols[each.name] = defined(immutable_copy(each, each.name, self.sorts), given)
             elif (
                 given is None
-                and own_name in after
-                and self.abstract.state[own_name].columns == each.columns
+                and name in after
+                and self.abstract.state[name].columns == each.columns
             ):
-                symbols[each.name] = after[own_name]  # an arbitrary update chose the next value
+                symbols[each.name] = after[name]  # an arbitrary update chose the next value
             else:
-                raise LogicError(f"{where} needs a lambda or a symbol for {own_name}")
+                raise LogicError(f"{where} needs a lambda or a symbol for {name}")
         return terms, symbols

@@ -374,6 +374,11 @@ def _assignment(function: AnyFunction, arguments: Terms, value: Any) -> Update:
     return Update(function.name, (*arguments, result), graph(value), value)
 
 
+def own_name(parameter: Sort | AnySymbol) -> str:
+    """Return the name of an action's input without the name of the action."""
+    return parameter.name.rpartition(".")[2]
+
+
 def fresh_variables(sorts: tuple[type[Sort], ...]) -> Terms:
     """Return a new variable of each sort, named after the sort."""
     return tuple(sort(sort.__name__.lower()) for sort in sorts)

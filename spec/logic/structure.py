@@ -42,7 +42,7 @@ State = tuple[Rows, ...]
 Inputs = tuple[int | Rows, ...]
 
 # Finding the steps from one state tries every combination of values of an action's symbols.
-MAX_COMBINATIONS = 2**16
+MAX_COMBINATIONS = 10_000
 
 
 class TooManyInputsError(LogicError):

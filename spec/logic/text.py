@@ -102,11 +102,6 @@ def element(sort: type[Sort], number: int) -> str:
     return f"{name}_{number}" if name[-1].isdigit() else f"{name}{number}"
 
 
-def own_name(parameter: Sort | AnySymbol) -> str:
-    """Return the name of an action's input without the name of the action."""
-    return parameter.name.rpartition(".")[2]
-
-
 def input_text(
     parameter: Sort | AnySymbol, value: int | Rows, name: Callable[[type[Sort], int], str]
 ) -> str:

@@ -13,6 +13,7 @@ from paxiom.spec.logic.formulas import (
     Sort,
     conjunction,
     fresh_variables,
+    own_name,
 )
 from paxiom.spec.logic.rewriting import Signature, vocabulary
 
@@ -46,7 +47,7 @@ def require_well_formed(system: "System") -> None:
     for formula in (*system.axioms.values(), *system.inductive.values(), *goals):
         _require_declared(system, formula, declared)
     for name, axiom in system.axioms.items():
-        remedy = "make it an @invariant, so that it is proved, or declare the symbol as Rigid or Function"
+        remedy = "make it an @invariant, so that it is proved, or use a Rigid or a Function"
         _require_rigid(f"{system.name}: the axiom '{name}'", axiom, state, remedy)
     for name, update in system.initial.updates.items():
         where = f"{system.name}: the initial value of {name}"
@@ -70,7 +71,7 @@ def _require_rigid(where: str, formula: Formula, state: Symbols, remedy: str) ->
 def _require_action(system: "System", method: str, action: "Action", declared: Symbols) -> None:
     """Reject an action that updates or reads anything but its inputs and the spec's symbols."""
     where = f"{system.name}.{method}"
-    require_unique(where, "inputs called", [each.name for each in action.symbols])
+    require_unique(where, "parameters or arbitrary updates called", map(own_name, action.inputs))
     for symbol in action.symbols:
         if symbol.name.endswith(LE):
             raise LogicError(f"{where}: the name {LE[1:]} is reserved for orders: choose another")
