@@ -54,9 +54,12 @@ def unsat_core(
     system: System, obligation: Obligation, limits: SolverLimits = LIMITS
 ) -> list[tuple[str, Formula]] | None:
     """Return the assumptions in Z3's unsat core with their sources, or None if the proof fails."""
+    if obligation.is_trivial:
+        sources = zip(obligation.sources, obligation.given, strict=True)
+        return [next((source, given) for source, given in sources if given is obligation.goal)]
     lowering = Lowering(system)
     constants = lowering.constants(obligation.parameters)
-    solver = new_solver(lowering, limits)
+    solver = new_solver(lowering.context, limits)
     solver.set("unsat_core", True)  # noqa: FBT003 - Z3 takes a name and a value
     parts = {
         f"given!{number}": part

@@ -13,8 +13,9 @@ quantifiers as far inward as possible.
 Source: Padon, Losa, Sagiv, Shoham, "Paxos Made EPR", OOPSLA 2017, section 3.3.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 
 import networkx as nx
 
@@ -48,10 +49,11 @@ def alternations(system: System, obligation: Obligation) -> "nx.DiGraph[str]":
     for function in (*system.functions.values(), *system.variables.values(), *chosen):
         for sort in function.sorts:
             _add(graph, Edge(sort.__name__, function.result.__name__, f"function {function.name}"))
-    constants: Dependence = dict.fromkeys(obligation.parameters, frozenset())
-    for source, formula in zip(obligation.sources, obligation.given, strict=True):
-        _walk(graph, formula, constants, positive=True, because=source)
-    _walk(graph, obligation.goal, constants, positive=False, because="the negated goal")
+    for because, formula in zip(obligation.sources, obligation.given, strict=True):
+        for source, target in _edges(formula, positive=True):
+            _add(graph, Edge(source, target, because))
+    for source, target in _edges(obligation.goal, positive=False):
+        _add(graph, Edge(source, target, "the negated goal"))
     return graph
 
 
@@ -75,40 +77,36 @@ def _add(graph: "nx.DiGraph[str]", edge: Edge) -> None:
         graph.add_edge(edge.source, edge.target, because=edge.because)
 
 
-def _walk(
-    graph: "nx.DiGraph[str]",
-    formula: Formula,
-    dependence: Dependence,
-    *,
-    positive: bool,
-    because: str,
-) -> None:
-    """Add the edges of a formula that occurs with the given polarity."""
+@lru_cache(maxsize=1024)  # most formulas occur in many obligations
+def _edges(formula: Formula, *, positive: bool) -> tuple[tuple[str, str], ...]:
+    """Return the alternations of a formula, whose free variables are constants."""
+    constants: Dependence = dict.fromkeys(free_variables(formula), frozenset())
+    return tuple(dict.fromkeys(_walk(formula, constants, positive=positive)))
 
-    def visit(part: Formula, *, same_polarity: bool = True, scope: Dependence = dependence) -> None:
-        _walk(graph, part, scope, positive=positive is same_polarity, because=because)
 
+def _walk(formula: Formula, dependence: Dependence, *, positive: bool) -> Iterator[tuple[str, str]]:
+    """Yield the alternations of a formula that occurs with the given polarity."""
     match formula:
         case Not(body):
-            visit(body, same_polarity=False)
+            yield from _walk(body, dependence, positive=not positive)
         case Implies(left, right):
-            visit(left, same_polarity=False)
-            visit(right)
+            yield from _walk(left, dependence, positive=not positive)
+            yield from _walk(right, dependence, positive=positive)
         case Iff(left, right):
             for part in (left, right):
-                visit(part)
-                visit(part, same_polarity=False)
+                yield from _walk(part, dependence, positive=positive)
+                yield from _walk(part, dependence, positive=not positive)
         case ForAll(variables, body) | Exists(variables, body):
             if isinstance(formula, ForAll) is positive:
-                visit(body, scope={**dependence, **{v: frozenset([type(v)]) for v in variables}})
-                return
-            skolem_argument_sorts = frozenset[type[Sort]]().union(
-                *(dependence[v] for v in free_variables(formula))
-            )
-            for universal_sort in sorted(skolem_argument_sorts, key=lambda sort: sort.__name__):
-                for each in variables:
-                    _add(graph, Edge(universal_sort.__name__, type(each).__name__, because))
-            visit(body, scope={**dependence, **dict.fromkeys(variables, skolem_argument_sorts)})
+                bound = {each: frozenset([type(each)]) for each in variables}
+            else:
+                skolem_argument_sorts = frozenset[type[Sort]]().union(
+                    *(dependence[each] for each in free_variables(formula))
+                )
+                for universal_sort in sorted(sort.__name__ for sort in skolem_argument_sorts):
+                    yield from ((universal_sort, type(each).__name__) for each in variables)
+                bound = dict.fromkeys(variables, skolem_argument_sorts)
+            yield from _walk(body, {**dependence, **bound}, positive=positive)
         case _:
             for part in subformulas(formula):
-                visit(part)
+                yield from _walk(part, dependence, positive=positive)

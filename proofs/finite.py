@@ -100,7 +100,7 @@ class _ModelFinder:
         self.system = system
         self.lowering = Lowering(system)
         self.max_size = elements
-        self.solver = new_solver(self.lowering, limits)
+        self.solver = new_solver(self.lowering.context, limits)
         self.constants = self.lowering.constants(parameters)
         self.parameters = parameters
         for formula in formulas:

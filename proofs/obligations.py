@@ -26,6 +26,11 @@ class Obligation:
     sources: tuple[str, ...] = ()  # the names of the formulas in ``given``
     symbols: tuple[AnySymbol, ...] = ()  # the relations and functions that the action chooses
 
+    @property
+    def is_trivial(self) -> bool:
+        """Whether the goal is one of the assumptions, as when the action does not affect it."""
+        return any(each is self.goal for each in self.given)
+
 
 def obligations(system: System) -> Iterator[Obligation]:
     """Yield the proof obligations that make the safety properties and invariants inductive.

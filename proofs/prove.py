@@ -1,7 +1,7 @@
 """Proofs that a spec's safety properties and invariants always hold, for sorts of any size.
 
-Only ``unsat`` counts as a proof. If Z3 returns ``unknown``, small structures are searched for a
-counterexample.
+Only ``unsat`` counts as a proof, unless the goal is itself an assumption. If Z3 returns
+``unknown``, small structures are searched for a counterexample.
 """
 
 from collections.abc import Iterator
@@ -104,6 +104,8 @@ def prove(system: System, obligation: Obligation, options: Options | None = None
 
 
 def _by_z3(system: System, obligation: Obligation, limits: SolverLimits) -> Proof:
+    if obligation.is_trivial:
+        return Proof(obligation, ProofOutcome.PROVED, seconds=0.0, resources=0)
     formulas = (*obligation.given, ~obligation.goal)
     result = satisfiable(system, formulas, obligation.parameters, limits)
     outcome = {

@@ -1,15 +1,18 @@
 """Calls to Z3, bounded by its deterministic resource limit instead of a timeout.
 
 Each call uses its own context, so that results do not depend on other calls, and threads can solve
-in parallel.
+in parallel. Translating a formula in Python often takes longer than solving it, so each formula is
+translated once, and Z3 copies it to the context of each call.
 """
 
 import os
+import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from enum import StrEnum
+from functools import lru_cache
 from typing import Any, TypeVar
 
 import z3
@@ -52,12 +55,13 @@ class SolverResult:
 
 
 LIMITS = SolverLimits()
+CACHED_FORMULAS = 1024
 _active: set[Any] = set()  # the contexts that are solving now, which Ctrl-C must interrupt
 
 
-def new_solver(lowering: Lowering, limits: SolverLimits) -> Any:
+def new_solver(context: z3.Context, limits: SolverLimits) -> Any:
     """Return a solver that is deterministic and ignores Ctrl-C."""
-    solver = z3.Solver(ctx=lowering.context)
+    solver = z3.SimpleSolver(ctx=context)
     solver.set("rlimit", limits.resources)
     solver.set("random_seed", limits.seed)
     solver.set("ctrl_c", False)  # noqa: FBT003 - Z3 takes a name and a value
@@ -85,12 +89,41 @@ def satisfiable(
     limits: SolverLimits = LIMITS,
 ) -> SolverResult:
     """Check whether formulas are satisfiable in some structure, of any size."""
-    lowering = Lowering(system)
-    constants = lowering.constants(parameters)
-    solver = new_solver(lowering, limits)
-    for formula in formulas:
-        solver.add(lowering.lower(formula, constants))
+    solver = new_solver(z3.Context(), limits)
+    _translations(system).assert_in(solver, formulas, parameters)
     return check_sat(solver)
+
+
+class _Translations:
+    """The translations of a spec's formulas, in a context in which nothing is solved."""
+
+    def __init__(self, system: System) -> None:
+        self._lowering = Lowering(system)
+        self._cache: dict[Formula, Any] = {}  # from the least to the most recently used
+        self._lock = threading.Lock()  # a context is not thread-safe
+
+    def assert_in(self, solver: Any, formulas: Iterable[Formula], parameters: Terms) -> None:
+        """Add copies of the formulas to a solver, which has another context."""
+        with self._lock:
+            copies = self._vector(formulas, parameters).translate(solver.ctx)
+        for each in copies:
+            z3.Z3_solver_assert(solver.ctx.ref(), solver.solver, each.as_ast())
+
+    def _vector(self, formulas: Iterable[Formula], parameters: Terms) -> Any:
+        vector = z3.AstVector(ctx=self._lowering.context)
+        constants = self._lowering.constants(parameters)
+        for formula in formulas:
+            translation = self._cache.pop(formula, None)
+            if translation is None:
+                translation = self._lowering.lower(formula, constants)
+            self._cache[formula] = translation
+            vector.push(translation)
+        while len(self._cache) > CACHED_FORMULAS:
+            del self._cache[next(iter(self._cache))]
+        return vector
+
+
+_translations = lru_cache(maxsize=4)(_Translations)
 
 
 def cores() -> int:

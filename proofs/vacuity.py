@@ -6,7 +6,7 @@ must be able to change the state, and each safety property must be falsifiable.
 An action could pass these checks and still be enabled in no reachable state, so a spec also has
 scenarios. A scenario consists of a sequence of actions and a goal. The solver finds parameters with
 which the actions lead from an initial state to the goal, and the resulting trace is confirmed by
-executing it.
+executing it. Such a trace also settles most of the other checks, without the solver.
 """
 
 from collections.abc import Iterator
@@ -22,6 +22,11 @@ from paxiom.spec.logic.formulas import Formula, Relation, Sort, Terms, Variable,
 from paxiom.spec.logic.rewriting import rewritten
 from paxiom.spec.logic.structure import Inputs, Scope, State
 from paxiom.spec.logic.system import Action, Scenario, System, definition, immutable_copy
+
+# The names of checks.
+INITIAL_STATE = "axioms and initial state"
+INVARIANTS = "axioms and invariants"
+CHANGES = "{} changes something"
 
 
 @dataclass(frozen=True, eq=False)
@@ -68,28 +73,43 @@ def checks(
     axioms = tuple(system.axioms.values())
     inductive = (*axioms, *system.inductive.values())
     queries: list[tuple[str, tuple[Formula, ...], Terms]] = [
-        (
-            "axioms and initial state",
-            (*axioms, *system.initial_formulas),
-            system.initial.parameters,
-        ),
-        ("axioms and invariants", inductive, ()),
+        (INITIAL_STATE, (*axioms, *system.initial_formulas), system.initial.parameters),
+        (INVARIANTS, inductive, ()),
     ]
     for name, formula in system.safety.items():
         queries.append((f"a state that violates '{name}'", (*axioms, ~formula), ()))
     for action in system.actions.values():
         given = (*inductive, *guards(action).values(), _changes(system, action))
-        queries.append((f"{action.name} changes something", given, action.parameters))
-
-    def check_query(each: tuple[str, tuple[Formula, ...], Terms]) -> Check:
-        name, formulas, parameters = each
-        return Check(name, possible(system, formulas, parameters, limits))
+        queries.append((CHANGES.format(action.name), given, action.parameters))
 
     def check_scenario(each: tuple[str, Scenario]) -> Check:
         return reach(system, *each, limits)
 
+    scenarios = list(in_parallel(check_scenario, system.scenarios.items(), workers))
+    witnessed = {name for each in scenarios if each.trace for name in _witnessed(each.trace)}
+
+    def check_query(each: tuple[str, tuple[Formula, ...], Terms]) -> Check:
+        name, formulas, parameters = each
+        if name in witnessed:
+            return Check(name, SatResult.SAT)
+        return Check(name, possible(system, formulas, parameters, limits))
+
     yield from in_parallel(check_query, queries, workers)
-    yield from in_parallel(check_scenario, system.scenarios.items(), workers)
+    yield from scenarios
+
+
+def _witnessed(trace: ScenarioTrace) -> Iterator[str]:
+    """Yield the checks for which a confirmed trace contains a model. Its scope obeys the axioms."""
+    yield INITIAL_STATE
+    scope, state = trace.scope, trace.initial
+    invariants = [scope.compiled(each) for each in scope.system.inductive.values()]
+    for name, row in trace.steps:
+        after = scope.actions[name].apply(state, row)
+        if all(holds(state) for holds in invariants):
+            yield INVARIANTS
+            if after != state:
+                yield CHANGES.format(name)
+        state = after
 
 
 def _changes(system: System, action: Action) -> Formula:

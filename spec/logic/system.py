@@ -112,7 +112,9 @@ class Action:
         return replace(self, updates={**self.updates, **{u.relation: u for u in updates}})
 
     def after(self, formula: Formula) -> Formula:
-        """Return the weakest precondition of ``formula``."""
+        """Return the weakest precondition of ``formula``: the same object if it is unaffected."""
+        if not any(isinstance(x, tuple) and x[0] in self.updates for x in vocabulary(formula)):
+            return formula
         return rewritten(formula, updates=self.updates)
 
 

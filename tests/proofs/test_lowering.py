@@ -40,7 +40,7 @@ def by_z3(case: Case, lowers: type[Lowering] = Lowering) -> bool:
     """
     scope, system = case.scope, case.scope.system
     lowering = lowers(system)
-    solver = new_solver(lowering, SOON)
+    solver = new_solver(lowering.context, SOON)
     elements = {
         sort: [z3.Const(f"{sort.__name__}#{at}", in_z3) for at in range(scope.sizes[sort])]
         for sort, in_z3 in lowering.sorts.items()

@@ -6,13 +6,15 @@ from paxiom.proofs.counterexample import rows_of
 from paxiom.proofs.obligations import obligations
 from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove, prove_all
 from paxiom.proofs.solving import SatResult, SolverLimits
+from paxiom.spec.abstract.consensus import Consensus
 from paxiom.spec.abstract.hotstuff import HotStuff
 from paxiom.spec.abstract.lamport_paxos import LamportPaxos
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.abstract.raft import Raft
-from paxiom.spec.logic.system import Spec
-from support.broken_specs import CarelessLock, EagerPaxos, Endless, Lock, TakenLock
+from paxiom.spec.logic.formulas import Relation
+from paxiom.spec.logic.system import Action, Spec, action, when
+from support.broken_specs import CarelessLock, EagerPaxos, Endless, Lock, Member, TakenLock
 
 
 def failing(spec: Spec, options: Options | None = None) -> list[Proof]:
@@ -72,6 +74,31 @@ def test_results_are_ordered_and_do_not_depend_on_the_number_of_threads() -> Non
     for run in runs:
         assert [each.obligation.name for each in run] == expected
     assert [each.resources for each in runs[0]] == [each.resources for each in runs[1]]
+
+
+class WatchedLock(Lock):
+    """A lock with an action that does not affect the safety property."""
+
+    watched: Relation[Member]
+
+    @action
+    def watch(self, m: Member) -> Action:
+        return when(self.holds(m)).then(self.watched.add(m))
+
+
+def test_the_solver_is_not_called_where_an_action_does_not_affect_a_formula() -> None:
+    proofs = list(prove_all(WatchedLock().system, Options(cross_check=True)))
+
+    assert [each.obligation.name for each in proofs if not each.resources] == ["watch: exclusion"]
+    assert {each.cross_check for each in proofs} == {SatResult.UNSAT}
+
+
+def test_a_result_does_not_depend_on_what_was_proved_before() -> None:
+    def resources(step: int) -> list[int]:
+        system = Consensus().system
+        return [prove(system, each).resources for each in [*obligations(system)][::step]][::step]
+
+    assert resources(1) == resources(-1)
 
 
 def test_every_seed_must_prove_it() -> None:

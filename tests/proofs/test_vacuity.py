@@ -9,7 +9,7 @@ from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos, Round
 from paxiom.spec.abstract.raft import Raft
 from paxiom.spec.logic.formulas import Formula, LogicError, exists
-from paxiom.spec.logic.system import Action, Spec, System, action, axiom, reachable, when
+from paxiom.spec.logic.system import Action, Spec, System, action, axiom, invariant, reachable, when
 from support.broken_specs import ContradictoryPaxos, Lock, Member, StuckLock
 
 
@@ -94,6 +94,44 @@ def test_trivial_safety_and_stuttering_actions_are_detected() -> None:
     assert [name for name, answer in found.items() if answer is SatResult.UNSAT] == [
         "a state that violates 'exclusion'",
         "take changes something",
+    ]
+
+
+class TakenAgain(Lock):
+    """A lock whose scenario has a step that changes nothing, and one from a forbidden state."""
+
+    @action
+    def keep(self, m: Member) -> Action:
+        return when(self.holds(m)).then(self.holds.add(m))
+
+    @invariant
+    def never_held(self, m: Member) -> Formula:
+        return ~self.holds(m)
+
+    @reachable("take", "keep", "give_back")
+    def given_back(self, m: Member) -> Formula:
+        return ~self.holds(m)
+
+
+class KeptLock(TakenAgain):
+    """The same with a true invariant."""
+
+    @invariant
+    def never_held(self, m: Member) -> Formula:
+        return self.allowed(m) | ~self.holds(m)
+
+
+@pytest.mark.parametrize(
+    ("spec", "impossible"), [(TakenAgain, ["give_back", "keep"]), (KeptLock, ["keep"])]
+)
+def test_a_step_of_a_scenario_counts_only_if_it_changes_a_state_that_the_invariants_allow(
+    spec: type[Spec], impossible: list[str]
+) -> None:
+    found = answers(spec())
+
+    assert found["reachable: given back"] is SatResult.SAT
+    assert sorted(name for name, answer in found.items() if answer is not SatResult.SAT) == [
+        f"{name} changes something" for name in impossible
     ]
 
 
