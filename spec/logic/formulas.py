@@ -321,7 +321,7 @@ class Variable(Function[*Ts, R]):
         """Change the value at ``terms``, and keep all others."""
         variables, same = _at(self, terms)
         value = Conditional(same, to, self.result(self.name, variables)) if variables else to
-        return _assignment(self, variables, value)
+        return assigned(self, variables, value)
 
     def arbitrary(self) -> "Update":
         """Replace the function by any function, chosen nondeterministically."""
@@ -359,11 +359,12 @@ def defined(symbol: AnySymbol, definition: Callable[..., object]) -> Update:
     is_symbol = isinstance(definition, Symbol | Function)
     variables = fresh_variables(symbol.sorts) if is_symbol else _variables(definition, symbol.sorts)
     if isinstance(symbol, Function):
-        return _assignment(symbol, variables, definition(*variables))
+        return assigned(symbol, variables, definition(*variables))
     return Update(symbol.name, variables, _formula(definition(*variables)))
 
 
-def _assignment(function: AnyFunction, arguments: Terms, value: Any) -> Update:
+def assigned(function: AnyFunction, arguments: Terms, value: Any) -> Update:
+    """Return the update that gives ``function`` a value, which may depend on ``arguments``."""
     result = function.result("result")
 
     def graph(branch: Value) -> Formula:
