@@ -5,7 +5,7 @@ INTERNAL_ERROR, INTERRUPTED, BROKEN_PIPE = 70, 130, 141
 
 VERDICTS = {
     **dict.fromkeys(("holds", "passed", "proved", "linearizable"), SUCCESS),
-    **dict.fromkeys(("incomplete", "inconclusive", "unknown"), INCOMPLETE),
+    **dict.fromkeys(("incomplete", "inconclusive", "unknown", "not found"), INCOMPLETE),
     "interrupted": INTERRUPTED,
 }
 

@@ -2,19 +2,22 @@
 
 The rigid relations and functions get the simplest interpretation: the quorums are all sets of a
 given size, a constant is the first element of its sort, and a function cycles through the elements
-of its result sort. For any other instance, construct a :class:`paxiom.spec.logic.structure.Scope`.
+of its result sort. Any other instance can be given as JSON, as in the traces that inference finds.
 """
 
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping
 from itertools import combinations, product
-from math import comb
-from typing import Any
+from math import comb, prod
+from operator import contains
+from typing import Annotated, Any
+
+import msgspec
 
 from paxiom.impl.names import MAX_LABELS
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import ModelError, require_counts
-from paxiom.spec.logic.formulas import LE, LogicError, Ordered, Rigid, Sort
+from paxiom.spec.logic.formulas import LE, AnySymbol, LogicError, Ordered, Rigid, Sort
 from paxiom.spec.logic.structure import Row, Rows, Scope, TooManyInputsError
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import element
@@ -96,7 +99,8 @@ def _scope(
     undetermined = [name for name in system.rigid if name not in rigid and not name.endswith(LE)]
     if undetermined:
         raise ModelError(
-            f"{system.name}: sizes do not determine where {undetermined[0]} holds. Construct a "
+            f"{system.name}: sizes do not determine where {undetermined[0]} holds. Give "
+            "--interpretation, or construct a "
             "Scope and pass it to paxiom.model_check.refinement.spec_model.spec_model(scope)"
         )
     try:
@@ -163,6 +167,58 @@ def _unary_relations(system: System) -> dict[str, Rigid[Any]]:
 
 def _name(sort: type[Sort]) -> str:
     return sort.__name__.lower()
+
+
+# --- instances as JSON -------------------------------------------------------------------------
+
+
+class _Interpretation(msgspec.Struct, forbid_unknown_fields=True):
+    """The size of each sort, and the tuples of each rigid relation and of each function's graph."""
+
+    sizes: dict[str, Annotated[int, msgspec.Meta(ge=1, le=MAX_LABELS)]]
+    tuples: dict[str, list[Row]] = {}
+
+
+def interpretation_of(scope: Scope) -> str:
+    """Return any instance as JSON, for :func:`interpreted`."""
+    tuples = {**scope.rigid, **{name: scope.graph(name) for name in scope.functions}}
+    sizes = {sort.__name__: size for sort, size in scope.sizes.items()}
+    record = _Interpretation(sizes, {name: sorted(rows) for name, rows in tuples.items()})
+    return msgspec.json.encode(record).decode()
+
+
+def interpreted(system: System, text: str) -> Scope:
+    """Return the instance that a JSON text describes.
+
+    An example is ``{"sizes": {"Node": 2, "Quorum": 1}, "tuples": {"member": [[0, 0], [1, 0]]}}``.
+
+    Raises:
+        ModelError: The text is malformed, does not fit the spec, or violates an axiom.
+    """
+    where = f"{system.name}: the interpretation"
+    try:
+        given = msgspec.json.decode(text, type=_Interpretation)
+    except msgspec.DecodeError as error:
+        raise ModelError(f"{where} is invalid: {error}") from None
+    rigid = {name: each for name, each in system.rigid.items() if not name.endswith(LE)}
+    sorts, symbols = {sort.__name__: sort for sort in system.sorts}, {**rigid, **system.functions}
+    if given.sizes.keys() != sorts.keys() or given.tuples.keys() != symbols.keys():
+        raise ModelError(f"{where} must give sizes for {[*sorts]}, and tuples for {[*symbols]}")
+    sizes = {sort: given.sizes[name] for name, sort in sorts.items()}
+    for name, rows in given.tuples.items():
+        if not _fits(rows, symbols[name], sizes):
+            raise ModelError(f"{where} of {name} does not fit its sorts")
+    graphs = {name: {row[:-1]: row[-1] for row in given.tuples[name]} for name in system.functions}
+    return _scope(system, sizes, {name: frozenset(given.tuples[name]) for name in rigid}, graphs)
+
+
+def _fits(rows: list[Row], symbol: AnySymbol, sizes: Mapping[type[Sort], int]) -> bool:
+    """Whether ``rows`` are tuples of a relation, or the graph of a total function."""
+    columns = [range(sizes[sort]) for sort in symbol.columns]
+    if not all(len(row) == len(columns) and all(map(contains, columns, row)) for row in rows):
+        return False
+    is_graph = len(rows) == len({row[:-1] for row in rows}) == prod(map(len, columns[:-1]))
+    return is_graph or isinstance(symbol, Rigid)
 
 
 # --- names -------------------------------------------------------------------------------------

@@ -27,6 +27,8 @@ from paxiom.spec.logic.structure import Inputs, Rows, Scope, State
 from paxiom.spec.logic.text import text
 from paxiom.spec.property import Kind, Property, Subject
 
+SpecStep = tuple[str, Inputs]  # the name of an action, and its inputs
+
 
 def spec_model(scope: Scope, name: str = "") -> Model:
     """Return a model of a spec in ``scope``.
@@ -35,7 +37,12 @@ def spec_model(scope: Scope, name: str = "") -> Model:
         ModelError: If the scope has no initial state, or an action has too many inputs.
     """
     require_enumerable(scope)
-    protocol, system = SpecProtocol(scope), scope.system
+    return model_of_protocol(SpecProtocol(scope), name)
+
+
+def model_of_protocol(protocol: "SpecProtocol", name: str) -> Model:
+    """Return the model of ``protocol``, with the properties of its spec."""
+    scope, system = protocol.scope, protocol.scope.system
     goals = {each: scenario.goal for each, scenario in system.scenarios.items()}
     return Model(
         name=name or system.name,
@@ -75,22 +82,35 @@ class SpecProtocol(Protocol[Any, Never]):
         }
         self._records: dict[State, Any] = {}
         self._states: dict[Any, State] = {}
-        self._actions: dict[Any, tuple[str, Inputs]] = {}
+        self._actions: dict[Any, SpecStep] = {}
 
     def start(self, node: NodeId) -> Iterator[Step[Any]]:
-        for state in self.scope.initial_states:
+        for state in self.initial_states():
             yield Step(self._to_record(state))
 
     def timers(self, state: Any) -> Iterator[Hashable]:
-        for name, action in self.scope.actions.items():
-            for row in action.rows_enabled(self._states[state]):
-                step = self._steps[name](*map(_Names.of, self._inputs[name], row))
-                self._actions[step] = name, row
-                yield step
+        for name, row in self.enabled_steps(self._states[state]):
+            yield self.timer_of(name, row)
 
     def fire(self, state: Any, timer: Any) -> Step[Any]:
         name, row = self._actions[timer]
         return Step(self._to_record(self.scope.actions[name].apply(self._states[state], row)))
+
+    def initial_states(self) -> tuple[State, ...]:
+        """Return the initial states of the spec."""
+        return self.scope.initial_states
+
+    def enabled_steps(self, state: State) -> Iterator[SpecStep]:
+        """Yield the steps that are enabled in a state of the spec."""
+        for name, action in self.scope.actions.items():
+            for row in action.rows_enabled(state):
+                yield name, row
+
+    def timer_of(self, name: str, row: Inputs) -> Hashable:
+        """Return the timer that stands for an action with these inputs."""
+        timer: Hashable = self._steps[name](*map(_Names.of, self._inputs[name], row))
+        self._actions[timer] = name, row
+        return timer
 
     def property_of(self, name: str, formula: Formula, kind: Kind) -> Property:
         """Return a formula of the spec as a property."""

@@ -94,6 +94,10 @@ class Scope:
         """Yield all values of ``variables``."""
         return product(*(range(self.sizes[type(each)]) for each in variables))
 
+    def graph(self, function: str) -> Rows:
+        """Return the graph of an immutable function: its arguments, each followed by the result."""
+        return frozenset((*row, result) for row, result in self.functions[function].items())
+
     def count(self, symbol: AnySymbol) -> int:
         """Return the number of values of a relation or function, or a lower bound if it is huge."""
         results = self.sizes[symbol.result] if isinstance(symbol, Function) else 2

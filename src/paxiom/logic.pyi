@@ -35,3 +35,4 @@ from .model_check.refinement.refinement import Refinement as Refinement, refined
 # Proofs
 from .proofs.obligations import obligations as obligations
 from .proofs.prove import prove as prove
+from .model_check.view.inference import infer as infer

@@ -10,17 +10,19 @@ from typing import TypeVar
 from msgspec import Struct
 
 from paxiom.model_check.analyses.record import ResultRecord
-from paxiom.model_check.traces.format import VERSION, paxiom_version
+from paxiom.model_check.traces.format import VERSION, TraceDocument, paxiom_version
 
 
 class ProofVerdict(StrEnum):
     """The verdict on a proof, a spec or a theorem. Members are listed from worst to best."""
 
+    UNSAFE = "unsafe"  # inference found a trace that violates the spec
     REFUTED = "refuted"
     VACUOUS = "vacuous"  # proved, but only vacuously
     AUDIT_DIFFERS = "audit differs"  # the audit contradicts what the spec declares as needed
     NOT_TIGHT = "not tight"  # a theorem still holds with a weakened hypothesis
     INTERRUPTED = "interrupted"
+    NOT_FOUND = "not found"  # inference found neither a proof nor a trace
     UNKNOWN = "unknown"
     PROVED = "proved"
 
@@ -101,6 +103,42 @@ class SpecProofs(Struct, frozen=True, kw_only=True):
     proofs: list[ProofRecord]
     checks: list[VacuityRecord] = []
     audit: list[OmissionRecord] = []
+
+
+class LemmaRecord(Struct, frozen=True, kw_only=True):
+    """An inferred lemma."""
+
+    name: str
+    formula: str
+    source: str  # an @invariant method, indented for a class body
+
+
+class InferenceRecord(Struct, frozen=True, kw_only=True):
+    """The output of ``paxiom prove --infer --json``."""
+
+    format: str = "paxiom inference"
+    version: int = VERSION
+    paxiom: str = paxiom_version()
+    name: str
+    verdict: ProofVerdict
+    seed: int
+    max_seconds: float
+    seconds: float  # of the inference, without ``proofs``
+    lemmas: list[LemmaRecord]
+    imports: list[str]  # the statements that the spec's file lacks for the lemmas
+    proofs: SpecProofs | None  # of the spec with its lemmas, if they are inductive
+    trace: TraceDocument | None  # if the spec is unsafe
+    violates_safety: bool  # whether the trace violates a safety property, not just an invariant
+    stopped: str | None  # why no proof was found
+    counterexample: list[tuple[str, str]]  # the remaining CTI, as (label, text) rows
+    cycle: list[str]  # the quantifier alternations that put the proof outside EPR
+    advice: list[str]  # what to try next
+
+    @property
+    def source(self) -> str:
+        """The imports and the methods, as text to paste."""
+        blocks = ("\n".join(self.imports), *(each.source for each in self.lemmas))
+        return "\n\n".join(each for each in blocks if each)
 
 
 # --- quorums -----------------------------------------------------------------------------------

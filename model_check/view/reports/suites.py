@@ -11,6 +11,7 @@ from enum import Enum
 from paxiom.model_check.analyses.chain.records import (
     ChainRecord,
     ChainVerdict,
+    InferenceRecord,
     ProofVerdict,
     QuorumProofs,
     SpecProofs,
@@ -20,6 +21,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.source import SourceLocation
 from paxiom.model_check.view.text.chain import link_lines
+from paxiom.model_check.view.text.inference import finding_lines, summary_of
 from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text, count
 from paxiom.model_check.view.text.proofs import failure_lines, theorem_lines
 from paxiom.model_check.view.text.result import adapter_rows, checked, visited
@@ -144,6 +146,7 @@ def _metadata(result: ResultRecord, location: SourceLocation | None) -> dict[str
 PROOF_OUTCOMES = {
     ProofVerdict.PROVED: CaseOutcome.PASSED,
     ProofVerdict.UNKNOWN: CaseOutcome.UNKNOWN,
+    ProofVerdict.NOT_FOUND: CaseOutcome.UNKNOWN,
     ProofVerdict.INTERRUPTED: CaseOutcome.UNKNOWN,
 }  # every other verdict is a failure
 BOOLEAN_OUTCOMES = {True: CaseOutcome.PASSED, False: CaseOutcome.FAILED, None: CaseOutcome.UNKNOWN}
@@ -190,6 +193,29 @@ def _spec_cases(spec: SpecProofs) -> Iterator[Case]:
             outcome=BOOLEAN_OUTCOMES[None if each.needed is None else each.as_declared],
             verdict=labels[each.needed] + ("" if each.as_declared else ", not as declared"),
         )
+
+
+def suite_of_inference(inference: InferenceRecord) -> Suite:
+    """Convert an inference to a suite: a case for its outcome, then the cases of its proofs."""
+    proofs = suite_of_spec(inference.proofs) if inference.proofs else None
+    verdict = ProofVerdict.PROVED if proofs else inference.verdict
+    case = Case(
+        name="inference",
+        outcome=PROOF_OUTCOMES.get(verdict, CaseOutcome.FAILED),
+        verdict=verdict,
+        description=summary_of(inference),
+        detail=as_text(finding_lines(inference, WIDTH_PIPED)),
+        seconds=inference.seconds,
+    )
+    metadata = {name: str(getattr(inference, name)) for name in ("verdict", "seed", "max_seconds")}
+    return Suite(
+        name=inference.name,
+        verdict=inference.verdict,
+        summary="; ".join([case.description, *([proofs.summary] if proofs else [])]),
+        cases=(case, *(proofs.cases if proofs else ())),
+        metadata={**(proofs.metadata if proofs else {}), **metadata},
+        seconds=inference.seconds + (proofs.seconds if proofs else 0),
+    )
 
 
 def suite_of_quorums(quorums: QuorumProofs) -> Suite:

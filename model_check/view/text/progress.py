@@ -3,7 +3,8 @@
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
+from typing import TYPE_CHECKING
 
 from rich.console import Console
 from rich.live import Live
@@ -12,6 +13,9 @@ from rich.text import Text
 
 from paxiom.model_check.explore.progress import CounterFactory, ProgressCallback, SearchProgress
 from paxiom.model_check.view.text.layout import count, duration, rate, size
+
+if TYPE_CHECKING:
+    from paxiom.proofs.inference.result import InferenceProgress
 
 PLAIN_SECONDS = 10.0  # the interval between progress lines if standard error is not a terminal
 RATE_SNAPSHOTS = 20  # the rate is averaged over this many snapshots, about three seconds
@@ -77,20 +81,25 @@ def progress(
     elif not console.is_terminal:
         yield _plain(console, line)
     else:
-        spinner = Spinner("dots")
-
-        def render() -> Spinner:
-            spinner.text = Text(line.text(), no_wrap=True, overflow="ellipsis")
-            return spinner
-
-        with Live(
-            get_renderable=render,
-            console=console,
-            transient=True,
-            refresh_per_second=8,
-            redirect_stdout=False,
-        ):
+        with _live(console, line.text):
             yield line.update
+
+
+def _live(console: Console, text: Callable[[], str]) -> Live:
+    """Return a display of a spinner and the current ``text``, which is erased at the end."""
+    spinner = Spinner("dots")
+
+    def render() -> Spinner:
+        spinner.text = Text(text(), no_wrap=True, overflow="ellipsis")
+        return spinner
+
+    return Live(
+        get_renderable=render,
+        console=console,
+        transient=True,
+        refresh_per_second=8,
+        redirect_stdout=False,
+    )
 
 
 def _plain(console: Console, line: ProgressLine) -> ProgressCallback:
@@ -108,6 +117,30 @@ def _plain(console: Console, line: ProgressLine) -> ProgressCallback:
             console.print(Text(line.text()), soft_wrap=True)
 
     return report
+
+
+@contextmanager
+def inferring(
+    *, quiet: bool, clock: Callable[[], float] = time.monotonic
+) -> "Iterator[Callable[[InferenceProgress], None]]":
+    """Yield a callback for the progress of inference, and display it while the block runs."""
+    console = Console(stderr=True, highlight=False)
+    started_at = printed_at = clock()
+    parts = ["starting"]
+
+    def text() -> str:
+        return "  ".join([duration(clock() - started_at), *parts])
+
+    def report(last: "InferenceProgress") -> None:
+        nonlocal printed_at
+        counts = {"state": last.states, "CTI": last.ctis, "candidate lemma": last.lemmas}
+        parts[:] = [*(count(number, noun) for noun, number in counts.items()), last.activity]
+        if not (quiet or console.is_terminal) and clock() - printed_at >= PLAIN_SECONDS:
+            printed_at = clock()
+            console.print(Text(text()), soft_wrap=True)
+
+    with _live(console, text) if console.is_terminal and not quiet else nullcontext():
+        yield report
 
 
 @contextmanager

@@ -1,0 +1,124 @@
+"""Infer the invariants of a spec, and hand the result to the prover or to the model checker."""
+
+import shlex
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+
+from paxiom.model_check.analyses.chain.records import InferenceRecord, LemmaRecord, ProofVerdict
+from paxiom.model_check.analyses.chain.specs import prove_spec
+from paxiom.model_check.refinement.spec_traces import SpecTrace
+from paxiom.model_check.targets.specs import PREFIX, with_origin
+from paxiom.model_check.traces.format import TraceDocument
+from paxiom.model_check.traces.recording import trace_document
+from paxiom.proofs.counterexample import rows_of
+from paxiom.proofs.inference.result import (
+    Inference,
+    InferenceOutcome,
+    InferenceProgress,
+    Step,
+    StopReason,
+    Violation,
+)
+from paxiom.proofs.prove import Options
+from paxiom.spec.logic.source import lemma_source
+from paxiom.spec.logic.structure import Inputs
+from paxiom.spec.logic.system import Action, Spec
+from paxiom.spec.logic.text import text
+
+__all__ = ["DEFAULT_SECONDS", "Options", "infer_spec"]
+
+DEFAULT_SECONDS = 120.0
+TUTORIAL = "docs/tutorial/inference.md"
+
+
+def infer_spec(
+    name: str,
+    spec: Spec,
+    *,
+    max_seconds: float,
+    seed: int,
+    on_progress: Callable[[InferenceProgress], None],
+    options: Options,
+    audit: bool = False,
+) -> InferenceRecord:
+    """Infer lemmas for ``spec``. If they are inductive, the ordinary prover gives the verdict.
+
+    Raises:
+        LogicError: If the spec has no safety property, contradictory axioms or no initial state.
+    """
+    from paxiom.proofs.inference.infer import infer  # noqa: PLC0415 - imports Numba
+
+    latest = InferenceProgress("starting", seconds=0.0, states=0, ctis=0, lemmas=0)
+
+    def report(progress: InferenceProgress) -> None:
+        nonlocal latest
+        latest = progress
+        on_progress(progress)
+
+    def counter(_: str, noun: str) -> Callable[[int], None]:
+        return lambda number: report(replace(latest, activity=f"final proof: {number} {noun}"))
+
+    inference = infer(spec.system, seconds=max_seconds, seed=seed, on_progress=report)
+    source, violation = lemma_source(spec, inference.lemmas), inference.violation
+    names = (each.replace("_", " ") for each in source.methods)
+    lemmas = dict(zip(names, inference.lemmas, strict=True))
+    proofs = None
+    if inference:
+        system = replace(spec.system, invariants={**spec.system.invariants, **lemmas})
+        proofs = prove_spec(name, system, options, counter, audit=audit)
+    return InferenceRecord(
+        name=name,
+        verdict=proofs.verdict if proofs else ProofVerdict(inference.outcome),
+        seed=seed,
+        max_seconds=max_seconds,
+        seconds=round(inference.seconds, 3),
+        lemmas=[
+            LemmaRecord(name=title, formula=text(lemma), source=method)
+            for (title, lemma), method in zip(lemmas.items(), source.methods.values(), strict=True)
+        ],
+        imports=list(source.imports),
+        proofs=proofs,
+        trace=_shrunk_trace(PREFIX + name, violation) if violation else None,
+        violates_safety=violation is not None and violation.name in spec.system.safety,
+        stopped=inference.reason and inference.reason.value,
+        counterexample=list(rows_of(inference.cti)) if inference.cti else [],
+        cycle=[str(edge) for edge in inference.alternation],
+        advice=list(_advice(name, inference, max_seconds)),
+    )
+
+
+def _shrunk_trace(name: str, violation: Violation) -> TraceDocument:
+    """Shrink a violation and its instance, and record it as a trace of the model ``name``."""
+    system = violation.scope.system
+    first, *rest = violation.steps
+
+    def inputs(action: Action, step: Step) -> Inputs:
+        return (*step.arguments, *(step.symbols[each.name] for each in action.symbols))
+
+    steps = tuple((each.action, inputs(system.actions[each.action], each)) for each in rest)
+    initial = inputs(system.initial, first)
+    trace = SpecTrace(violation.scope, violation.name, initial, steps).shrunk()
+    model, replayed = trace.in_model(name)
+    return trace_document(with_origin(model, trace.scope), replayed, shortest=False)
+
+
+def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str]:
+    """Suggest what to try next, starting with what is most likely to help."""
+    if inference.violation and inference.violation.name not in inference.system.safety:
+        yield "Correct or remove this invariant. The safety properties may still hold."
+    if inference.outcome is not InferenceOutcome.NOT_FOUND:
+        return
+    if inference.alternation:
+        yield "Remove one alternation of the cycle: replace a quantified formula by a relation."
+    yield (
+        "If an action overwrites or removes state, record its history in a relation that only "
+        f"grows. {TUTORIAL} has an example."
+    )
+    if inference.cti:
+        yield "Add an @invariant that excludes the state before the step. It also serves as a hint."
+    if inference.reason is StopReason.TIME_LIMIT:
+        yield f"Allow more time than --max-seconds {max_seconds:g}, or try another --seed."
+    yield (
+        "The spec may be unsafe on a larger instance. Search one with: "
+        f"paxiom check {shlex.quote(PREFIX + name)}"
+    )

@@ -1,0 +1,336 @@
+"""The command ``paxiom prove --infer``, and ``paxiom.logic.infer``.
+
+Most tests replace the search by a fixed result, so that they depend neither on chance nor on time.
+"""
+
+import json
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from paxiom import logic
+from paxiom.model_check.targets.specs import find_spec
+from paxiom.model_check.view.text.progress import inferring
+from paxiom.proofs.counterexample import counterexample
+from paxiom.proofs.epr import Edge
+from paxiom.proofs.inference.result import (
+    Inference,
+    InferenceOutcome,
+    InferenceProgress,
+    Step,
+    StopReason,
+    Violation,
+)
+from paxiom.proofs.obligations import obligations
+from paxiom.spec.logic.formulas import Formula, forall, implies
+from paxiom.spec.logic.structure import Row, Scope
+from paxiom.spec.logic.system import System
+from support.command import Run, refused
+
+SPECS = """
+from paxiom.logic import Relation, Rigid, Sort, Spec, action, axiom, safety, when, implies
+
+class Node(Sort): ...
+
+class Door(Spec):
+    trusts: Rigid[Node, Node]
+    owner: Node
+    invited: Relation[Node]
+    has_key: Relation[Node]
+    inside: Relation[Node]
+
+    @action
+    def invite(self, n: Node):
+        return when().then(self.invited.add(n))
+
+    @action
+    def give(self, n: Node):
+        return when(self.invited(n)).then(self.has_key.add(n))
+
+    @action
+    def enter(self, n: Node):
+        return when(self.has_key(n)).then(self.inside.add(n))
+
+    @safety
+    def only_guests(self, n: Node):
+        return implies(self.inside(n), self.invited(n))
+
+    # lemmas
+
+class Lending(Door):
+    @action
+    def lend(self, m: Node, n: Node):
+        trusted = self.trusts(m, n) & ~self.trusts(n, m) & (m == self.owner)
+        return when(self.has_key(m), trusted).then(self.has_key.add(n))
+
+class Overstated(Door):
+    @__import__("paxiom.logic").logic.invariant  # the file lacks this import on purpose
+    def nobody_enters(self, n: Node):
+        return ~self.inside(n)
+
+class Absurd(Door):
+    @axiom
+    def nobody_exists(self, n: Node):
+        return n != n
+
+class Aimless(Spec):
+    inside: Relation[Node]
+"""
+DOOR, LENDING = "door.py:Door", "door.py:Lending"
+
+Search = Callable[[System], Inference]
+Fix = Callable[[Search], dict[str, Any]]
+
+
+@pytest.fixture(autouse=True)
+def door(tmp_path: Path) -> None:
+    (tmp_path / "door.py").write_text(SPECS)
+
+
+@pytest.fixture
+def fix(monkeypatch: pytest.MonkeyPatch) -> Fix:
+    """Return a function that replaces the search, and returns the options that it will get."""
+
+    def replace_search(search: Search) -> dict[str, Any]:
+        received: dict[str, Any] = {}
+
+        def infer(system: System, **options: Any) -> Inference:
+            received.update(options)
+            return search(system)
+
+        monkeypatch.setattr("paxiom.proofs.inference.infer.infer", infer)
+        return received
+
+    return replace_search
+
+
+def key_lemma(system: System) -> Formula:
+    has_key, invited = system.relations["has_key"], system.relations["invited"]
+    return forall(system.sorts[0], lambda x: implies(has_key(x), invited(x)))
+
+
+def proved(system: System) -> Inference:
+    return Inference(InferenceOutcome.PROVED, system, (key_lemma(system),))
+
+
+def unsafe(violated: str, *steps: tuple[str, Row]) -> Search:
+    """Return a search that finds these steps among four nodes, of which the owner trusts one."""
+
+    def search(system: System) -> Inference:
+        rigid = {"trusts": frozenset({(3, 1), (0, 2)})}
+        scope = Scope(system, {system.sorts[0]: 4}, rigid, {"owner": {(): 3}})
+        trace = tuple(Step(name, row, {}, ()) for name, row in (("initially", ()), *steps))
+        violation = Violation(violated, scope, trace)
+        return Inference(InferenceOutcome.UNSAFE, system, violation=violation)
+
+    return search
+
+
+LENT = unsafe(
+    "only guests",
+    *(("invite", (0,)), ("invite", (3,)), ("give", (0,)), ("give", (3,))),
+    *(("enter", (3,)), ("lend", (3, 1)), ("invite", (2,)), ("enter", (1,))),
+)
+
+
+def not_found(reason: StopReason) -> Search:
+    def search(system: System) -> Inference:
+        (entering,) = (each for each in obligations(system) if each.action == "enter")
+        return Inference(
+            InferenceOutcome.NOT_FOUND,
+            system,
+            (key_lemma(system),),
+            reason=reason,
+            cti=counterexample(system, entering),
+            alternation=(Edge("Node", "Node", "guard 0 of enter"),),
+        )
+
+    return search
+
+
+def one_line(out: str) -> str:
+    return " ".join(out.split())
+
+
+def junit_cases() -> dict[str, list[str]]:
+    """Return the tags inside each test case of report.xml."""
+    cases = ET.parse("report.xml").iter("testcase")  # noqa: S314 - our own report
+    return {each.attrib["name"]: [child.tag for child in each] for each in cases}
+
+
+# --- proved ------------------------------------------------------------------------------------
+
+
+@pytest.mark.thorough
+def test_the_printed_lemmas_pass_a_plain_proof_when_pasted(paxiom: Run, fix: Fix) -> None:
+    fix(proved)
+    before, ran = paxiom("prove", DOOR), paxiom("prove", DOOR, "--infer")
+    _, imports, method, *_ = ran.out.split("\n\n")
+    Path("door.py").write_text(imports + SPECS.replace("    # lemmas", method))
+    after = paxiom("prove", DOOR)
+
+    assert (before.code, ran.code, after.code) == (1, 0, 0)
+    assert before.out.endswith(f"  paxiom prove {DOOR} --infer\n")
+    assert "--infer" not in ran.out + after.out
+    assert f"PROVED {DOOR}: every proof obligation holds" in one_line(ran.out)
+
+
+def test_a_proof_has_the_usual_checks_in_json_and_reports(paxiom: Run, fix: Fix) -> None:
+    received = fix(proved)
+    options = ("--max-seconds", "7", "--seed", "5", "--cross-check", "--junit", "report.xml")
+    record = json.loads(paxiom("prove", DOOR, "--infer", "--json", *options).out)
+
+    assert (received["seconds"], received["seed"]) == (7, 5)
+    assert (record["verdict"], record["seed"]) == ("proved", 5)
+    assert record["lemmas"][0]["name"] == "has key implies invited"
+    # Two formulas hold initially, and after each of three actions.
+    assert [each["cross_check"] for each in record["proofs"]["proofs"]] == ["proved"] * 8
+    assert {"inference", "give: has key implies invited", "possible: axioms and invariants"} <= {
+        name for name, tags in junit_cases().items() if not {"failure", "error"} & set(tags)
+    }
+
+
+@pytest.mark.thorough
+def test_the_prover_decides_whatever_inference_claims(paxiom: Run, fix: Fix) -> None:
+    fix(proved)
+    ran = paxiom("prove", LENDING, "--infer")
+
+    assert ran.code == 1
+    assert "refuted lend: has key implies invited" in one_line(ran.out)
+    assert "PROVED" not in ran.out
+    assert "paste" not in ran.out
+    assert not logic.infer(find_spec(LENDING))
+
+
+def test_an_inductive_spec_needs_no_lemma(paxiom: Run, fix: Fix) -> None:
+    fix(lambda system: Inference(InferenceOutcome.PROVED, system))
+    ran = paxiom("prove", "consensus", "--infer")
+
+    assert ran.code == 0
+    assert ran.out.startswith("The spec is already inductive")
+
+
+# --- unsafe ------------------------------------------------------------------------------------
+
+
+def test_a_violation_is_shrunk_to_the_steps_and_nodes_that_it_needs(paxiom: Run, fix: Fix) -> None:
+    fix(LENT)
+    ran = paxiom("prove", LENDING, "--infer", "--junit", "report.xml")
+    shown = one_line(ran.out)
+
+    assert ran.code == 1
+    assert shown.startswith(f"UNSAFE {LENDING}: a reachable state violates the safety property")
+    # Nodes 1 and 3 remain, as node0 and node1.
+    assert "Node: node0, node1 trusts: (node1, node0) owner: node1" in shown
+    assert [line.split("spec: ")[1] for line in ran.out.splitlines() if "spec: " in line] == [
+        *("invite(node1)", "give(node1)", "lend(node1, node0)", "enter(node0)")
+    ]
+    assert junit_cases() == {"inference": ["failure"]}
+
+
+@pytest.mark.thorough
+def test_a_saved_trace_replays_in_its_own_instance(paxiom: Run, fix: Fix) -> None:
+    fix(LENT)
+    ran = paxiom("prove", LENDING, "--infer", "--json", "--trace", "t.json", "--html", "t.html")
+    replay = ("trace", "replay", "t.json", f"spec:{LENDING}")
+
+    assert json.loads(ran.out)["trace"] == json.loads(Path("t.json").read_text())
+    assert "only guests" in Path("t.html").read_text()
+    assert "lend(node1, node0)" in paxiom("trace", "show", "t.json").out
+    assert paxiom(*replay).code == 1
+    assert "4 steps" in paxiom("trace", "shrink", *replay[2:], "--reference").out
+    assert "fixes the instance: omit --node" in refused(paxiom(*replay, "--node", "3"))
+
+    Path("door.py").write_text(SPECS.replace("(m), trusted", "(m), self.invited(n), trusted"))
+
+    assert "step 3" in refused(paxiom(*replay))
+
+
+def test_a_false_invariant_is_not_called_a_violation_of_safety(paxiom: Run, fix: Fix) -> None:
+    fix(unsafe("nobody enters", ("invite", (0,)), ("give", (0,)), ("enter", (0,))))
+    shown = one_line(paxiom("prove", "door.py:Overstated", "--infer").out)
+
+    assert "violates the invariant 'nobody enters'" in shown
+    assert "The safety properties may still hold" in shown
+
+
+@pytest.mark.parametrize(
+    ("interpretation", "message"),
+    [
+        ("[", "is invalid"),
+        ('{"sizes": {"Node": 0}}', "is invalid"),
+        ('{"sizes": {"Node": 1}}', "tuples for ['trusts', 'owner']"),
+        ('{"sizes": {"Node": 1}, "tuples": {"trusts": [[0, 1]], "owner": [[0]]}}', "of trusts"),
+        ('{"sizes": {"Node": 1}, "tuples": {"trusts": [[0]], "owner": [[0]]}}', "of trusts"),
+        ('{"sizes": {"Node": 1}, "tuples": {"trusts": [], "owner": []}}', "of owner"),
+        ('{"sizes": {"Node": 2}, "tuples": {"trusts": [], "owner": [[0], [1]]}}', "of owner"),
+    ],
+)
+def test_an_interpretation_must_fit(paxiom: Run, interpretation: str, message: str) -> None:
+    assert message in refused(paxiom("check", f"spec:{DOOR}", "--interpretation", interpretation))
+
+
+# --- not found ---------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("reason", StopReason)
+def test_a_failed_search_shows_how_far_it_got(paxiom: Run, fix: Fix, reason: StopReason) -> None:
+    fix(not_found(reason))
+    ran = paxiom("prove", DOOR, "--infer", "--junit", "report.xml")
+    shown = one_line(ran.out)
+
+    assert ran.code == (130 if reason is StopReason.INTERRUPTED else 3)
+    assert shown.startswith(f"NOT FOUND {DOOR}: {reason}")
+    assert "Node → Node (guard 0 of enter)" in shown
+    assert "def has_key_implies_invited(self, n: Node):" in shown
+    assert "step enter(n = node0)" in shown
+    assert ("Allow more time" in shown) == (reason is StopReason.TIME_LIMIT)
+    assert junit_cases() == {"inference": ["error"]}
+
+
+# --- errors, progress and Python ---------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("args", "message"),
+    [
+        (("--infer",), "takes one spec"),
+        (("quorum", "--infer"), "takes one spec"),
+        ((DOOR, LENDING, "--infer"), "takes one spec"),
+        ((DOOR, "--infer", "--show"), "cannot be combined"),
+        ((DOOR, "--infer", "--max-seconds", "0"), "must be above 0"),
+        ((DOOR, "--seed", "1"), "only to --infer"),
+        ((DOOR, "--trace", "t.json"), "only to --infer"),
+        (("door.py:Aimless", "--infer"), "mark a method with @safety"),
+    ],
+)
+def test_invalid_input_is_rejected(paxiom: Run, args: tuple[str, ...], message: str) -> None:
+    assert message in refused(paxiom("prove", *args))
+
+
+@pytest.mark.parametrize("quiet", [False, True])
+def test_piped_progress_has_a_line_every_ten_seconds(
+    capsys: pytest.CaptureFixture[str], *, quiet: bool
+) -> None:
+    now, report = 0.0, InferenceProgress("sampling", seconds=0, states=1200, ctis=1, lemmas=0)
+    with inferring(quiet=quiet, clock=lambda: now) as watch:
+        for lemmas in range(1, 4):
+            now += 6
+            watch(replace(report, lemmas=lemmas))
+
+    line = "12.0 s  1,200 states  1 CTI  2 candidate lemmas  sampling\n"
+    assert capsys.readouterr().err == ("" if quiet else line)
+
+
+def test_python_prints_what_the_command_prints(paxiom: Run, fix: Fix) -> None:
+    received = fix(LENT)
+    out = paxiom("prove", LENDING, "--infer").out
+
+    result = logic.infer(find_spec(LENDING), max_seconds=9, seed=2)
+
+    assert (received["seconds"], received["seed"]) == (9, 2)
+    assert (bool(result), result.verdict, f"{result}\n") == (False, "unsafe", out)
