@@ -201,7 +201,8 @@ def interpreted(system: System, text: str) -> Scope:
     except msgspec.DecodeError as error:
         raise ModelError(f"{where} is invalid: {error}") from None
     rigid = {name: each for name, each in system.rigid.items() if not name.endswith(LE)}
-    sorts, symbols = {sort.__name__: sort for sort in system.sorts}, {**rigid, **system.functions}
+    symbols: dict[str, AnySymbol] = {**rigid, **system.functions}
+    sorts = {sort.__name__: sort for sort in system.sorts}
     if given.sizes.keys() != sorts.keys() or given.tuples.keys() != symbols.keys():
         raise ModelError(f"{where} must give sizes for {[*sorts]}, and tuples for {[*symbols]}")
     sizes = {sort: given.sizes[name] for name, sort in sorts.items()}

@@ -68,8 +68,8 @@ def infer(
         with "not found".
 
     Raises:
-        LogicError: If the spec has no safety property, contradictory axioms or no initial state.
-        ValueError: If ``max_seconds`` is not positive.
+        LogicError: If the spec has no safety property, contradictory axioms or no initial state, or
+            if ``max_seconds`` or ``seed`` is out of range.
 
     Example:
         >>> from paxiom.logic import Relation, Spec, action, implies, infer, safety, when
@@ -89,8 +89,8 @@ def infer(
         ...     @safety
         ...     def commit_after_vote(self):
         ...         return implies(self.committed(), self.voted())
-        >>> result = infer(Commit())  # doctest: +SKIP
-        >>> print(result.source)  # doctest: +SKIP
+        >>> result = infer(Commit())
+        >>> print(result.source)
         from paxiom.logic import invariant
         <BLANKLINE>
             @invariant
@@ -99,8 +99,6 @@ def infer(
     """
     if not isinstance(spec, Spec):
         raise LogicError(f"infer takes an instance of a Spec, not a {type(spec).__name__}")
-    if not max_seconds > 0:
-        raise ValueError(f"max_seconds must be above 0, not {max_seconds:g}")
     record = infer_spec(
         name_of(spec),
         spec,

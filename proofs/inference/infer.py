@@ -48,7 +48,7 @@ def infer(
             if ``seconds`` or ``seed`` is out of range.
 
     Example:
-        >>> from paxiom.logic import infer
+        >>> from paxiom.proofs.inference.infer import infer
         >>> from paxiom.spec.abstract.consensus import Consensus
         >>> print(infer(Consensus().system).outcome)
         proved

@@ -79,7 +79,7 @@ class InferenceProgress:
 
 @dataclass(frozen=True, eq=False)
 class Inference:
-    """The result of :func:`~paxiom.logic.infer`; it is true only if the spec was proved.
+    """The result of an inference; it is true only if the spec was proved.
 
     Attributes:
         outcome: "proved", "unsafe" or "not found".

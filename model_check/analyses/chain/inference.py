@@ -11,23 +11,21 @@ from paxiom.model_check.targets.specs import PREFIX, with_origin
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.proofs.counterexample import rows_of
+from paxiom.proofs.inference.infer import DEFAULT_SECONDS, infer
 from paxiom.proofs.inference.result import (
     Inference,
     InferenceOutcome,
     InferenceProgress,
-    Step,
     StopReason,
     Violation,
 )
 from paxiom.proofs.prove import Options
 from paxiom.spec.logic.source import lemma_source
-from paxiom.spec.logic.structure import Inputs
-from paxiom.spec.logic.system import Action, Spec
+from paxiom.spec.logic.system import Spec
 from paxiom.spec.logic.text import text
 
 __all__ = ["DEFAULT_SECONDS", "Options", "infer_spec"]
 
-DEFAULT_SECONDS = 120.0
 TUTORIAL = "docs/tutorial/inference.md"
 
 
@@ -46,8 +44,6 @@ def infer_spec(
     Raises:
         LogicError: If the spec has no safety property, contradictory axioms or no initial state.
     """
-    from paxiom.proofs.inference.infer import infer  # noqa: PLC0415 - imports Numba
-
     latest = InferenceProgress("starting", seconds=0.0, states=0, ctis=0, lemmas=0)
 
     def report(progress: InferenceProgress) -> None:
@@ -89,15 +85,9 @@ def infer_spec(
 
 def _shrunk_trace(name: str, violation: Violation) -> TraceDocument:
     """Shrink a violation and its instance, and record it as a trace of the model ``name``."""
-    system = violation.scope.system
     first, *rest = violation.steps
-
-    def inputs(action: Action, step: Step) -> Inputs:
-        return (*step.arguments, *(step.symbols[each.name] for each in action.symbols))
-
-    steps = tuple((each.action, inputs(system.actions[each.action], each)) for each in rest)
-    initial = inputs(system.initial, first)
-    trace = SpecTrace(violation.scope, violation.name, initial, steps).shrunk()
+    steps = tuple((each.action, each.inputs) for each in rest)
+    trace = SpecTrace(violation.scope, violation.name, first.inputs, steps).shrunk()
     model, replayed = trace.in_model(name)
     return trace_document(with_origin(model, trace.scope), replayed, shortest=False)
 
@@ -107,6 +97,9 @@ def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str
     if inference.violation and inference.violation.name not in inference.system.safety:
         yield "Correct or remove this invariant. The safety properties may still hold."
     if inference.outcome is not InferenceOutcome.NOT_FOUND:
+        return
+    if inference.reason is StopReason.NO_INSTANCE:
+        yield "Weaken the axioms or initial() so that they allow a few elements of each sort."
         return
     if inference.alternation:
         yield "Remove one alternation of the cycle: replace a quantified formula by a relation."

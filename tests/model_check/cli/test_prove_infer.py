@@ -102,7 +102,7 @@ def fix(monkeypatch: pytest.MonkeyPatch) -> Fix:
             received.update(options)
             return search(system)
 
-        monkeypatch.setattr("paxiom.proofs.inference.infer.infer", infer)
+        monkeypatch.setattr("paxiom.model_check.analyses.chain.inference.infer", infer)
         return received
 
     return replace_search
@@ -123,7 +123,7 @@ def unsafe(violated: str, *steps: tuple[str, Row]) -> Search:
     def search(system: System) -> Inference:
         rigid = {"trusts": frozenset({(3, 1), (0, 2)})}
         scope = Scope(system, {system.sorts[0]: 4}, rigid, {"owner": {(): 3}})
-        trace = tuple(Step(name, row, {}, ()) for name, row in (("initially", ()), *steps))
+        trace = tuple(Step(name, row, ()) for name, row in (("initially", ()), *steps))
         violation = Violation(violated, scope, trace)
         return Inference(InferenceOutcome.UNSAFE, system, violation=violation)
 
