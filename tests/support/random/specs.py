@@ -138,7 +138,7 @@ class RandomSpec:
     """
 
     def __init__(self, seed: int, *, epr: bool = True, bounded: bool = False) -> None:
-        self._random, self._epr = Random(seed), epr
+        self._random, self._epr = Random(seed), epr  # noqa: S311 - seeded on purpose
         self._rules: dict[str, Rule] = {}
         variables = VARIABLES if epr else VARIABLES | CYCLIC
         chosen = [self._random.choice(list(RELATIONS)), *self._random.sample(list(variables), 2)]
@@ -315,7 +315,8 @@ class RandomSpec:
     def _term(self, sort: type[Sort], known: list[Any], depth: int = 2) -> Sort:
         variables = [each for each in known if type(each) is sort]
         functions = [x for x in known if isinstance(x, Function) and (depth or not x.sorts)]
-        head = self._random.choice([*variables, *(x for x in functions if x.result is sort)])
+        heads: list[Any] = [*variables, *(x for x in functions if x.result is sort)]
+        head = self._random.choice(heads)
         if isinstance(head, Sort):
             return head
         return sort(head.name, tuple(self._term(each, known, depth - 1) for each in head.sorts))

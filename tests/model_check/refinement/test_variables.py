@@ -1,0 +1,95 @@
+"""Code refines a spec that has variables, several initial states and function parameters."""
+
+from typing import Any
+
+import pytest
+
+from paxiom import Model, UserError, check
+from paxiom.logic import Fact
+from paxiom.model_check.refinement.spec_model import spec_model
+from paxiom.spec.logic.structure import Scope
+from support import levels
+from support.command import Run
+from support.levels import TOP, Level, Levels, Mapping, Node, mapped
+from support.traces import explanation_of
+
+
+def instance(nodes: int, top: int = TOP) -> Model:
+    return spec_model(Scope(Levels().system, {Node: nodes, Level: 3}, {}, {"top": {(): top}}))
+
+
+@pytest.mark.parametrize("first", [0, 1])
+def test_the_code_may_start_in_any_initial_state(first: int) -> None:
+    result = check(mapped(Mapping(), first=first), reference=True)
+
+    assert result.violation is None
+    assert result.examples["level varies"]
+
+
+def test_the_code_may_not_start_elsewhere() -> None:
+    class NeverDone(Mapping):
+        def record(self, history: Any, event: Any) -> Any:
+            return frozenset(x for x in super().record(history, event) if x.relation != "done")
+
+    with pytest.raises(UserError, match="not an initial state of the spec"):
+        mapped(NeverDone(), first=TOP)
+
+
+def test_a_violation_names_the_function_and_the_guard() -> None:
+    class Downwards(Mapping):
+        def record(self, history: Any, event: Any) -> Any:
+            return frozenset({Fact("level", (event.node, int(event.state == 0)))})
+
+    model = mapped(Downwards(), nodes=1)
+    violation = check(model, reference=True).violation
+
+    assert violation is not None
+    assert explanation_of(model, violation) == (
+        "climb(target={n1 ↦ 0}): the guard ∀ n: Node. level(n) ≤ climb.target(n) does not hold, "
+        "because climb.target(n1) < level(n1)."
+    )
+
+
+def test_a_step_that_skips_a_level_is_no_action() -> None:
+    assert check(mapped(Mapping(), stride=2), reference=True).violation is not None
+
+
+def test_a_variable_that_the_monitor_never_changes_is_reported() -> None:
+    class Constant(Mapping):
+        def record(self, history: Any, event: Any) -> Any:
+            return history | {Fact("level", (event.node, 0))}
+
+    assert not check(mapped(Constant()), reference=True).examples["level varies"]
+
+
+@pytest.mark.parametrize("values", [(), (0, 1)])
+def test_the_facts_of_a_variable_must_be_a_total_function(values: tuple[int, ...]) -> None:
+    class Ambiguous(Mapping):
+        def record(self, history: Any, event: Any) -> Any:
+            return history | {Fact("level", (event.node, each)) for each in values}
+
+    with pytest.raises(UserError, match=rf"records {len(values)} values of level\(n1\)"):
+        mapped(Ambiguous())
+
+
+def test_a_spec_is_checked_from_all_its_initial_states() -> None:
+    """Level 0 and level 1 are initial. A node at level 2 is done, so there are 3 states a node."""
+    assert check(instance(2), reference=True).states == 3**2
+
+
+def test_an_instance_without_an_initial_state_is_rejected() -> None:
+    with pytest.raises(UserError, match="Levels has no initial state in this instance"):
+        instance(2, top=0)
+
+
+def test_too_many_inputs_are_rejected_before_the_search() -> None:
+    message = "ways to choose climb.target, .* use fewer elements of Node or Level"
+    with pytest.raises(UserError, match=message):
+        instance(100)
+    with pytest.raises(UserError, match=message):
+        mapped(Mapping(), nodes=9)
+
+
+@pytest.mark.thorough
+def test_the_chain_holds(paxiom: Run) -> None:
+    assert "every link of the chain holds" in paxiom("verify", levels.__file__, "--reference").out
