@@ -1,9 +1,11 @@
 """Translation of formulas to Z3.
 
 Bound variables are named by their nesting depth, so that a formula always translates to the same
-text, which makes the solver's behaviour reproducible.
+text, which makes the solver's behaviour reproducible. Expressions are built with Z3's C API, which
+skips the slow coercions of its Python operators.
 """
 
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import z3
@@ -61,7 +63,15 @@ class Lowering:
     def _term(self, term: Sort, bindings: dict[int, Any]) -> Any:
         if term.arguments is None:
             return bindings[id(term)]
-        return self.symbols[term.name](*(self._term(each, bindings) for each in term.arguments))
+        return self._application(z3.ExprRef, term.name, term.arguments, bindings)
+
+    def _application(self, kind: Any, name: str, terms: Terms, bindings: dict[int, Any]) -> Any:
+        arguments = [self._term(each, bindings) for each in terms]
+        applied = z3.Z3_mk_app(self.context.ref(), self.symbols[name].ast, *_array(arguments))
+        return kind(applied, self.context)
+
+    def _binary(self, make: Callable[..., z3.Ast], left: Any, right: Any) -> z3.BoolRef:
+        return z3.BoolRef(make(self.context.ref(), left.ast, right.ast), self.context)
 
     def _formula(self, formula: Formula, bindings: dict[int, Any], depth: int) -> Any:
         def lower_part(part: Formula) -> Any:
@@ -69,19 +79,22 @@ class Lowering:
 
         match formula:
             case Holds(symbol, terms):
-                return self.symbols[symbol.name](*(self._term(each, bindings) for each in terms))
+                return self._application(z3.BoolRef, symbol.name, terms, bindings)
             case Equal(left, right):
-                return self._term(left, bindings) == self._term(right, bindings)
+                sides = self._term(left, bindings), self._term(right, bindings)
+                return self._binary(z3.Z3_mk_eq, *sides)
             case Not(body):
-                return z3.Not(lower_part(body))
-            case And(parts):
-                return z3.And([z3.BoolVal(val=True, ctx=self.context), *map(lower_part, parts)])
-            case Or(parts):
-                return z3.Or([z3.BoolVal(val=False, ctx=self.context), *map(lower_part, parts)])
+                operand = lower_part(body)
+                return z3.BoolRef(z3.Z3_mk_not(self.context.ref(), operand.ast), self.context)
+            case And(parts) | Or(parts):
+                is_and = isinstance(formula, And)
+                operands = [z3.BoolVal(is_and, self.context), *map(lower_part, parts)]
+                make = z3.Z3_mk_and if is_and else z3.Z3_mk_or
+                return z3.BoolRef(make(self.context.ref(), *_array(operands)), self.context)
             case Implies(left, right):
-                return z3.Implies(lower_part(left), lower_part(right))
+                return self._binary(z3.Z3_mk_implies, lower_part(left), lower_part(right))
             case Iff(left, right):
-                return lower_part(left) == lower_part(right)
+                return self._binary(z3.Z3_mk_eq, lower_part(left), lower_part(right))
             case ForAll(variables, body) | Exists(variables, body):
                 bound = [
                     z3.Const(f"{each.name}!{depth + index}", self.sorts[type(each)])
@@ -92,6 +105,11 @@ class Lowering:
                 return quantify(bound, self._formula(body, inner, depth + len(variables)))
             case _:
                 raise LogicError(f"unknown kind of formula: {formula!r}")
+
+
+def _array(expressions: Sequence[Any]) -> tuple[int, Any]:
+    """Return a length and a C array. The caller must keep the expressions alive."""
+    return len(expressions), (z3.Ast * len(expressions))(*(each.ast for each in expressions))
 
 
 def _escaped(name: str) -> str:

@@ -4,16 +4,26 @@ Only ``unsat`` counts as a proof, unless the goal is itself an assumption. If Z3
 ``unknown``, small structures are searched for a counterexample.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from itertools import groupby
 
 from paxiom.proofs.counterexample import Counterexample, counterexample
 from paxiom.proofs.cross_check import prove_with_cvc5
 from paxiom.proofs.epr import Edge, cycle
 from paxiom.proofs.obligations import Obligation, obligations
-from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, in_parallel, satisfiable
+from paxiom.proofs.solving import (
+    LIMITS,
+    SatResult,
+    SolverLimits,
+    each_satisfiable,
+    in_parallel,
+    satisfiable,
+)
 from paxiom.spec.logic.system import System
+
+EASY_RESOURCES = 20_000  # the limit of the first attempt at each obligation
 
 
 class ProofOutcome(StrEnum):
@@ -59,11 +69,40 @@ class Options:
 
 
 def prove_all(system: System, options: Options | None = None) -> Iterator[Proof]:
-    """Try to prove all obligations, and yield the results in the order of the spec."""
+    """Try to prove all obligations, and yield the results in the order of the spec.
+
+    Most obligations are easy, so those of each action first share one solver with a small limit.
+    Each that remains is then attempted on its own, exactly as by :func:`prove`.
+    """
     options = options or Options()
-    yield from in_parallel(
-        lambda each: prove(system, each, options), tuple(obligations(system)), options.workers
-    )
+    goals = tuple(obligations(system))
+    limits = replace(options.limits, resources=min(options.limits.resources, EASY_RESOURCES))
+    nontrivial = (each for each in goals if not each.is_trivial)
+    by_action = [tuple(group) for _, group in groupby(nontrivial, lambda each: each.action)]
+    easy: dict[Obligation, Proof] = {}
+    for proofs in in_parallel(
+        lambda x: _easy_proofs(system, x, limits), by_action, options.workers
+    ):
+        easy |= proofs
+
+    def finish(each: Obligation) -> Proof:
+        proof = easy[each] if each in easy else _by_z3(system, each, options.limits)
+        return _confirmed(system, proof, options)
+
+    yield from in_parallel(finish, goals, options.workers)
+
+
+def _easy_proofs(
+    system: System, group: Sequence[Obligation], limits: SolverLimits
+) -> dict[Obligation, Proof]:
+    """Return the proofs that one solver finds for obligations with the same assumptions."""
+    negated_goals = [~each.goal for each in group]
+    results = each_satisfiable(system, group[0].given, negated_goals, group[0].parameters, limits)
+    return {
+        each: Proof(each, ProofOutcome.PROVED, result.seconds, result.resources)
+        for each, result in zip(group, results, strict=True)
+        if result.answer is SatResult.UNSAT
+    }
 
 
 def prove(system: System, obligation: Obligation, options: Options | None = None) -> Proof:
@@ -87,7 +126,12 @@ def prove(system: System, obligation: Obligation, options: Options | None = None
         True
     """
     options = options or Options()
-    proof = _by_z3(system, obligation, options.limits)
+    return _confirmed(system, _by_z3(system, obligation, options.limits), options)
+
+
+def _confirmed(system: System, proof: Proof, options: Options) -> Proof:
+    """Add the EPR check to a first attempt, and repeat it with other seeds and with cvc5."""
+    obligation = proof.obligation
     proof = replace(proof, cycle=cycle(system, obligation))
     for seed in range(options.limits.seed + 1, options.limits.seed + options.seeds + 1):
         if proof.outcome is not ProofOutcome.PROVED:

@@ -1,16 +1,16 @@
 """Calls to Z3, bounded by its deterministic resource limit instead of a timeout.
 
-Each call uses its own context, so that results do not depend on other calls, and threads can solve
-in parallel. Translating a formula in Python often takes longer than solving it, so each formula is
-translated once, and Z3 copies it to the context of each call.
+Each query, or series of queries, has its own context, so that results do not depend on the others,
+and threads can solve in parallel. Translating a formula in Python often takes longer than solving
+it, so each formula is translated once, and Z3 copies it to those contexts.
 """
 
 import os
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import lru_cache
 from typing import Any, TypeVar
@@ -76,10 +76,16 @@ def check_sat(solver: Any, *assumptions: Any) -> SolverResult:
         answer = SatResult(str(solver.check(*assumptions)))
     finally:
         _active.discard(context)
-    counts = {key: value for key, value in solver.statistics() if key == "rlimit count"}
     reason = solver.reason_unknown() if answer is SatResult.UNKNOWN else ""
     seconds = time.perf_counter() - start
-    return SolverResult(answer, seconds, int(counts.get("rlimit count", 0)), reason)
+    return SolverResult(answer, seconds, _resources_used(solver), reason)
+
+
+def _resources_used(solver: Any) -> int:
+    """Return the resources that the solver's context has used so far."""
+    statistics = solver.statistics()
+    from_the_end = (statistics[index] for index in reversed(range(len(statistics))))
+    return next((int(value) for key, value in from_the_end if key == "rlimit count"), 0)
 
 
 def satisfiable(
@@ -89,9 +95,42 @@ def satisfiable(
     limits: SolverLimits = LIMITS,
 ) -> SolverResult:
     """Check whether formulas are satisfiable in some structure, of any size."""
-    solver = new_solver(z3.Context(), limits)
-    _translations(system).assert_in(solver, formulas, parameters)
-    return check_sat(solver)
+    context = z3.Context()
+    copies = _translations(system).copies(formulas, parameters, context)
+    return check_sat(_asserting(new_solver(context, limits), copies))
+
+
+def each_satisfiable(
+    system: System,
+    shared: Sequence[Formula],
+    formulas: Sequence[Formula],
+    parameters: Terms = (),
+    limits: SolverLimits = LIMITS,
+) -> Iterator[SolverResult]:
+    """Check each of the ``formulas`` together with ``shared``, in one incremental solver.
+
+    This saves setting up a solver for each, which is most of the cost of an easy query.
+    """
+    context, solver, used = z3.Context(), None, 0
+    copies = _translations(system).copies((*shared, *formulas), parameters, context)
+    for each in copies[len(shared) :]:
+        if solver is None:
+            solver = _asserting(new_solver(context, limits), copies[: len(shared)])
+        solver.push()
+        result = check_sat(_asserting(solver, [each]))
+        if result.answer is SatResult.UNKNOWN:
+            solver = None  # do not rely on the state of a solver that was stopped half-way
+        else:
+            solver.pop()
+        yield replace(result, resources=result.resources - used)
+        used = result.resources
+
+
+def _asserting(solver: Any, formulas: Iterable[Any]) -> Any:
+    """Add formulas to a solver, without the slow conversions of ``solver.add``."""
+    for each in formulas:
+        z3.Z3_solver_assert(solver.ctx.ref(), solver.solver, each.as_ast())
+    return solver
 
 
 class _Translations:
@@ -102,12 +141,10 @@ class _Translations:
         self._cache: dict[Formula, Any] = {}  # from the least to the most recently used
         self._lock = threading.Lock()  # a context is not thread-safe
 
-    def assert_in(self, solver: Any, formulas: Iterable[Formula], parameters: Terms) -> None:
-        """Add copies of the formulas to a solver, which has another context."""
+    def copies(self, formulas: Iterable[Formula], parameters: Terms, context: Any) -> list[Any]:
+        """Return the translations of formulas in another context."""
         with self._lock:
-            copies = self._vector(formulas, parameters).translate(solver.ctx)
-        for each in copies:
-            z3.Z3_solver_assert(solver.ctx.ref(), solver.solver, each.as_ast())
+            return list(self._vector(formulas, parameters).translate(context))
 
     def _vector(self, formulas: Iterable[Formula], parameters: Terms) -> Any:
         vector = z3.AstVector(ctx=self._lowering.context)

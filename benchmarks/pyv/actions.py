@@ -35,8 +35,8 @@ from paxiom.spec.logic.formulas import (
     Update,
     Value,
     Variable,
-    conjunction,
     assigned,
+    conjunction,
     disjunction,
 )
 from paxiom.spec.logic.rewriting import (
@@ -51,12 +51,15 @@ from paxiom.spec.logic.system import Action, System
 
 PRIME = "'"
 TRUE, FALSE = And(()), Or(())
-SMALL_LIMITS = SolverLimits(resources=200_000)
+SMALL_LIMITS = SolverLimits(resources=20_000)
 
 
-def is_valid(system: System, formula: Formula, parameters: Terms = ()) -> bool:
-    """Return whether Z3 quickly proves ``formula``, without the axioms."""
-    return satisfiable(system, [~formula], parameters, SMALL_LIMITS).answer is SatResult.UNSAT
+def follows(
+    system: System, formula: Formula, given: Sequence[Formula] = (), parameters: Terms = ()
+) -> bool:
+    """Return whether Z3 quickly proves ``formula`` from the axioms and ``given``."""
+    formulas = (*system.axioms.values(), *given, ~formula)
+    return satisfiable(system, formulas, parameters, SMALL_LIMITS).answer is SatResult.UNSAT
 
 
 def symbols_in(formula: Formula) -> set[str]:
@@ -92,7 +95,7 @@ def _conjuncts(formula: Formula) -> list[Formula]:
 
 
 def alternatives(formula: Formula, parameters: Terms) -> Iterator[tuple[Formula, Terms]]:
-    """Split a transition at each disjunction of updates, and yield the parts with their parameters."""
+    """Split a transition at each disjunction of updates, and yield each part and its parameters."""
     formula, parameters = _without_existentials(formula, parameters)
     parts = _conjuncts(formula)
     for at, part in enumerate(parts):
@@ -204,7 +207,7 @@ class _Rule:
 def to_action(
     system: System, name: str, formula: Formula, parameters: Terms, modifies: Sequence[str]
 ) -> Action:
-    """Return an action with the steps of a two-state formula, in which only ``modifies`` are primed."""
+    """Return an action with the steps of a two-state formula that primes only ``modifies``."""
     return _Conversion(system, name, *_without_existentials(formula, parameters)).action(modifies)
 
 
@@ -254,9 +257,11 @@ class _Conversion:
                     yield guard
 
     def is_valid(self, formula: Formula, row: Terms = ()) -> bool:
+        """Return whether ``formula`` follows from the axioms and the conjuncts without primes."""
         inputs = Action((), symbols=tuple(self.symbols))
-        system = replace(self.system, actions={self.name: inputs})
-        return is_valid(system, bind(ForAll, row, formula), self.parameters)
+        system = replace(self.system, actions={self.name: inputs}) if self.symbols else self.system
+        given = [each for each, primed in self.primed.items() if not primed]
+        return follows(system, bind(ForAll, row, formula), given, self.parameters)
 
     def instance(self, rule: _Rule, substitution: dict[Sort, Sort], formula: Formula) -> Formula:
         """Return "``formula`` holds for some values of the rule's remaining variables"."""
@@ -302,7 +307,7 @@ class _Conversion:
         return rewritten_update(update, updates=self.updates)
 
     def cases(self, name: str, row: Terms) -> Iterator[tuple[Formula, Value]]:
-        """Yield conditions under which an equation gives the new value at ``row``, and the value."""
+        """Yield each value that an equation gives the function at ``row``, and its condition."""
         for _, rule in self.rules(name):
             if not isinstance(equation := rule.conclusion, Equal):
                 continue

@@ -32,7 +32,7 @@ from paxiom.spec.logic.formulas import (
 )
 from paxiom.spec.logic.system import Action, System, total_order
 from paxiom.spec.logic.wellformed import require_unique, require_well_formed
-from pyv.actions import FALSE, PRIME, TRUE, alternatives, bind, is_valid, symbols_in, to_action
+from pyv.actions import FALSE, PRIME, TRUE, alternatives, bind, follows, symbols_in, to_action
 from pyv.syntax import (
     Apply,
     Declaration,
@@ -198,7 +198,7 @@ class _Reader:
                 transitive = Implies(relation(x, y) & relation(y, z), relation(x, z))
                 antisymmetric = Implies(relation(x, y) & relation(y, x), x == y)
                 laws = transitive & antisymmetric & (relation(x, y) | relation(y, x))
-                if is_valid(self.system, Iff(conjunction(*own), ForAll((x, y, z), laws))):
+                if follows(self.system, Iff(conjunction(*own), ForAll((x, y, z), laws))):
                     orders.setdefault(sort.__name__, name)
         return orders
 
@@ -211,13 +211,13 @@ class _Reader:
         if invariants and not safety:
             first = next(iter(invariants))
             safety[first] = invariants.pop(first)
+        self.system = replace(self.system, axioms=axioms)
         state = tuple(self.system.state)
         start = _Context({}, modifies=state, new=True)
         initial = conjunction(*(self.meaning(x.body, start) for x in self.program.declared("init")))
         actions = [x for each in self.program.declared("transition") for x in self.actions(each)]
         return replace(
             self.system,
-            axioms=axioms,
             initial=to_action(self.system, "initially", initial, (), state),
             actions={each.name: each for each in actions},
             safety=safety,

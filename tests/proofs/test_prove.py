@@ -5,7 +5,7 @@ import pytest
 from paxiom.proofs.counterexample import rows_of
 from paxiom.proofs.obligations import obligations
 from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove, prove_all
-from paxiom.proofs.solving import SatResult, SolverLimits
+from paxiom.proofs.solving import SatResult, SolverLimits, each_satisfiable
 from paxiom.spec.abstract.consensus import Consensus
 from paxiom.spec.abstract.hotstuff import HotStuff
 from paxiom.spec.abstract.lamport_paxos import LamportPaxos
@@ -99,6 +99,23 @@ def test_a_result_does_not_depend_on_what_was_proved_before() -> None:
         return [prove(system, each).resources for each in [*obligations(system)][::step]][::step]
 
     assert resources(1) == resources(-1)
+
+
+def test_queries_that_share_a_solver_do_not_affect_each_other() -> None:
+    lock, m = Lock(), Member("m")
+    queries = [~lock.allowed(m), lock.holds(m), ~lock.holds(m), ~lock.allowed(m)]
+    results = each_satisfiable(lock.system, [lock.allowed(m)], queries, (m,))
+
+    assert [each.answer for each in results] == ["unsat", "sat", "sat", "unsat"]
+
+
+def test_a_query_after_one_that_exceeds_the_limit_still_has_the_shared_formulas() -> None:
+    system = Endless().system
+    (hard,) = (each for each in obligations(system) if each.action)
+    queries = [~hard.goal, ~hard.given[-1]]
+    results = each_satisfiable(system, hard.given, queries, hard.parameters, SolverLimits(5_000))
+
+    assert [each.answer for each in results] == ["unknown", "unsat"]
 
 
 def test_every_seed_must_prove_it() -> None:
