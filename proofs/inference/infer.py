@@ -78,9 +78,9 @@ def infer(
         return Inference(
             InferenceOutcome.UNSAFE, system, violation=search.violation, seconds=elapsed()
         )
-    if reason is None:
-        proved = with_lemmas(system, search.proved)
-        return Inference(InferenceOutcome.PROVED, proved, tuple(search.proved), seconds=elapsed())
+    if search.proof is not None:
+        proved = with_lemmas(system, search.proof)
+        return Inference(InferenceOutcome.PROVED, proved, tuple(search.proof), seconds=elapsed())
 
     def allowance(extra: float) -> float | None:
         if reason is StopReason.INTERRUPTED:
@@ -91,8 +91,8 @@ def infer(
     cti = run_cancellable(search.remaining_cti, allowance(CTI_SECONDS), report)
     return Inference(
         InferenceOutcome.NOT_FOUND,
-        with_lemmas(system, search.proved),
-        tuple(search.proved),
+        with_lemmas(system, search.inductive),
+        tuple(search.inductive),
         reason=reason,
         cti=None if isinstance(cti, StopReason) else cti,
         alternation=search.alternation,

@@ -52,14 +52,15 @@ class Level(NamedTuple):
     max_cost: int  # of a lemma
     in_epr: bool  # whether lemmas must keep the proof in EPR
     work: int  # word operations for one separation
-    conflicts: int  # for one query of the bounded model checking that follows a failure
+    bmc_steps: int = 0  # the depth of the bounded model checking that follows a failure
+    bmc_conflicts: int = 0  # its limit for one depth
 
 
 LEVELS = (
-    Level(Tier.QUORUM, max_cost=9, in_epr=True, work=300_000_000, conflicts=0),
-    Level(Tier.QUORUM, max_cost=13, in_epr=True, work=1_500_000_000, conflicts=5_000),
-    Level(Tier.JOIN, max_cost=13, in_epr=False, work=7_500_000_000, conflicts=0),
-    Level(Tier.JOIN, max_cost=18, in_epr=False, work=37_500_000_000, conflicts=200_000),
+    Level(Tier.QUORUM, 9, in_epr=True, work=300_000_000),
+    Level(Tier.QUORUM, 13, in_epr=True, work=1_500_000_000, bmc_steps=12, bmc_conflicts=2_000),
+    Level(Tier.JOIN, 13, in_epr=False, work=7_500_000_000),
+    Level(Tier.JOIN, 18, in_epr=False, work=37_500_000_000, bmc_steps=40, bmc_conflicts=200_000),
 )
 INDUCTION_SIZES = ((2, 3), (3, 3))  # the elements of an unordered and of an ordered sort
 FEW_SORTS = 3  # a larger instance is only sampled, and its size depends on the number of sorts
@@ -69,7 +70,6 @@ MODEL_LIMITS = SolverLimits(resources=3_000_000)
 RESTARTS = 2  # from rare states, after each batch of walks from initial states
 RESAMPLE_AT = (25, 50, 100, 200)  # numbers of CTIs
 MAX_CHECKED_WORDS = 1_000_000  # a property with a larger table is checked in a part of a sample
-MAX_BMC_STEPS = 40
 FIRST_BATCH = 4  # of lemmas that are proved after a failure; each further batch is twice as large
 
 
@@ -98,8 +98,8 @@ class Search:
         states: The number of sampled states.
         ctis: The number of CTIs so far.
         candidates: The lemmas that hold in all samples, by formula.
-        proved: Lemmas that the prover has confirmed: with the spec's formulas if :meth:`run`
-            succeeded, and otherwise by themselves.
+        proof: The lemmas with which the prover has proved the spec.
+        inductive: Lemmas that the prover has shown to be inductive by themselves.
         violation: The smallest confirmed violation so far.
         alternation: A cycle of quantifier alternations in the spec, or in the last attempted proof.
     """
@@ -108,7 +108,8 @@ class Search:
         self.system, self.rng = system, np.random.default_rng(seed)
         self.activity, self.states, self.ctis = "sampling", 0, 0
         self.candidates: dict[Formula, Lemma] = {}
-        self.proved: Formulas = {}
+        self.proof: Formulas | None = None
+        self.inductive: Formulas = {}
         self.violation: Violation | None = None
         self.alternation: tuple[Edge, ...] = ()
         self._goals: Formulas = dict.fromkeys(system.inductive.values())
@@ -230,12 +231,12 @@ class Search:
     # --- violations ----------------------------------------------------------------------------
 
     def _look_for_violation(self, level: Level) -> None:
-        if level.conflicts:
+        if level.bmc_steps:
             self.activity = "bounded model checking"
             names = list(self.system.inductive)
             for instance in self._induction.instances:
                 found = bmc.shortest(
-                    self.system, instance.sizes, names, MAX_BMC_STEPS, level.conflicts
+                    self.system, instance.sizes, names, level.bmc_steps, level.bmc_conflicts
                 )
                 if found:
                     self._report(found, next(name for name in names if found.violates(name)))
@@ -320,7 +321,7 @@ class Search:
         for obligation in obligations(system):
             if not (proof := _attempt(system, obligation)):
                 return proof
-        self.proved = lemmas
+        self.proof = lemmas
         return None
 
     def _add_instance_for(self, failure: Proof) -> bool:
@@ -347,7 +348,7 @@ class Search:
     # --- after a failure -----------------------------------------------------------------------
 
     def prove_candidates(self) -> None:
-        """Put into ``proved`` the candidates that are inductive by themselves.
+        """Put into ``inductive`` the candidates that are inductive by themselves.
 
         They are taken in growing batches, cheapest first, so that there is a result at any time.
         """
@@ -355,31 +356,33 @@ class Search:
         candidates, count = list(self._cheapest_first()), 0
         while count < len(candidates):
             count = max(2 * count, FIRST_BATCH)
-            batch = self.proved | dict.fromkeys(candidates[:count])
+            batch = self.inductive | dict.fromkeys(candidates[:count])
             while batch := self._induction.houdini(batch) or {}:
                 system = with_lemmas(replace(self.system, safety={}, invariants={}), batch)
                 new = (
-                    o for o in obligations(system) if system.inductive[o.formula] not in self.proved
+                    o
+                    for o in obligations(system)
+                    if system.inductive[o.formula] not in self.inductive
                 )
                 failed = next((o for o in new if not _attempt(system, o)), None)
                 if failed is None:
-                    self.proved = batch
+                    self.inductive = batch
                     break
                 del batch[system.inductive[failed.formula]]
 
     def remaining_cti(self) -> Counterexample | None:
-        """Return a CTI of the spec with the ``proved`` lemmas.
+        """Return a CTI of the spec with the ``inductive`` lemmas.
 
         If possible it also satisfies the other candidates, since it then shows what is missing.
         """
         self.activity = "finding the remaining counterexample"
-        for lemmas in (self.proved | self._cheapest_first(), self.proved):
+        for lemmas in (self.inductive | self._cheapest_first(), self.inductive):
             for goal in self._goals:
                 for cti in self._induction.ctis(goal, self._goals | lemmas):
                     before, after = cti.states(self.rng)
                     state = after if cti.action is self.system.initial else before
                     return counterexample_of(
-                        with_lemmas(self.system, self.proved), goal, cti.action, state
+                        with_lemmas(self.system, self.inductive), goal, cti.action, state
                     )
         return None
 
