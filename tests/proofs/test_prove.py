@@ -142,6 +142,7 @@ def told_of(proof: Proof) -> list[tuple[str, str]]:
     """Return the expected report, for whichever member Z3 chose to take the lock."""
     assert proof.counterexample is not None
     (taker,) = proof.counterexample.row
+    assert isinstance(taker, int)
     text = "∀ m: Member, other: Member. holds(m) ∧ holds(other) → m = other"
     return [
         ("rigid", f"allowed(member{taker})"),
