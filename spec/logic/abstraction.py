@@ -6,6 +6,7 @@ concrete spec can do everything the abstract one can, is not claimed.
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import zip_longest
 
 from paxiom.spec.logic.formulas import (
@@ -13,6 +14,7 @@ from paxiom.spec.logic.formulas import (
     Havoc,
     LogicError,
     Sort,
+    Terms,
     Update,
     conjunction,
     defined,
@@ -87,21 +89,16 @@ class Abstraction:
         """Return the formula "the abstract ``action`` leads to the abstract state ``after``"."""
         terms, symbols = self._bound(action, inputs, after)
         updates = self._definitions | symbols
-        parts = [
-            rewritten(x, terms=terms, updates=updates, sorts=self.sorts) for x in action.guards
-        ]
+        translate = partial(rewritten, terms=terms, updates=updates, sorts=self.sorts)
+        parts = list(map(translate, action.guards))
         for name, before in self._definitions.items():
-            variables = tuple(type(each)(each.name) for each in before.variables)
-            update = action.updates.get(name, before)
-            at = dict(zip(update.variables, variables, strict=True))
-            if name in action.updates:
-                expected = rewritten(
-                    update.body, terms=terms | at, updates=updates, sorts=self.sorts
-                )
+            row = tuple(type(each)(each.name) for each in before.variables)
+            if update := action.updates.get(name):
+                expected = translate(update.body, terms=terms | _at(update, row))
             else:
-                expected = rewritten(before.body, terms=at)
-            at = dict(zip(before.variables, variables, strict=True))
-            parts.append(closed(variables, iff(rewritten(after[name].body, terms=at), expected)))
+                expected = rewritten(before.body, terms=_at(before, row))
+            actual = rewritten(after[name].body, terms=_at(after[name], row))
+            parts.append(closed(row, iff(actual, expected)))
         return conjunction(*parts)
 
     def _bound(
@@ -130,3 +127,8 @@ class Abstraction:
             else:
                 raise LogicError(f"{where} needs a lambda or a symbol for {name}")
         return terms, symbols
+
+
+def _at(update: Update, row: Terms) -> dict[Sort, Sort]:
+    """Return the substitution that applies an update to a row."""
+    return dict(zip(update.variables, row, strict=True))
