@@ -7,7 +7,7 @@ instance is too small.
 """
 # ruff: noqa: D102 - handlers are documented in Protocol
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import make_dataclass
 from operator import getitem
 from typing import Any, Never
@@ -15,6 +15,9 @@ from typing import Any, Never
 from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Step
+from paxiom.model_check.explore.rerun import ScheduledStep, rerun
+from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import (
     Elements,
@@ -22,6 +25,7 @@ from paxiom.model_check.refinement.instance import (
     elements_of,
     require_enumerable,
 )
+from paxiom.model_check.semantics.environment import Fire
 from paxiom.spec.logic.formulas import AnySymbol, Formula, Function, Sort, own_name
 from paxiom.spec.logic.structure import Inputs, Rows, Scope, State
 from paxiom.spec.logic.text import text
@@ -37,11 +41,23 @@ def spec_model(scope: Scope, name: str = "") -> Model:
         ModelError: If the scope has no initial state, or an action has too many inputs.
     """
     require_enumerable(scope)
-    return model_of_protocol(SpecProtocol(scope), name)
+    return _model(SpecProtocol(scope), name)
 
 
-def model_of_protocol(protocol: "SpecProtocol", name: str) -> Model:
-    """Return the model of ``protocol``, with the properties of its spec."""
+def replayed(
+    scope: Scope, name: str, initial: State, steps: Sequence[SpecStep], violated: str
+) -> tuple[Model, Violation]:
+    """Return a model that has only these steps of a spec, and the violation that they lead to."""
+    protocol = _Scripted(scope, initial, steps)
+    model, (node,) = _model(protocol, name), protocol.nodes
+    schedule = [ScheduledStep(node, to_json(Fire(protocol.timer_of(*each)))) for each in steps]
+    violation = rerun(model, schedule, violated, exactly=True).violation
+    if violation is None:
+        raise AssertionError(f"{name}: the steps do not violate '{violated}'")
+    return model, violation
+
+
+def _model(protocol: "SpecProtocol", name: str) -> Model:
     scope, system = protocol.scope, protocol.scope.system
     goals = {each: scenario.goal for each, scenario in system.scenarios.items()}
     return Model(
@@ -124,6 +140,21 @@ class SpecProtocol(Protocol[Any, Never]):
             record = self._state(*map(_Names.of, self._symbols, state))
             self._records[state], self._states[record] = record, state
         return self._records[state]
+
+
+class _Scripted(SpecProtocol):
+    """A spec restricted to the steps of one trace, so that no inputs need to be enumerated."""
+
+    def __init__(self, scope: Scope, initial: State, steps: Sequence[SpecStep]) -> None:
+        super().__init__(scope)
+        self._initial, self._script = initial, tuple(dict.fromkeys(steps))
+
+    def initial_states(self) -> tuple[State, ...]:
+        return (self._initial,)
+
+    def enabled_steps(self, state: State) -> Iterator[SpecStep]:
+        actions = self.scope.actions
+        return ((name, row) for name, row in self._script if actions[name].enabled(state, *row))
 
 
 class _Names:

@@ -1,7 +1,7 @@
 """Lemmas as Python source: ``@invariant`` methods to paste into a spec.
 
 The source follows the file that defines the spec. It refers to sorts and connectives by the names
-that they have there, and gives variables the letters that the spec uses for their sorts.
+that they have there, and gives variables the letters that the spec uses in the same places.
 """
 
 import re
@@ -9,6 +9,7 @@ import sys
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import chain, count
 from keyword import iskeyword
 from types import ModuleType
@@ -42,6 +43,8 @@ WIDTH = 80
 INDENT = " " * 4
 MAX_BOUND = 4  # forall and exists have type hints for up to this many variables
 IN_PAXIOM_LOGIC = (invariant, forall, exists, implies, iff)
+
+Place = type[Sort] | tuple[str, int]  # a sort, or a relation and the position of an argument
 
 
 @dataclass(frozen=True)
@@ -88,6 +91,8 @@ def _method_name(spec: Spec, body: Formula) -> str:
         symbols = (each[0] for each in vocabulary(formula) if isinstance(each, tuple))
         return [each for each in symbols if each not in system.rigid.keys() | system.functions]
 
+    while isinstance(body, ForAll | Exists):
+        body = body.body
     premises, conclusions = list[str](), state_in(body)
     if isinstance(body, Implies):
         premises, conclusions = state_in(body.left), state_in(body.right)
@@ -113,18 +118,23 @@ def _unused(name: str, taken: Collection[str]) -> str:
     return next(each for each in candidates if each not in taken and not iskeyword(each))
 
 
-def _letters(spec: Spec) -> dict[type[Sort], list[str]]:
-    """Return the single letters that a spec uses for variables of each sort, commonest first."""
+def _letters(spec: Spec) -> Counter[tuple[Place, str]]:
+    """Count the single letters that a spec uses for variables in each place."""
     system = spec.system
-    variables = [each for action in system.actions.values() for each in action.parameters]
     guards = (guard for action in system.actions.values() for guard in action.guards)
+    parameters = (each for action in system.actions.values() for each in action.parameters)
+    uses: list[tuple[Place, Sort]] = [(type(each), each) for each in parameters]
     for formula in (*system.inductive.values(), *guards):
-        variables += _bound_in(formula)
-    uses = Counter((type(each), each.name) for each in variables if len(each.name) == 1)
-    return {
-        sort: [name for (other, name), _ in uses.most_common() if other is sort]
-        for sort in system.sorts
-    }
+        uses += _places(formula)
+    return Counter((place, each.name) for place, each in uses if len(each.name) == 1)
+
+
+def _places(formula: Formula) -> Iterator[tuple[Place, Sort]]:
+    """Yield the variables of a formula with their sorts, and with their places in atoms."""
+    yield from ((type(each), each) for each in _bound_in(formula))
+    for atom in (each for each in walk(formula) if isinstance(each, Holds)):
+        terms = enumerate(atom.terms)
+        yield from (((atom.symbol.name, at), each) for at, each in terms if each.arguments is None)
 
 
 def _bound_in(formula: Formula) -> list[Sort]:
@@ -132,15 +142,10 @@ def _bound_in(formula: Formula) -> list[Sort]:
     return [variable for each in quantifiers for variable in each.variables]
 
 
-def _variable_names(
-    sort: type[Sort], number: int, letters: Iterable[str], taken: Collection[str]
-) -> list[str]:
-    """Name ``number`` variables of a sort: m and n if there are enough letters, else n1 and n2."""
-    free = [each for each in letters if each not in taken]
-    if len(free) >= number:
-        return sorted(free[:number])
+def _numbered(sort: type[Sort], number: int, letters: list[str], taken: set[str]) -> list[str]:
+    """Name variables of a sort after one of its letters or after the sort: n1, n2 and so on."""
     word = re.sub("(?<=[a-z])(?=[A-Z])", "_", sort.__name__).lower()
-    stem = next((each for each in (*free, word[0]) if each not in taken), word)
+    stem = next((each for each in (*letters, word[0]) if each not in taken), word)
     separator = "_" if stem[-1].isdigit() else ""
     names = [f"{stem}{separator}{at}" for at in range(1, number + 1)] if number > 1 else [stem]
     return [_unused(each, taken) for each in names]
@@ -246,7 +251,7 @@ class _Writer:
 
     def method(self, name: str, parameters: Terms, body: Formula) -> Iterator[str]:
         """Yield the lines of an ``@invariant`` method."""
-        self._name_variables([*parameters, *_bound_in(body)])
+        self._name_variables([*parameters, *_bound_in(body)], body)
         declared = (f"{self.names[each]}: {self.file.name_of(type(each))}" for each in parameters)
         result = self.file.find(Formula, "Formula")
         yield f"{INDENT}@{self.file.name_of(invariant)}"
@@ -255,15 +260,26 @@ class _Writer:
         )
         yield from self._formula(body).after("return ").lines(INDENT * 2)
 
-    def _name_variables(self, variables: list[Sort]) -> None:
+    def _name_variables(self, variables: list[Sort], body: Formula) -> None:
         """Give each variable its own name, which hides no global name."""
-        sorts = dict.fromkeys(map(type, variables))
+        sorts, places = dict.fromkeys(map(type, variables)), list(_places(body))
         self.names, reserved = {}, {"self", *map(self.file.name_of, sorts), *self.file.globals}
+
+        def fit(variable: Sort, letter: str) -> int:
+            atoms = (at for at, each in places if each is variable and isinstance(at, tuple))
+            return sum(self.letters[place, letter] for place in atoms)
+
         for sort in sorts:
             own = [each for each in variables if type(each) is sort]
             taken = {*reserved, *self.names.values()}
-            names = _variable_names(sort, len(own), self.letters[sort], taken)
-            self.names.update(zip(own, names, strict=True))
+            letters = [name for (place, name), _ in self.letters.most_common() if place is sort]
+            free = [each for each in letters if each not in taken]
+            if len(free) < len(own):
+                self.names.update(zip(own, _numbered(sort, len(own), free, taken), strict=True))
+                continue
+            for variable in own:
+                self.names[variable] = max(free, key=partial(fit, variable))
+                free.remove(self.names[variable])
 
     def _formula(self, formula: Formula) -> _Code:
         match formula:

@@ -19,6 +19,7 @@ WALKTHROUGHS = (
     "docs/tutorial/first-model.md",
     "docs/tutorial/counterexample.md",
     "docs/tutorial/first-proof.md",
+    "docs/tutorial/inference.md",
     "docs/how-to/linearizability.md",
     "docs/tutorial/bookkeeper.md",
     "docs/how-to/refinement.md",

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from paxiom.model_check.analyses.chain.records import InferenceRecord, LemmaRecord, ProofVerdict
 from paxiom.model_check.analyses.chain.specs import prove_spec
-from paxiom.model_check.refinement.spec_traces import SpecTrace
+from paxiom.model_check.refinement.spec_model import replayed
 from paxiom.model_check.targets.specs import PREFIX, with_origin
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document
@@ -74,7 +74,7 @@ def infer_spec(
         ],
         imports=list(source.imports),
         proofs=proofs,
-        trace=_shrunk_trace(PREFIX + name, violation) if violation else None,
+        trace=_trace(PREFIX + name, violation) if violation else None,
         violates_safety=violation is not None and violation.name in spec.system.safety,
         stopped=inference.reason and inference.reason.value,
         counterexample=list(rows_of(inference.cti)) if inference.cti else [],
@@ -83,13 +83,12 @@ def infer_spec(
     )
 
 
-def _shrunk_trace(name: str, violation: Violation) -> TraceDocument:
-    """Shrink a violation and its instance, and record it as a trace of the model ``name``."""
+def _trace(name: str, violation: Violation) -> TraceDocument:
+    """Record a violation as a trace of the model ``name``."""
     first, *rest = violation.steps
-    steps = tuple((each.action, each.inputs) for each in rest)
-    trace = SpecTrace(violation.scope, violation.name, first.inputs, steps).shrunk()
-    model, replayed = trace.in_model(name)
-    return trace_document(with_origin(model, trace.scope), replayed, shortest=False)
+    steps = [(each.action, each.inputs) for each in rest]
+    model, in_model = replayed(violation.scope, name, first.state, steps, violation.name)
+    return trace_document(with_origin(model, violation.scope), in_model, shortest=False)
 
 
 def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str]:
@@ -102,7 +101,7 @@ def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str
         yield "Weaken the axioms or initial() so that they allow a few elements of each sort."
         return
     if inference.alternation:
-        yield "Remove one alternation of the cycle: replace a quantified formula by a relation."
+        yield "Break the cycle: replace one of its functions or quantified formulas by a relation."
     yield (
         "If an action overwrites or removes state, record its history in a relation that only "
         f"grows. {TUTORIAL} has an example."

@@ -38,9 +38,11 @@ def suggestion_lines(specs: Sequence[SpecProofs], width: int) -> Iterator[Text]:
 def summary_of(record: InferenceRecord) -> str:
     """Describe the outcome of an inference in a few words."""
     if record.trace and record.trace.property:
-        kind = "safety property" if record.violates_safety else "invariant"
-        return f"a reachable state violates the {kind} '{record.trace.property.name}'"
-    return record.stopped or f"{count(len(record.lemmas), 'lemma')} inferred"
+        kind = "" if record.violates_safety else "the invariant "
+        return f'a trace violates {kind}"{record.trace.property.name}"'
+    if record.stopped:
+        return "neither a proof nor a violation"
+    return f"{count(len(record.lemmas), 'lemma')} inferred"
 
 
 def finding_lines(record: InferenceRecord, width: int, view: View = DEFAULT) -> Iterator[Text]:
@@ -69,8 +71,9 @@ def finding_lines(record: InferenceRecord, width: int, view: View = DEFAULT) -> 
 
 def _not_found(record: InferenceRecord, width: int) -> Iterator[Text]:
     yield from row("searched", f"for {duration(record.seconds)}, with seed {record.seed}", width)
+    yield from row("stopped", record.stopped or "", width)
     if record.cycle:
-        cycle = f"these quantifier alternations form a cycle: {', '.join(record.cycle)}"
+        cycle = f"a cycle of quantifier alternations: {', '.join(record.cycle)}"
         yield from row("not in EPR", cycle, width)
     yield Text()
     if record.lemmas:

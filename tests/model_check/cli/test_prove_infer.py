@@ -77,6 +77,18 @@ class Absurd(Door):
     def nobody_exists(self, n: Node):
         return n != n
 
+class Unborn(Door):
+    def initial(self, n: Node):
+        return when(n != n)
+
+class Leaky(Door):
+    def initial(self):
+        return (self.invited.arbitrary(),)
+
+    @action
+    def copy(self, thieves: Rigid[Node]):
+        return when().then(self.has_key.becomes(lambda n: thieves(n)))
+
 class Aimless(Spec):
     inside: Relation[Node]
 """
@@ -118,23 +130,21 @@ def proved(system: System) -> Inference:
 
 
 def unsafe(violated: str, *steps: tuple[str, Row]) -> Search:
-    """Return a search that finds these steps among four nodes, of which the owner trusts one."""
+    """Return a search that finds these steps among two nodes. The second owns and trusts."""
 
     def search(system: System) -> Inference:
-        rigid = {"trusts": frozenset({(3, 1), (0, 2)})}
-        scope = Scope(system, {system.sorts[0]: 4}, rigid, {"owner": {(): 3}})
-        trace = tuple(Step(name, row, ()) for name, row in (("initially", ()), *steps))
-        violation = Violation(violated, scope, trace)
+        rigid = {"trusts": frozenset({(1, 0)})}
+        scope = Scope(system, {system.sorts[0]: 2}, rigid, {"owner": {(): 1}})
+        trace = [Step("initially", (), *scope.initial_states)]
+        for name, row in steps:
+            trace.append(Step(name, row, scope.actions[name].apply(trace[-1].state, row)))
+        violation = Violation(violated, scope, tuple(trace))
         return Inference(InferenceOutcome.UNSAFE, system, violation=violation)
 
     return search
 
 
-LENT = unsafe(
-    "only guests",
-    *(("invite", (0,)), ("invite", (3,)), ("give", (0,)), ("give", (3,))),
-    *(("enter", (3,)), ("lend", (3, 1)), ("invite", (2,)), ("enter", (1,))),
-)
+LENT = unsafe("only guests", ("invite", (1,)), ("give", (1,)), ("lend", (1, 0)), ("enter", (0,)))
 
 
 def not_found(reason: StopReason) -> Search:
@@ -154,6 +164,10 @@ def not_found(reason: StopReason) -> Search:
 
 def one_line(out: str) -> str:
     return " ".join(out.split())
+
+
+def steps_in(out: str) -> list[str]:
+    return [line.split("spec: ")[1] for line in out.splitlines() if "spec: " in line]
 
 
 def junit_cases() -> dict[str, list[str]]:
@@ -217,18 +231,17 @@ def test_an_inductive_spec_needs_no_lemma(paxiom: Run, fix: Fix) -> None:
 # --- unsafe ------------------------------------------------------------------------------------
 
 
-def test_a_violation_is_shrunk_to_the_steps_and_nodes_that_it_needs(paxiom: Run, fix: Fix) -> None:
+def test_a_violation_is_shown_with_its_instance(paxiom: Run, fix: Fix) -> None:
     fix(LENT)
     ran = paxiom("prove", LENDING, "--infer", "--junit", "report.xml")
     shown = one_line(ran.out)
 
     assert ran.code == 1
-    assert shown.startswith(f"UNSAFE {LENDING}: a reachable state violates the safety property")
-    # Nodes 1 and 3 remain, as node0 and node1.
+    assert shown.startswith(f'UNSAFE {LENDING}: a trace violates "only guests"')
     assert "Node: node0, node1 trusts: (node1, node0) owner: node1" in shown
-    assert [line.split("spec: ")[1] for line in ran.out.splitlines() if "spec: " in line] == [
-        *("invite(node1)", "give(node1)", "lend(node1, node0)", "enter(node0)")
-    ]
+    assert (
+        steps_in(ran.out)[1:] == ["give(node1)", "lend(node1, node0)", "enter(node0)"]
+    )
     assert junit_cases() == {"inference": ["failure"]}
 
 
@@ -250,11 +263,21 @@ def test_a_saved_trace_replays_in_its_own_instance(paxiom: Run, fix: Fix) -> Non
     assert "step 3" in refused(paxiom(*replay))
 
 
+@pytest.mark.thorough
+def test_the_real_search_gives_a_minimal_trace_with_a_chosen_relation(paxiom: Run) -> None:
+    ran = paxiom("prove", "door.py:Leaky", "--infer", "--trace", "t.json")
+
+    assert ran.code == 1
+    assert "Node: node0\n" in ran.out
+    assert steps_in(ran.out) == ["copy({node0})", "enter(node0)"]
+    assert paxiom("trace", "replay", "t.json", "spec:door.py:Leaky").code == 1
+
+
 def test_a_false_invariant_is_not_called_a_violation_of_safety(paxiom: Run, fix: Fix) -> None:
     fix(unsafe("nobody enters", ("invite", (0,)), ("give", (0,)), ("enter", (0,))))
     shown = one_line(paxiom("prove", "door.py:Overstated", "--infer").out)
 
-    assert "violates the invariant 'nobody enters'" in shown
+    assert 'violates the invariant "nobody enters"' in shown
     assert "The safety properties may still hold" in shown
 
 
@@ -284,7 +307,8 @@ def test_a_failed_search_shows_how_far_it_got(paxiom: Run, fix: Fix, reason: Sto
     shown = one_line(ran.out)
 
     assert ran.code == (130 if reason is StopReason.INTERRUPTED else 3)
-    assert shown.startswith(f"NOT FOUND {DOOR}: {reason}")
+    assert shown.startswith(f"NOT FOUND {DOOR}: ")
+    assert f"stopped {reason}" in shown
     assert "Node → Node (guard 0 of enter)" in shown
     assert "def has_key_implies_invited(self, n: Node):" in shown
     assert "step enter(n = node0)" in shown
@@ -306,6 +330,8 @@ def test_a_failed_search_shows_how_far_it_got(paxiom: Run, fix: Fix, reason: Sto
         ((DOOR, "--seed", "1"), "only to --infer"),
         ((DOOR, "--trace", "t.json"), "only to --infer"),
         (("door.py:Aimless", "--infer"), "mark a method with @safety"),
+        pytest.param(("door.py:Absurd", "--infer"), "contradict", marks=pytest.mark.thorough),
+        pytest.param(("door.py:Unborn", "--infer"), "no initial state", marks=pytest.mark.thorough),
     ],
 )
 def test_invalid_input_is_rejected(paxiom: Run, args: tuple[str, ...], message: str) -> None:
