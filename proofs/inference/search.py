@@ -157,7 +157,7 @@ class Search:
         system, initial = self.system, self.system.initial
         axioms = tuple(system.axioms.values())
         formulas = (*axioms, *initial.guards)
-        if sizes := self._smallest_model(formulas, initial.parameters):
+        if (sizes := self._smallest_model(formulas, initial.parameters)) is not None:
             return sizes
         if satisfiable(system, axioms, (), MODEL_LIMITS).answer is SatResult.UNSAT:
             raise LogicError(f"{system.name}: the axioms contradict each other")

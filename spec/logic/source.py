@@ -96,6 +96,8 @@ def _method_name(spec: Spec, body: Formula) -> str:
     premises, conclusions = list[str](), state_in(body)
     if isinstance(body, Implies):
         premises, conclusions = state_in(body.left), state_in(body.right)
+        if isinstance(body.right, Holds) and not body.right.symbol.name.endswith(LE):
+            conclusions = [body.right.symbol.name]  # even if it is rigid
     elif isinstance(body, Not):
         premises, conclusions = conclusions, []
     match list(dict.fromkeys(premises)), conclusions:

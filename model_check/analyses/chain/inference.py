@@ -100,6 +100,8 @@ def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str
     if inference.reason is StopReason.NO_INSTANCE:
         yield "Weaken the axioms or initial() so that they allow a few elements of each sort."
         return
+    if inference.reason is StopReason.INTERRUPTED:
+        yield "Let the search run to its end."
     if inference.alternation:
         yield "Break the cycle: replace one of its functions or quantified formulas by a relation."
     yield (
