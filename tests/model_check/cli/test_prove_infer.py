@@ -239,9 +239,7 @@ def test_a_violation_is_shown_with_its_instance(paxiom: Run, fix: Fix) -> None:
     assert ran.code == 1
     assert shown.startswith(f'UNSAFE {LENDING}: a trace violates "only guests"')
     assert "Node: node0, node1 trusts: (node1, node0) owner: node1" in shown
-    assert (
-        steps_in(ran.out)[1:] == ["give(node1)", "lend(node1, node0)", "enter(node0)"]
-    )
+    assert steps_in(ran.out)[1:] == ["give(node1)", "lend(node1, node0)", "enter(node0)"]
     assert junit_cases() == {"inference": ["failure"]}
 
 

@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 
 from paxiom.spec.abstract import SPECS, paxos
+from paxiom.spec.abstract.consensus import Value
 from paxiom.spec.logic.formulas import (
     LE,
     And,
@@ -111,7 +112,7 @@ def test_a_random_formula_keeps_its_meaning(case: Case) -> None:
 
 
 PAXOS = paxos.FlexiblePaxos()
-N, R, S, V = paxos.Node("N0"), paxos.Round("R1"), paxos.Round("R2"), paxos.Value("V3")
+N, R, S, V = paxos.Node("N0"), paxos.Round("R1"), paxos.Round("R2"), Value("V3")
 A, B = PAXOS.prepared(R), PAXOS.left(N, S)
 
 
