@@ -90,9 +90,9 @@ def infer(
         ...     def commit_after_vote(self):
         ...         return implies(self.committed(), self.voted())
         >>> result = infer(Commit())
-        >>> print(result.source)
-        from paxiom.logic import invariant
-        <BLANKLINE>
+        >>> print(result.verdict)
+        proved
+        >>> print(result.record.lemmas[0].source)
             @invariant
             def prepared_implies_voted(self):
                 return implies(self.prepared(), self.voted())
