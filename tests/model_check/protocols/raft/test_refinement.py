@@ -69,7 +69,7 @@ BREAKS = {
     "R13b": ("acknowledge", ("log(n2, 1, 1, None)",)),  # an entry that is not persisted
     "R18": ("store", ("term_log(1, 0, 0, None)",)),  # truncates without storing an entry
     "R19": ("apply", ("2 \N{LESS-THAN OR EQUAL TO} 1",)),  # beyond the commit index
-    "R24": ("commit", ("\N{NOT SIGN}acked(n1, 2, 1)",)),  # on a false acknowledgement
+    "R24": ("acknowledge", ("log(n1, 1, 2, ",)),  # the leader's entry, which it does not have
 }
 SLOW = {"R01", "R03", "R05", "R19", "R24"}
 
