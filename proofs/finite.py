@@ -77,11 +77,10 @@ def possible(
     """Check whether formulas are satisfiable; if Z3 returns unknown, look for a small model."""
     formulas = tuple(formulas)
     answer = satisfiable(system, formulas, parameters, limits).answer
-    if answer is SatResult.UNKNOWN and smallest(
-        system, formulas, parameters, limits=limits, minimize_tuples=False
-    ):
-        return SatResult.SAT
-    return answer
+    if answer is not SatResult.UNKNOWN:
+        return answer
+    finder = _ModelFinder(system, formulas, parameters, limits, MAX_ELEMENTS)
+    return answer if finder.uniform_sizes() is None else SatResult.SAT
 
 
 Sizes = dict[type[Sort], int]
@@ -112,13 +111,18 @@ class _ModelFinder:
 
     # --- sizes ---------------------------------------------------------------------------------
 
-    def smallest_sizes(self) -> Sizes | None:
-        """Grow all sorts together until there is a model, then shrink each in turn."""
+    def uniform_sizes(self) -> Sizes | None:
+        """Grow all sorts together until there is a model."""
         for size in range(1, self.max_size + 1):
             sizes: Sizes = dict.fromkeys(self.system.sorts, size)
             if self.has_model(sizes):
-                break
-        else:
+                return sizes
+        return None
+
+    def smallest_sizes(self) -> Sizes | None:
+        """Find uniform sizes that have a model, then shrink each sort in turn."""
+        sizes = self.uniform_sizes()
+        if sizes is None:
             return None
         for sort in self.system.sorts:
             for smaller in range(1, sizes[sort]):
