@@ -24,13 +24,12 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
-from pyv.reader import read
-from pyv.syntax import UnsupportedError, parse
-
 from paxiom.proofs.inference.infer import infer
 from paxiom.proofs.prove import Options, ProofOutcome, prove_all
 from paxiom.proofs.solving import SatResult
 from paxiom.proofs.vacuity import checks
+from pyv.reader import read
+from pyv.syntax import UnsupportedError, parse
 
 TASKS = ("prove", "weakened", "infer")
 DECIDED = ("proved", "refuted", "unsafe")

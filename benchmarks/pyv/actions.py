@@ -216,7 +216,7 @@ class _Conversion:
         self.system, self.name, self.parameters = system, name, parameters
         self.conjuncts = _conjuncts(formula)
         self.primed = {each: _primed(each) for each in self.conjuncts}
-        self.symbols: list[Rigid[Any] | Function[Any]] = []
+        self.symbols: list[Any] = []
         self.updates: dict[str, Update] = {}  # by primed name
         self.definitions: set[Formula] = set()  # the conjuncts that hold by construction
 
@@ -287,7 +287,8 @@ class _Conversion:
         must, may = _any(true), _not(_any(false))
         if true and self.is_valid(Implies(may, must), row):
             return must
-        self.symbols.append(chosen := Rigid(f"{self.name}.{relation.name}", relation.sorts))
+        chosen: Rigid[*tuple[Any, ...]] = Rigid(f"{self.name}.{relation.name}", relation.sorts)
+        self.symbols.append(chosen)
         return _any([must, _all([may, chosen(*row)])])
 
     def function_update(self, function: Variable[Any], row: Terms) -> Update:
@@ -296,7 +297,10 @@ class _Conversion:
             value = cases.pop()[1]
         elif row:
             name = f"{self.name}.{function.name}"
-            self.symbols.append(chosen := Function(name, function.sorts, function.result))
+            chosen: Function[*tuple[Any, ...], Sort] = Function(
+                name, function.sorts, function.result
+            )
+            self.symbols.append(chosen)
             value = chosen(*row)
         else:
             value = _parameter(function.result, f"new_{function.name}", self.parameters)

@@ -58,9 +58,8 @@ def read(text: str, name: str) -> System:
         LogicError: If the spec is not well formed.
     """
     program = parse(text)
-    require_unique(
-        name, "formulas called", [x.name for x in program.declared("safety", "invariant")]
-    )
+    for keywords in (("safety", "invariant"), ("axiom",), ("transition",)):
+        require_unique(name, "declarations called", [x.name for x in program.declared(*keywords)])
     _SortInference(program).run()
     system = _Reader(program, name, _Reader(program, name, {}).total_orders()).complete()
     require_well_formed(system)
@@ -189,8 +188,9 @@ class _Reader:
 
     def total_orders(self) -> dict[str, str]:
         """Find the relations whose own axioms are equivalent to those of a total order."""
-        axioms, orders = self.formulas("axiom").values(), {}
-        for name, relation in self.system.rigid.items():
+        axioms = self.formulas("axiom").values()
+        orders: dict[str, str] = {}
+        for name, relation in self.symbols_of(Rigid).items():
             own = [each for each in axioms if symbols_in(each) == {name}]
             if own and len(relation.sorts) == 2 and len(set(relation.sorts)) == 1:  # noqa: PLR2004 - binary
                 (sort,) = set(relation.sorts)

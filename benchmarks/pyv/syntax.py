@@ -97,7 +97,7 @@ def parse(text: str) -> Program:
 
 class _Parser:
     def __init__(self, text: str) -> None:
-        self.tokens = [
+        self.tokens: list[tuple[str, int]] = [
             (token, number)
             for number, line in enumerate(text.splitlines(), 1)
             for token in TOKEN.findall(IGNORED.sub("", line))

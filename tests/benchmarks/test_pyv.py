@@ -7,16 +7,16 @@ from collections.abc import Callable
 from itertools import chain, combinations
 from pathlib import Path
 
-import prover
 import pytest
-from prover import Result, Run, disagreements, prove_text, text_of
-from pyv.reader import read
-from pyv.syntax import UnsupportedError
 
+import prover
 from paxiom.proofs.prove import prove_all
 from paxiom.spec.logic.formulas import Ordered
 from paxiom.spec.logic.structure import Scope, State
 from paxiom.spec.logic.system import System
+from prover import Result, Run, disagreements, prove_text, text_of
+from pyv.reader import read
+from pyv.syntax import UnsupportedError
 
 SYMBOLS = """
 sort node
