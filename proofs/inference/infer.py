@@ -88,13 +88,13 @@ def infer(
         return None if seconds is None else max(seconds - elapsed(), extra)
 
     run_cancellable(search.prove_candidates, allowance(LEMMA_SECONDS), report)
-    cti = run_cancellable(search.remaining_cti, allowance(CTI_SECONDS), report)
+    run_cancellable(search.find_remaining_cti, allowance(CTI_SECONDS), report)
     return Inference(
         InferenceOutcome.NOT_FOUND,
         with_lemmas(system, search.inductive),
         tuple(search.inductive),
         reason=reason,
-        cti=None if isinstance(cti, StopReason) else cti,
+        cti=search.cti,
         alternation=search.alternation,
         seconds=elapsed(),
     )

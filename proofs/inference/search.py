@@ -100,6 +100,7 @@ class Search:
         candidates: The lemmas that hold in all samples, by formula.
         proof: The lemmas with which the prover has proved the spec.
         inductive: Lemmas that the prover has shown to be inductive by themselves.
+        cti: After a failure, the CTI that remains.
         violation: The smallest confirmed violation so far.
         alternation: A cycle of quantifier alternations in the spec, or in the last attempted proof.
     """
@@ -110,6 +111,7 @@ class Search:
         self.candidates: dict[Formula, Lemma] = {}
         self.proof: Formulas | None = None
         self.inductive: Formulas = {}
+        self.cti: Counterexample | None = None
         self.violation: Violation | None = None
         self.alternation: tuple[Edge, ...] = ()
         self._goals: Formulas = dict.fromkeys(system.inductive.values())
@@ -370,21 +372,19 @@ class Search:
                     break
                 del batch[system.inductive[failed.formula]]
 
-    def remaining_cti(self) -> Counterexample | None:
-        """Return a CTI of the spec with the ``inductive`` lemmas.
+    def find_remaining_cti(self) -> None:
+        """Put into ``cti`` a CTI of the spec with the ``inductive`` lemmas.
 
-        If possible it also satisfies the other candidates, since it then shows what is missing.
+        If time permits, it also satisfies the other candidates, and so shows what is missing.
         """
         self.activity = "finding the remaining counterexample"
-        for lemmas in (self.inductive | self._cheapest_first(), self.inductive):
-            for goal in self._goals:
-                for cti in self._induction.ctis(goal, self._goals | lemmas):
-                    before, after = cti.states(self.rng)
-                    state = after if cti.action is self.system.initial else before
-                    return counterexample_of(
-                        with_lemmas(self.system, self.inductive), goal, cti.action, state
-                    )
-        return None
+        system = with_lemmas(self.system, self.inductive)
+        for lemmas in (self.inductive, self.inductive | self._cheapest_first()):
+            ctis = (c for f in self._goals for c in self._induction.ctis(f, self._goals | lemmas))
+            if cti := next(ctis, None):
+                before, after = cti.states(self.rng)
+                state = after if cti.action is system.initial else before
+                self.cti = counterexample_of(system, cti.goal, cti.action, state)
 
 
 def _attempt(system: System, obligation: Obligation) -> Proof:
