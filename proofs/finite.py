@@ -179,14 +179,17 @@ class _ModelFinder:
 
     def minimize_atoms(self, atoms: list[Any]) -> None:
         """Reduce the number of true atoms as long as Z3 finds a model."""
+        is_bounded = False
         while atoms and check_sat(self.solver).answer is SatResult.SAT:
             model = self.solver.model()
             count = sum(z3.is_true(model.eval(each, model_completion=True)) for each in atoms)
-            self.solver.push()
             if count == 0:
                 return
+            self.solver.push()
             self.solver.add(z3.AtMost(*atoms, count - 1))
-        self.solver.pop()
+            is_bounded = True
+        if is_bounded:
+            self.solver.pop()  # the last bound has no model
 
     # --- the result ----------------------------------------------------------------------------
 
