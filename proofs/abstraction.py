@@ -12,6 +12,7 @@ from paxiom.spec.logic.system import System
 
 def abstraction_obligations(system: System, abstraction: Abstraction) -> Iterator[Obligation]:
     """Yield the obligations that make ``system`` a refinement of the abstract spec."""
+    abstraction.require_immutable_in(system)
     axioms = named("axiom", system.axioms)
     initial = {**axioms, **initial_conditions(system)}
     yield Obligation(

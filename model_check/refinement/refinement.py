@@ -15,8 +15,8 @@ global states.
 
 The monitor is trusted to record the intended meaning of each relation. If the monitor recorded
 nothing, everything would hold vacuously. Further properties are therefore checked: each relation
-must become non-empty, each variable that an action updates must vary, and every output to clients
-or to the application must be recorded.
+must become non-empty, and every output to clients or to the application must be recorded. A symbol
+that need not start empty must vary instead, if an action updates it.
 """
 
 from collections import Counter
@@ -256,9 +256,9 @@ class Refinement:
 
     # Properties.
 
-    def properties(self, start: Facts) -> tuple[Property, ...]:
-        """Return the properties to check on the history variable; ``start`` is an initial value."""
-        system = self.scope.system
+    def properties(self, starts: Iterable[Facts]) -> tuple[Property, ...]:
+        """Return the properties to check on the history variable, given its initial values."""
+        system, states = self.scope.system, set(map(self.state, starts))
         step_property = Property(
             refines(system),
             f"Every step is an action of the spec {system.name}, or a stuttering step.",
@@ -271,8 +271,8 @@ class Refinement:
             step_property,
             covered(system.name),
             *(self._invariant(name, each) for name, each in system.inductive.items()),
-            *(self._reachable(index, name) for index, name in enumerate(system.relations)),
-            *(self._varies(name, self.state(start)) for name in _assigned(system)),
+            *map(self._reachable, must_be_non_empty(system)),
+            *(self._varies(name, states) for name in _must_vary(system)),
         )
 
     def _invariant(self, name: str, formula: Formula) -> Property:
@@ -287,7 +287,8 @@ class Refinement:
         description = f"{text(formula)} (proved of {self.scope.system.name})"
         return Property(name, description, Kind.ALWAYS, Subject.HISTORY, predicate)
 
-    def _reachable(self, index: int, relation: str) -> Property:
+    def _reachable(self, relation: str) -> Property:
+        index = self._relations[relation]
         return Property(
             non_empty_name(relation),
             f"The relation {relation} of the spec becomes non-empty.",
@@ -296,14 +297,15 @@ class Refinement:
             lambda facts: bool(self.state(facts)[index]),
         )
 
-    def _varies(self, variable: str, start: State) -> Property:
-        index = self._relations[variable]
+    def _varies(self, symbol: str, starts: set[State]) -> Property:
+        index = self._relations[symbol]
+        values = {each[index] for each in starts}  # singling one out would break a symmetry
         return Property(
-            varies_name(variable),
-            f"The variable {variable} of the spec takes more than one value.",
+            varies_name(symbol),
+            f"The symbol {symbol} of the spec takes more than one value.",
             Kind.REACHABLE,
             Subject.HISTORY,
-            lambda facts: self.state(facts)[index] != start[index],
+            lambda facts: values != {self.state(facts)[index]},
         )
 
     # Steps.
@@ -431,19 +433,26 @@ class Refinement:
 
 def required(system: System) -> tuple[str, ...]:
     """Return the names of the properties that must all hold for a model to refine a spec."""
-    progress = *map(non_empty_name, system.relations), *map(varies_name, _assigned(system))
-    return refines(system), COVERED, *system.inductive, *progress
+    non_empty = map(non_empty_name, must_be_non_empty(system))
+    varying = map(varies_name, _must_vary(system))
+    return refines(system), COVERED, *system.inductive, *non_empty, *varying
 
 
-def _assigned(system: System) -> list[str]:
-    """Return the variables that some action updates."""
-    actions = system.actions.values()
-    return [name for name in system.variables if any(name in each.updates for each in actions)]
+def must_be_non_empty(system: System) -> list[str]:
+    """Return the relations that must become non-empty: those that are not required to vary."""
+    varying = _must_vary(system)
+    return [name for name in system.relations if name not in varying]
 
 
-def varies_name(variable: str) -> str:
-    """Return the name of the property that a variable takes more than one value."""
-    return f"{variable} varies"
+def _must_vary(system: System) -> list[str]:
+    """Return the symbols that need not start empty, and that some action updates."""
+    updated = {name for each in system.actions.values() for name in each.updates}
+    return [name for name in system.state if name in updated and not system.starts_empty(name)]
+
+
+def varies_name(symbol: str) -> str:
+    """Return the name of the property that a relation or variable takes more than one value."""
+    return f"{symbol} varies"
 
 
 def non_empty_name(relation: str) -> str:
@@ -506,7 +515,7 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
         _unrefined=model._unrefined or (model.monitor, model.properties),
     )
     boots = (all_boots(refined_model, node) for node in model.nodes)
-    initial_facts: Hashable = None
+    histories: list[Facts] = []
     # Only the monitor's events matter here, so keep one boot for each sequence of them.
     for starts in product(
         *({boot.monitor_events: boot for boot in each}.values() for each in boots)
@@ -518,8 +527,8 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
                 f"model {model.name!r}: its initial state is not an initial state of the spec: "
                 f"{set(initial_facts)}"
             )
-    assert isinstance(initial_facts, frozenset)
-    return replace(refined_model, properties=refinement.properties(initial_facts))
+        histories.append(initial_facts)
+    return replace(refined_model, properties=refinement.properties(histories))
 
 
 def element_name(element: Hashable) -> str:

@@ -10,6 +10,7 @@ from functools import partial
 from itertools import zip_longest
 
 from paxiom.spec.logic.formulas import (
+    LE,
     Formula,
     Havoc,
     LogicError,
@@ -20,6 +21,7 @@ from paxiom.spec.logic.formulas import (
     defined,
     disjunction,
     iff,
+    order_of,
     own_name,
 )
 from paxiom.spec.logic.rewriting import rewritten, rewritten_update
@@ -65,12 +67,31 @@ class Abstraction:
         return rewritten(formula, updates=self._definitions, sorts=self.sorts)
 
     def initiation(self, initial: Action) -> Formula:
-        """Return the formula "this state, created by ``initial``, maps to an initial state"."""
+        """Return the formula "this state, created by ``initial``, maps to an initial state".
+
+        It includes the abstract axioms, on which the safety of the abstract spec depends.
+        """
         step = self.steps.get(INITIALLY)
         name, inputs = step(*initial.inputs) if step else (INITIALLY, ())
         if name != INITIALLY:
             raise LogicError(f"{self.abstract.name}: {INITIALLY} must map to itself, not to {name}")
-        return self._is_step(self.abstract.initial, inputs, self._definitions)
+        axioms = map(self.translate, self.abstract.axioms.values())
+        return conjunction(*axioms, self._is_step(self.abstract.initial, inputs, self._definitions))
+
+    def require_immutable_in(self, concrete: System) -> None:
+        """Raise LogicError unless ``concrete`` has each immutable symbol of ``abstract``."""
+        for needed, given in (
+            (self.abstract.rigid, concrete.rigid),
+            (self.abstract.functions, concrete.functions),
+        ):
+            for name, symbol in needed.items():
+                columns = tuple(self.sorts.get(sort, sort) for sort in symbol.columns)
+                own = order_of(columns[0]).name if name.endswith(LE) else name
+                if own not in given or given[own].columns != columns:
+                    raise LogicError(
+                        f"{name} is immutable in {self.abstract.name}, so {concrete.name} must "
+                        "declare it as immutable too, with the corresponding sorts"
+                    )
 
     def simulation(self, action: Action) -> Formula:
         """Return the formula "``action`` maps to a step of ``abstract``, or stutters"."""

@@ -91,10 +91,10 @@ class Ordered(Sort):
 
     def __lt__(self, other: Self) -> "Formula":
         """Return the negation of ``other <= self``."""
-        return ~(other <= self)
+        return ~(self >= other)
 
     def __ge__(self, other: Self) -> "Formula":
-        return other <= self
+        return Holds(order_of(type(self)), (_term(other, type(self)), self))
 
     def __gt__(self, other: Self) -> "Formula":
         """Return the negation of ``self <= other``."""
@@ -141,8 +141,22 @@ def if_else(
 
 def _term(value: object, sort: type[Sort]) -> Sort:
     if type(value) is not sort:
-        raise LogicError(f"{value!r} is not a term of sort {sort.__name__}")
+        raise mismatch(value, f"a term of sort {sort.__name__}")
     return value
+
+
+def mismatch(value: object, expected: str) -> LogicError:
+    """Return the error that ``value`` is not ``expected``, with a remedy if one is known."""
+    match value:
+        case Symbol() | Function():
+            applied = f"{value.name}({'...' if value.sorts else ''})"
+            return LogicError(f"{value.name} is not {expected}: apply it, as in {applied}")
+        case Conditional():
+            return LogicError(f"if_else(...) is not {expected}: only a Variable can be set to it")
+        case Formula():
+            return LogicError(f"a formula is not {expected}")
+        case _:
+            return LogicError(f"{value!r} is not {expected}")
 
 
 # --- symbols -----------------------------------------------------------------------------------
@@ -668,6 +682,8 @@ def quantified(kind: type[ForAll] | type[Exists], *sorts_and_body: Any) -> Formu
 
 
 def _variables(body: Callable[..., object], sorts: tuple[type[Sort], ...]) -> Terms:
+    if not callable(body):
+        raise mismatch(body, "a lambda with one parameter for each sort")
     names = list(signature(body).parameters)
     if len(names) != len(sorts):
         raise LogicError(
@@ -679,5 +695,5 @@ def _variables(body: Callable[..., object], sorts: tuple[type[Sort], ...]) -> Te
 
 def _formula(value: object) -> Formula:
     if not isinstance(value, Formula):
-        raise LogicError(f"{value!r} is not a formula")
+        raise mismatch(value, "a formula")
     return value

@@ -157,6 +157,10 @@ class _Rewriting:
     def sort(self, sort: type[Sort]) -> type[Sort]:
         return self.sorts.get(sort, sort)
 
+    def within_update(self, arguments: Mapping[Sort, Sort]) -> "_Rewriting":
+        """Return the rewriting of an update's body, which already has the target's sorts."""
+        return _Rewriting(arguments, {}, {}, self.names)
+
     def value(self, value: Value) -> Value:
         if isinstance(value, Conditional):
             branches = self.value(value.if_true), self.value(value.if_false)
@@ -171,7 +175,7 @@ class _Rewriting:
         if update := self.updates.get(term.name):
             assert update.value is not None
             at = dict(zip(update.variables[:-1], arguments, strict=True))
-            return replace(self, terms=at, updates={}).value(update.value)
+            return self.within_update(at).value(update.value)
         return self.sort(type(term))(self.names.get(term.name, term.name), arguments)
 
     def formula(self, formula: Formula) -> Formula:
@@ -199,7 +203,7 @@ class _Rewriting:
     def atom(self, symbol: Symbol, terms: Terms) -> Formula:
         if update := self.updates.get(symbol.name):
             at = dict(zip(update.variables, terms, strict=True))
-            return replace(self, terms=at, updates={}).formula(update.body)
+            return self.within_update(at).formula(update.body)
         if symbol.name.endswith(LE):
             return Holds(order_of(type(terms[0])), terms)
         name = self.names.get(symbol.name, symbol.name)

@@ -55,6 +55,7 @@ from paxiom.spec.logic.formulas import (
     fresh_variables,
     iff,
     implies,
+    mismatch,
     order_of,
 )
 from paxiom.spec.logic.rewriting import free_variables, rewritten, vocabulary
@@ -106,8 +107,11 @@ class Action:
         """Return this action with ``updates``, which all read the state before the action.
 
         Raises:
-            LogicError: If a relation or variable is updated twice.
+            LogicError: If an argument is not an update, or a symbol is updated twice.
         """
+        for each in cast("tuple[object, ...]", updates):
+            if not isinstance(each, Update):
+                raise mismatch(each, "an update, such as self.up.add(n) or self.owner.set(to=n)")
         require_unique("an action", "updates of", [*self.updates, *(u.relation for u in updates)])
         return replace(self, updates={**self.updates, **{u.relation: u for u in updates}})
 
@@ -127,11 +131,17 @@ def when(*guards: Formula) -> Action:
     Returns:
         An action without updates. Add them with :meth:`Action.then`.
 
+    Raises:
+        LogicError: If a guard is not a formula.
+
     Example:
         >>> from paxiom.logic import Relation, when
         >>> done = Relation("done", ())
         >>> finish = when(~done()).then(done.add())
     """
+    for each in cast("tuple[object, ...]", guards):
+        if not isinstance(each, Formula):
+            raise mismatch(each, "a formula")
     return Action(guards)
 
 
@@ -172,6 +182,11 @@ class System:
     def inductive(self) -> Mapping[str, Formula]:
         """The formulas proved by induction: the safety properties and the invariants."""
         return {**self.safety, **self.invariants}
+
+    def starts_empty(self, name: str) -> bool:
+        """Whether ``name`` is a relation that ``initial`` defines as empty, as by default."""
+        body = self.initial.updates[name].body
+        return isinstance(body, Or) and not body.parts
 
     @property
     def initial_formulas(self) -> tuple[Formula, ...]:

@@ -169,7 +169,7 @@ def system_lines(system: System) -> Iterator[str]:
     updates = {
         name: update
         for name, update in system.initial.updates.items()
-        if not (isinstance(update.body, Or) and not update.body.parts)
+        if not system.starts_empty(name)
     }
     initial = [replace(system.initial, updates=updates)] if updates or system.initial.guards else []
     for action in (*initial, *system.actions.values()):

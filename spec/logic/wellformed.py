@@ -41,6 +41,8 @@ def require_well_formed(system: "System") -> None:
             )
     if system.initial.name in system.actions:
         raise LogicError(f"{system.name}: {system.initial.name!r} cannot be the name of an action")
+    if "initial" in system.actions:
+        raise LogicError(f"{system.name}.initial defines the initial states: remove its @action")
     for method, action in (("initial", system.initial), *system.actions.items()):
         _require_action(system, method, action, declared)
     goals = (scenario.goal for scenario in system.scenarios.values())
@@ -90,8 +92,9 @@ def _require_declared(system: "System", formula: Formula, declared: Symbols) -> 
     """Reject sorts and symbols that no annotation declares."""
     for each in vocabulary(formula):
         if each not in declared:
+            remedy = "" if isinstance(each, tuple) else ": give the spec a symbol of that sort"
             raise LogicError(
-                f"{system.name} uses {_signature_text(each)}, which it does not declare"
+                f"{system.name} uses {_signature_text(each)}, which it does not declare{remedy}"
             )
 
 

@@ -106,6 +106,28 @@ def test_a_counterexample_shows_variables_and_chosen_relations() -> None:
     }
 
 
+def test_a_spec_without_relations_has_counterexamples() -> None:
+    class Pair(Spec):
+        left: Variable[Node]
+        right: Variable[Node]
+
+        def initial(self) -> Action:
+            return when(self.left() != self.right())
+
+        @action
+        def copy(self) -> Action:
+            return when().then(self.left.set(to=self.right()))
+
+        @safety
+        def distinct(self) -> Formula:
+            return self.left() != self.right()
+
+    system = Pair().system
+    (cti,) = (x for each in obligations(system) if (x := prove(system, each).counterexample))
+
+    assert (cti.obligation.action, cti.scope.sizes) == ("copy", {Node: 2})
+
+
 def test_each_step_of_a_scenario_chooses_its_own_relation() -> None:
     class Twice(Lock):
         before: Relation[Node]
@@ -217,6 +239,54 @@ def test_the_abstract_initial_state_must_satisfy_its_guards() -> None:
     assert prove(lease.system, initiation).counterexample is not None
 
 
+class Fixed(Spec):
+    """Only a tenant that never changes takes the lock."""
+
+    tenant: Node
+    holds: Relation[Node]
+
+    @action
+    def take(self) -> Action:
+        return when().then(self.holds.add(self.tenant))
+
+    @safety
+    def only_the_tenant(self, n: Node) -> Formula:
+        return implies(self.holds(n), n == self.tenant)
+
+
+def test_a_variable_cannot_stand_for_an_immutable_symbol_of_the_same_name() -> None:
+    fixed, lease = Fixed(), Lease()
+    mapping = Abstraction(fixed.system, (fixed.holds.becomes(lambda _: lease.valid()),), {})
+
+    with pytest.raises(LogicError, match="tenant is immutable in Fixed, so Lease must"):
+        list(abstraction_obligations(lease.system, mapping))
+
+
+def test_the_abstract_axioms_must_follow_from_the_concrete_ones() -> None:
+    class Alone(Fixed):
+        @axiom
+        def alone(self, n: Node) -> Formula:
+            return n == self.tenant
+
+    def initiation_holds(concrete: Fixed) -> bool:
+        abstract = Alone()
+        mapping = Abstraction(abstract.system, (abstract.holds.becomes(concrete.holds),), {})
+        return prove(concrete.system, next(abstraction_obligations(concrete.system, mapping))).holds
+
+    assert initiation_holds(Alone())
+    assert not initiation_holds(Fixed())
+
+
+def test_renaming_an_abstract_sort_leaves_the_concrete_sorts_alone() -> None:
+    lock, n = Lock(), Node("n")
+    single = forall(Node, Node, lambda a, b: a == b)
+    state = Relation[Level]("holds", (Level,)).becomes(lambda _: single), lock.owner.set(to=n)
+
+    translated = Abstraction(lock.system, state, {}, {Node: Level}).translate(lock.holds(n))
+
+    assert text(translated) == "∀ a: Node, b: Node. a = b"
+
+
 # --- malformed specs -----------------------------------------------------------------------------
 
 
@@ -278,6 +348,12 @@ class NamesAnActionInitially(Lock):
         return when()
 
 
+class MarksInitialAsAnAction(Lock):
+    @action
+    def initial(self) -> Action:
+        return when()
+
+
 class AssignsAnotherSort(Lock):
     @action
     def reset(self, x: Level) -> Action:
@@ -302,11 +378,12 @@ class LacksAResultSort(Lock):
         (AssumesOfAVariable, "the axiom 'alone' depends on owner"),
         (QuantifiesOverARelation, "parameter some must be annotated with a sort$"),
         (ChoosesAMutableRelation, r"parameter some must be annotated with a sort, with Rigid\["),
-        (ChoosesFromAnUndeclaredSort, "uses Level, which it does not declare"),
+        (ChoosesFromAnUndeclaredSort, "uses Level, which it does not declare: give the spec a"),
         (ReadsAnotherActionsInput, r"uses expire.lost\(Node\), which it does not declare"),
         (NamesTwoInputsAlike, "two parameters or arbitrary updates called holds"),
         (NamesAnInputLikeAnOrder, "the name le is reserved"),
         (NamesAnActionInitially, "'initially' cannot be the name of an action"),
+        (MarksInitialAsAnAction, "initial defines the initial states: remove its @action"),
         (AssignsAnotherSort, "x is not a term of sort Node"),
         (AssignsAnUndeclaredVariable, "updates heir, which is not one of its variables"),
         (LacksAResultSort, "heir needs a result sort"),

@@ -30,7 +30,7 @@ from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.explore.result import Verdict as SearchVerdict
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.facts import OUTPUT_HINT
-from paxiom.model_check.refinement.refinement import non_empty_name, required
+from paxiom.model_check.refinement.refinement import must_be_non_empty, non_empty_name, required
 from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
 from paxiom.proofs.prove import Options
 from paxiom.proofs.quorum import THEOREMS
@@ -81,7 +81,8 @@ def refinement_link(model: Model, result: Result) -> ChainLink:
     protocol, system = model.protocol_name, model._refines.system
     link = properties_link(model, result)
     failure = link.failure
-    unreached = [each for each in system.relations if not result.examples.get(non_empty_name(each))]
+    relations = must_be_non_empty(system)
+    unreached = [each for each in relations if not result.examples.get(non_empty_name(each))]
     if result.verdict is SearchVerdict.UNREACHED and unreached:
         failure = (
             "The check may be vacuous, because these relations are empty in every state: "

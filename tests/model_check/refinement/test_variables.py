@@ -4,8 +4,20 @@ from typing import Any
 
 import pytest
 
-from paxiom import Model, UserError, check
-from paxiom.logic import Fact
+from paxiom import Model, NodeId, Protocol, Step, UserError, check, node_ids
+from paxiom.logic import (
+    Action,
+    Fact,
+    Formula,
+    Refinement,
+    Relation,
+    Spec,
+    Variable,
+    action,
+    refined,
+    safety,
+    when,
+)
 from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.spec.logic.structure import Scope
 from support import levels
@@ -60,6 +72,58 @@ def test_a_variable_that_the_monitor_never_changes_is_reported() -> None:
             return history | {Fact("level", (event.node, 0))}
 
     assert not check(mapped(Constant()), reference=True).examples["level varies"]
+
+
+class Token(Spec):
+    """Any nodes start with a token, and each node points at some node."""
+
+    holds: Relation[Node]
+    points: Variable[Node, Node]
+
+    def initial(self) -> Action:
+        return when().then(self.holds.arbitrary())
+
+    @action
+    def take(self, n: Node) -> Action:
+        return when().then(self.holds.add(n), self.points.set(n, to=n))
+
+    @safety
+    def trivial(self, n: Node) -> Formula:
+        return self.holds(n) | ~self.holds(n)
+
+
+class Pointing(Protocol[NodeId, str]):
+    """Each node starts by pointing at any node, and does nothing more."""
+
+    nodes = node_ids(2)
+
+    def start(self, node: NodeId) -> list[Step[NodeId]]:
+        return [Step(each) for each in self.nodes]
+
+
+class Pointers(Mapping):
+    """Records where each node points, and that it holds a token from the start."""
+
+    def record(self, history: Any, event: Any) -> Any:
+        return history | {Fact("points", (event.node, event.state)), Fact("holds", (event.node,))}
+
+
+def pointing() -> Model:
+    code = Model(protocol=Pointing(), properties=(), symmetry=(Pointing.nodes,))
+    return refined(code, Pointers(), Refinement(Token().system, {Node: Pointing.nodes}))
+
+
+def test_a_relation_that_keeps_its_initial_tuples_is_reported() -> None:
+    examples = check(pointing(), reference=True).examples
+
+    assert [name for name, is_reached in examples.items() if not is_reached] == ["holds varies"]
+
+
+def test_several_initial_values_of_a_variable_do_not_break_a_symmetry() -> None:
+    result = check(pointing(), workers=1)
+
+    assert result.symmetry == 2
+    assert result.examples["points varies"]
 
 
 @pytest.mark.parametrize("values", [(), (0, 1)])

@@ -13,8 +13,10 @@ from paxiom.spec.logic.formulas import (
     Ordered,
     Relation,
     Sort,
+    Variable,
     exists,
     forall,
+    if_else,
     iff,
     implies,
     quantified,
@@ -63,6 +65,13 @@ def test_formulas_cannot_be_compared() -> None:
         (lambda: UP(R), "r is not a term of sort Node"),  # type: ignore[arg-type]
         (lambda: M == R, "r is not a term of sort Node"),
         (lambda: R <= M, "m is not a term of sort Round"),  # type: ignore[operator]
+        (lambda: R < M, "m is not a term of sort Round"),  # type: ignore[operator]
+        (lambda: R >= 0, "0 is not a term of sort Round"),  # type: ignore[operator]
+        (lambda: Variable("top", (), Round) > R, r"apply it, as in top\(\)"),  # type: ignore[operator]
+        (lambda: if_else(UP(M), R, R) <= R, "only a Variable can be set"),  # type: ignore[operator]
+        (lambda: when(UP), r"up is not a formula: apply it, as in up\(...\)"),  # type: ignore[arg-type]
+        (lambda: when().then(M == N), "a formula is not an update"),  # type: ignore[arg-type]
+        (lambda: UP.becomes(UP(M)), "a formula is not a lambda"),  # type: ignore[arg-type]
         (lambda: VOTE(N), "vote takes 2 terms, not 1"),  # type: ignore[call-arg]
         (lambda: UP.add(M, N), "up takes 1 terms, not 2"),  # type: ignore[call-arg]
         (lambda: implies(UP(M), True), "True is not a formula"),  # type: ignore[arg-type]  # noqa: FBT003
