@@ -14,6 +14,7 @@ from paxiom.model_check.analyses.chain.records import (
 )
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.view.text.layout import BAD, DIM, HEAD, count, duration, hang, row, table
+from paxiom.spec.logic.system import INITIALLY
 
 PROVED = Text.assemble(("PROVED", "bold green"), "  ")
 ASSUMED = (
@@ -24,6 +25,10 @@ ASSUMED_OF_QUORUMS = "Assumed: the solver and our SMT encoding."
 UNREACHABLE = (
     "Possibly unreachable: this is a counterexample to induction, whose pre-state need only "
     "satisfy the axioms and invariants. Either the protocol is wrong or an invariant is missing."
+)
+FALSE_INITIALLY = (
+    "This is an initial state, so no further invariant can help. Correct the formula, the axioms "
+    "or initial(), in which a variable without an update starts arbitrary."
 )
 
 
@@ -141,7 +146,8 @@ def failure_lines(proof: ProofRecord, width: int) -> Iterator[Text]:
         return
     yield from row("refuted", proof.name, width)
     no_example = "Z3 reports sat, but found no model that is small enough to show"
-    explanation = UNREACHABLE if proof.counterexample else proof.reason or no_example
+    meaning = FALSE_INITIALLY if proof.name.startswith(f"{INITIALLY}:") else UNREACHABLE
+    explanation = meaning if proof.counterexample else proof.reason or no_example
     yield from row("", explanation, width)
     for label, line in proof.counterexample:
         yield from row(label, line, width)

@@ -47,6 +47,10 @@ class Contradictory(Careless):
     def nobody_is_itself(self, m: Member) -> Formula:
         return m != m
 
+class Taken(Good):
+    def initial(self):
+        return when().then(self.holds.arbitrary())
+
 class Idle(Good):
     @action
     def take(self, m: Member) -> Action:
@@ -117,6 +121,13 @@ def test_a_missing_guard_is_shown_by_a_counterexample_to_induction(paxiom: Run, 
     assert "elements member0, member1" in shown
     assert "changes + holds(member" in shown
     assert "violates exclusion: ∀ m: Member, other: Member." in shown
+
+
+def test_a_bad_initial_state_is_not_called_unreachable(paxiom: Run, lock: str) -> None:
+    shown = one_line(paxiom("prove", f"{lock}:Taken").out)
+
+    assert "refuted initially: exclusion This is an initial state" in shown
+    assert "unreachable" not in shown
 
 
 def test_inconsistent_axioms_prove_nothing(paxiom: Run, lock: str) -> None:
