@@ -22,7 +22,7 @@ from paxiom.proofs.inference.result import (
     Violation,
 )
 from paxiom.proofs.obligations import obligations
-from paxiom.proofs.prove import prove
+from paxiom.proofs.prove import Options, prove
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.formulas import (
     Formula,
@@ -245,24 +245,25 @@ def needed_guards() -> Iterator[tuple[str, str, int]]:
             yield from ((name, each.name, place) for place in places)
 
 
-# The hand-written invariants need these guards, but safety does not.
+# The hand-written invariants need these guards, but safety does not; cvc5 must confirm that.
 SAFE_WITHOUT = {
     ("paxos", "cast", 0),  # nothing is proposed in the round "none"
     ("multi-paxos", "cast", 0),  # the same
-    ("view-change", "acknowledge", 2),  # a commit checks that the entry exists
+    ("view-change", "acknowledge", 2),
+    ("view-change", "acknowledge", 3),
+    ("view-change", "append", 0),
 }
-# Without one of these guards, inference finds neither a proof nor a violation quickly.
-UNDECIDED = {("view-change", "append", 0), ("view-change", "acknowledge", 3)}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "weakened", "place"), sorted(set(needed_guards()) - UNDECIDED))
+@pytest.mark.parametrize(("name", "weakened", "place"), list(needed_guards()))
 def test_a_spec_without_a_needed_guard_is_unsafe(name: str, weakened: str, place: int) -> None:
     system = safety_only(SPECS[name]().system)
     actions = {**system.actions, weakened: without_guard(system.actions[weakened], place)}
     result = infer(replace(system, actions=actions), seconds=None)
     if (name, weakened, place) in SAFE_WITHOUT:
-        assert is_inductive(result.system)
+        options = Options(cross_check=True)
+        assert all(prove(result.system, each, options) for each in obligations(result.system))
     else:
         violation_of(result)
 
