@@ -68,6 +68,22 @@ def smallest(
     return finder.structure(sizes, atoms, symbols)
 
 
+def model_sizes(
+    system: System, formulas: Iterable[Formula], parameters: Terms, limits: SolverLimits
+) -> tuple[SatResult, Mapping[type[Sort], int] | None]:
+    """Check whether formulas are satisfiable, and return the sizes of the model that Z3 finds.
+
+    The sizes need not be minimal. In return, Z3 does not have to refute smaller ones, which is as
+    hard as the pigeonhole principle.
+    """
+    finder = _ModelFinder(system, formulas, parameters, limits, elements=0)
+    answer = check_sat(finder.solver).answer
+    if answer is not SatResult.SAT:
+        return answer, None
+    model, sorts = finder.solver.model(), finder.lowering.sorts
+    return answer, {s: len(model.get_universe(sorts[s]) or [None]) for s in system.sorts}
+
+
 def possible(
     system: System,
     formulas: Iterable[Formula],

@@ -7,7 +7,8 @@ of its result sort. Any other instance can be given as JSON, as in the traces th
 
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping
-from itertools import combinations, product
+from dataclasses import replace
+from itertools import combinations, product, repeat
 from math import comb, prod
 from operator import contains
 from typing import Annotated, Any
@@ -18,7 +19,7 @@ from paxiom.impl.names import MAX_LABELS
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import ModelError, require_counts
 from paxiom.spec.logic.formulas import LE, AnySymbol, LogicError, Ordered, Rigid, Sort
-from paxiom.spec.logic.structure import Row, Rows, Scope, TooManyInputsError
+from paxiom.spec.logic.structure import Choices, Row, Rows, Scope, TooManyInputsError
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import element
 
@@ -172,18 +173,23 @@ def _name(sort: type[Sort]) -> str:
 # --- instances as JSON -------------------------------------------------------------------------
 
 
-class _Interpretation(msgspec.Struct, forbid_unknown_fields=True):
-    """The size of each sort, and the tuples of each rigid relation and of each function's graph."""
+class _Interpretation(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True):
+    """The size of each sort, the tuples of each immutable symbol, and the scope's ``choices``."""
 
     sizes: dict[str, Annotated[int, msgspec.Meta(ge=1, le=MAX_LABELS)]]
     tuples: dict[str, list[Row]] = {}
+    choices: dict[str, list[list[list[Row]]]] = {}
 
 
 def interpretation_of(scope: Scope) -> str:
     """Return any instance as JSON, for :func:`interpreted`."""
     tuples = {**scope.rigid, **{name: scope.graph(name) for name in scope.functions}}
     sizes = {sort.__name__: size for sort, size in scope.sizes.items()}
-    record = _Interpretation(sizes, {name: sorted(rows) for name, rows in tuples.items()})
+    record = _Interpretation(
+        sizes,
+        {name: sorted(rows) for name, rows in tuples.items()},
+        {name: [[*map(sorted, each)] for each in listed] for name, listed in scope.choices.items()},
+    )
     return msgspec.json.encode(record).decode()
 
 
@@ -210,7 +216,18 @@ def interpreted(system: System, text: str) -> Scope:
         if not _fits(rows, symbols[name], sizes):
             raise ModelError(f"{where} of {name} does not fit its sorts")
     graphs = {name: {row[:-1]: row[-1] for row in given.tuples[name]} for name in system.functions}
-    return _scope(system, sizes, {name: frozenset(given.tuples[name]) for name in rigid}, graphs)
+    scope = _scope(system, sizes, {name: frozenset(given.tuples[name]) for name in rigid}, graphs)
+    actions = {each.name: each for each in (system.initial, *system.actions.values())}
+    choices: dict[str, Choices] = {}
+    for name, listed in given.choices.items():
+        if name not in actions or not all(
+            len(each) == len(actions[name].symbols)
+            and all(map(_fits, each, actions[name].symbols, repeat(sizes)))
+            for each in listed
+        ):
+            raise ModelError(f"{where} has choices for {name} that fit no action of that name")
+        choices[name] = tuple(tuple(map(frozenset, each)) for each in listed)
+    return replace(scope, choices=choices)
 
 
 def _fits(rows: list[Row], symbol: AnySymbol, sizes: Mapping[type[Sort], int]) -> bool:
@@ -268,3 +285,5 @@ def describe_instance(scope: Scope, elements: Elements) -> Iterator[str]:
             for row, value in sorted(values.items())
         ]
         yield f"{name}: {', '.join(results)}"
+    for name, listed in scope.choices.items():
+        yield f"{name}: restricted to {len(listed)} of its choices of relations and functions"

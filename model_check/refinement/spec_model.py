@@ -8,9 +8,9 @@ instance is too small.
 # ruff: noqa: D102 - handlers are documented in Protocol
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from dataclasses import make_dataclass
+from dataclasses import make_dataclass, replace
 from operator import getitem
-from typing import Any, Never
+from typing import Any, Never, cast
 
 from paxiom.impl.maps import Map
 from paxiom.impl.names import NodeId
@@ -27,7 +27,7 @@ from paxiom.model_check.refinement.instance import (
 )
 from paxiom.model_check.semantics.environment import Fire
 from paxiom.spec.logic.formulas import AnySymbol, Formula, Function, Sort, own_name
-from paxiom.spec.logic.structure import Inputs, Rows, Scope, State
+from paxiom.spec.logic.structure import Choices, Inputs, Rows, Scope, State
 from paxiom.spec.logic.text import text
 from paxiom.spec.property import Kind, Property, Subject
 
@@ -42,6 +42,17 @@ def spec_model(scope: Scope, name: str = "") -> Model:
     """
     require_enumerable(scope)
     return _model(SpecProtocol(scope), name)
+
+
+def enumerable(scope: Scope, steps: Sequence[SpecStep]) -> Scope:
+    """Restrict each action with too many inputs to the relations and functions in ``steps``."""
+    choices = {}
+    for each in (scope.initial, *scope.actions.values()):
+        if not each.is_enumerable:
+            name, skipped = each.action.name, len(each.action.parameters)
+            taken = (inputs[skipped:] for action, inputs in steps if action == name)
+            choices[name] = cast("Choices", tuple(dict.fromkeys(taken)))
+    return replace(scope, choices=choices)
 
 
 def replayed(

@@ -7,7 +7,7 @@ import numpy as np
 from paxiom.proofs.inference.circuit import Circuit, values
 from paxiom.proofs.inference.tables import Sizes, Table, Tables
 from paxiom.proofs.inference.traces import Choice, Schedule, scope_of
-from paxiom.spec.logic.formulas import conjunction
+from paxiom.spec.logic.formulas import Function, conjunction
 from paxiom.spec.logic.system import Action, System
 
 SHRINKING_CONFLICTS = 20_000  # of one query, while shrinking
@@ -41,9 +41,15 @@ class Unrolling(Circuit):
         """Return the literal that says that the last state violates one of the named formulas."""
         return ~self.literal(conjunction(*(self.system.inductive[name] for name in names)))
 
-    def schedule(self) -> Schedule:
-        """Return the trace that the last query found."""
-        model = self.model()
+    def chosen_tuples(self) -> list[int]:
+        """Return the literals of the tuples in the relations that the actions choose."""
+        steps = [(self.system.initial, self._initial), *((a, c) for a, _, c in self._steps)]
+        tables = (c[s.name] for a, c in steps for s in a.symbols if not isinstance(s, Function))
+        return [literal for table in tables for literal in table.ravel().tolist()]
+
+    def schedule(self, assumptions: Sequence[int] = (), false: Sequence[int] = ()) -> Schedule:
+        """Return a trace after a satisfiable query; literals in ``false`` are so if possible."""
+        model = self.model(assumptions, [~each for each in false])
         steps = [(self.system.initial, self._initial)]
         steps += [(a, choices) for a, taken, choices in self._steps if np.all(values(model, taken))]
         decoded = [
@@ -68,15 +74,13 @@ def shortest(
 
 
 def shrink(schedule: Schedule, name: str) -> Iterator[Schedule]:
-    """Yield ever smaller traces that violate the formula ``name``: in elements, then in steps."""
+    """Yield ever smaller traces that violate the formula ``name``: in elements, steps, tuples."""
     system = schedule.scope.system
     yield (schedule := schedule.without_needless_steps(name))
     while True:
         for sort in system.sorts:
             for size in range(1, schedule.scope.sizes[sort]):
-                unrolling = Unrolling(system, {**schedule.scope.sizes, sort: size})
-                for choice in schedule.choices[1:]:
-                    unrolling.extend([choice.action])
+                unrolling = _unrolled(schedule, {**schedule.scope.sizes, sort: size})
                 if unrolling.solve([unrolling.violates([name])], SHRINKING_CONFLICTS):
                     yield (schedule := unrolling.schedule().without_needless_steps(name))
                     break
@@ -84,4 +88,16 @@ def shrink(schedule: Schedule, name: str) -> Iterator[Schedule]:
         if shorter := shortest(system, schedule.scope.sizes, [name], fewer, SHRINKING_CONFLICTS):
             yield (schedule := shorter)
         else:
-            return
+            break
+    if any(choice.action.symbols for choice in schedule.choices):
+        unrolling = _unrolled(schedule, schedule.scope.sizes)
+        if unrolling.solve(query := [unrolling.violates([name])], SHRINKING_CONFLICTS):
+            yield unrolling.schedule(query, false=unrolling.chosen_tuples())
+
+
+def _unrolled(schedule: Schedule, sizes: Sizes) -> Unrolling:
+    """Return all traces that take some of the actions of a schedule, in the same order."""
+    unrolling = Unrolling(schedule.scope.system, sizes)
+    for choice in schedule.choices[1:]:
+        unrolling.extend([choice.action])
+    return unrolling

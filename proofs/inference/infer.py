@@ -59,10 +59,9 @@ def infer(
         raise LogicError(f"the time limit must be positive, not {seconds}")
     if seed < 0:
         raise LogicError(f"the seed must not be negative, but it is {seed}")
-    start = time.monotonic()
     from paxiom.proofs.inference.search import Search, with_lemmas  # noqa: PLC0415 - loads Numba
 
-    search = Search(system, seed)
+    search, start = Search(system, seed), time.monotonic()
 
     def elapsed() -> float:
         return time.monotonic() - start
@@ -95,6 +94,6 @@ def infer(
         tuple(search.inductive),
         reason=reason,
         cti=search.cti,
-        alternation=search.alternation,
+        alternation=search.alternation(),
         seconds=elapsed(),
     )

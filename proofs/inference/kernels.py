@@ -11,6 +11,8 @@ A *match* of a set of facts
     that the facts hold of the images in those states. Elements may share an image.
 """
 
+from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 import numpy as np
@@ -32,7 +34,13 @@ STRIDE = 100_003  # a prime, so that stepping by it visits all blocks in a scatt
 INFINITY = 1 << 30
 
 _inlined = njit(forceinline=True)
-_kernel = njit(cache=True, nogil=True)
+
+
+def _kernel(function: Callable[..., Any]) -> Any:
+    compiled = njit(nogil=True)(function)
+    with suppress(RuntimeError):  # no directory is writable, so each process compiles it again
+        compiled.enable_caching()
+    return compiled
 
 
 @_inlined

@@ -34,6 +34,7 @@ from paxiom.spec.logic.system import Action, System
 ROUNDS = 20  # of a walk; in each round, each action gets one chance
 MIN_WIDTH, MAX_WIDTH = 4, 64  # words of walks that run together
 WORDS_PER_STEP = 64_000  # the width is chosen so that the walks' current states fit in these
+WORDS_PER_ACTION = 1_000_000  # and so that the table of an action's parameters fits in these
 INITIAL_MODELS = 128  # interpretations of the immutable symbols that the SAT solver draws
 DENSITIES = (0.0, 0.5, 0.7, 0.9)  # of an immutable relation, as far as the axioms permit
 WALKS_PER_RARE_STATE = 8
@@ -99,7 +100,9 @@ class Sampler:
         circuit.tables |= circuit.declare(system.initial.inputs)
         circuit.require(circuit.literal(conjunction(*system.initial.guards)))
         cells = sum(prod(shape_of(each, sizes)) for each in all_symbols(system).values())
-        self.width = min(max(WORDS_PER_STEP // max(cells, 1), MIN_WIDTH), MAX_WIDTH)
+        rows = [prod(sizes[type(p)] for p in each.parameters) for each in system.actions.values()]
+        width = min(WORDS_PER_STEP // max(cells, 1), WORDS_PER_ACTION // max(rows, default=1))
+        self.width = min(max(width, MIN_WIDTH), MAX_WIDTH)
 
     def has_initial_state(self) -> bool:
         """Return whether the axioms and the initial conditions have a model of this size."""
@@ -129,6 +132,14 @@ class Sampler:
         start = np.array(origins)
         parents = tuple(self.history)
         self.history.append(walk(self.system, states.select(start), self.rng, parents, start))
+        return self.history[-1]
+
+    def from_last_states(self) -> Walks:
+        """Continue the latest walks."""
+        last = self.history[-1]
+        end = len(last.states)
+        start = np.arange(end - end // len(last.lengths), end)
+        self.history.append(walk(self.system, last.states.select(start), self.rng, [last], start))
         return self.history[-1]
 
     def _initial_states(self) -> States:

@@ -21,7 +21,7 @@ import numpy as np
 
 from paxiom.proofs.counterexample import Counterexample
 from paxiom.proofs.epr import Edge, cycle
-from paxiom.proofs.finite import smallest
+from paxiom.proofs.finite import model_sizes, smallest
 from paxiom.proofs.inference import bmc
 from paxiom.proofs.inference.cancellation import checkpoint
 from paxiom.proofs.inference.induction import Cti, Formulas, Induction
@@ -36,13 +36,14 @@ from paxiom.proofs.inference.predicates import (
 from paxiom.proofs.inference.result import StopReason, Violation
 from paxiom.proofs.inference.sampling import Sampler, Walks, walk
 from paxiom.proofs.inference.separation import Sample, Separator, distinct
-from paxiom.proofs.inference.tables import Sizes, States, first_states
+from paxiom.proofs.inference.tables import Sizes, States, first_states, fitted
 from paxiom.proofs.inference.traces import Schedule, counterexample_of
 from paxiom.proofs.obligations import Obligation, obligations
 from paxiom.proofs.prove import Proof, prove
 from paxiom.proofs.solving import SatResult, SolverLimits, satisfiable
-from paxiom.spec.logic.formulas import ForAll, Formula, LogicError, Ordered, Terms
+from paxiom.spec.logic.formulas import ForAll, Formula, LogicError, Ordered
 from paxiom.spec.logic.system import System
+from paxiom.spec.logic.text import text
 
 
 class Level(NamedTuple):
@@ -65,9 +66,9 @@ LEVELS = (
 INDUCTION_SIZES = ((2, 3), (3, 3))  # the elements of an unordered and of an ordered sort
 FEW_SORTS = 3  # a larger instance is only sampled, and its size depends on the number of sorts
 SAMPLED_SIZE, SAMPLED_SIZE_WITH_FEW_SORTS = (3, 4), (4, 5)
-MAX_ELEMENTS = 8  # of a sort, in the models that Z3 looks for
 MODEL_LIMITS = SolverLimits(resources=3_000_000)
 RESTARTS = 2  # from rare states, after each batch of walks from initial states
+CONTINUATIONS = 25  # of the walks on the smallest instance, before the search gives up
 RESAMPLE_AT = (25, 50, 100, 200)  # numbers of CTIs
 MAX_CHECKED_WORDS = 1_000_000  # a property with a larger table is checked in a part of a sample
 FIRST_BATCH = 4  # of lemmas that are proved after a failure; each further batch is twice as large
@@ -79,6 +80,10 @@ class _Unsafe(Exception):  # noqa: N818 - a verdict, not an error
 
 class _Stuck(Exception):  # noqa: N818 - the same
     """The current level has no proof."""
+
+
+class _TooLarge(Exception):  # noqa: N818 - the same
+    """An instance is needed whose tables would not fit into memory."""
 
 
 def with_lemmas(system: System, lemmas: Formulas) -> System:
@@ -102,7 +107,6 @@ class Search:
         inductive: Lemmas that the prover has shown to be inductive by themselves.
         cti: After a failure, the CTI that remains.
         violation: The smallest confirmed violation so far.
-        alternation: A cycle of quantifier alternations in the spec, or in the last attempted proof.
     """
 
     def __init__(self, system: System, seed: int) -> None:
@@ -113,7 +117,7 @@ class Search:
         self.inductive: Formulas = {}
         self.cti: Counterexample | None = None
         self.violation: Violation | None = None
-        self.alternation: tuple[Edge, ...] = ()
+        self._attempted: Formulas = {}  # the lemmas that the prover was given last
         self._goals: Formulas = dict.fromkeys(system.inductive.values())
         self._induction = Induction(system)
         self._samplers: list[Sampler] = []
@@ -123,7 +127,6 @@ class Search:
 
     def run(self) -> StopReason | None:
         """Search until there is a proof or a violation, or else return why there is neither."""
-        self._note_alternation(self.system)
         self._edges = spec_edges(self.system)
         try:
             if not self._add_first_instances():
@@ -133,8 +136,11 @@ class Search:
                     return self._search(level)
                 except _Stuck:
                     self._look_for_violation(level)
+            self._walk_further()
         except _Unsafe:
             return None
+        except _TooLarge:
+            return StopReason.TOO_LARGE
         return StopReason.NO_LEMMA
 
     # --- instances and samples -----------------------------------------------------------------
@@ -149,43 +155,34 @@ class Search:
             # Where the axioms need more elements than usual, even more would be too slow.
             needed = {sort: least[sort] for sort in sorts if least[sort] > INDUCTION_SIZES[0][0]}
             sizes = {sort: size[issubclass(sort, Ordered)] for sort in sorts} | needed
-            self._add_instance(sizes, for_induction=size in INDUCTION_SIZES)
+            if (smaller := fitted(self.system, sizes, least)) is not None:
+                self._add_instance(smaller, for_induction=size in INDUCTION_SIZES)
         if not self._induction.instances:
             self._add_instance(least)
         return True
 
     def _least_sizes(self) -> Sizes | None:
-        """Return the sizes of a smallest initial state; raise LogicError if none can exist."""
+        """Return the sizes of a small initial state; raise LogicError if none can exist."""
         system, initial = self.system, self.system.initial
         axioms = tuple(system.axioms.values())
         formulas = (*axioms, *initial.guards)
-        if (sizes := self._smallest_model(formulas, initial.parameters)) is not None:
+        model = smallest(
+            system, formulas, initial.parameters, limits=MODEL_LIMITS, minimize_tuples=False
+        )
+        checkpoint()
+        if model:
+            return model.sizes
+        answer, sizes = model_sizes(system, formulas, initial.parameters, MODEL_LIMITS)
+        checkpoint()
+        if answer is not SatResult.UNSAT:
             return sizes
         if satisfiable(system, axioms, (), MODEL_LIMITS).answer is SatResult.UNSAT:
             raise LogicError(f"{system.name}: the axioms contradict each other")
-        if (
-            satisfiable(system, formulas, initial.parameters, MODEL_LIMITS).answer
-            is SatResult.UNSAT
-        ):
-            raise LogicError(
-                f"{system.name} has no initial state: its conditions are contradictory"
-            )
-        checkpoint()
-        return None
-
-    def _smallest_model(self, formulas: tuple[Formula, ...], parameters: Terms) -> Sizes | None:
-        model = smallest(
-            self.system,
-            formulas,
-            parameters,
-            limits=MODEL_LIMITS,
-            elements=MAX_ELEMENTS,
-            minimize_tuples=False,
-        )
-        checkpoint()
-        return model.sizes if model else None
+        raise LogicError(f"{system.name} has no initial state: its conditions are contradictory")
 
     def _add_instance(self, sizes: Sizes, *, for_induction: bool = True) -> None:
+        if fitted(self.system, sizes, sizes) is None:
+            raise _TooLarge
         sampler = self._sampler(sizes)
         if not sampler.history and sampler.has_initial_state():
             self._samplers.append(sampler)
@@ -242,6 +239,14 @@ class Search:
                 )
                 if found:
                     self._report(found, next(name for name in names if found.violates(name)))
+
+    def _walk_further(self) -> None:
+        """Look for a violation that takes more steps than the samples and the unrollings have."""
+        self.activity = "sampling"
+        for _ in range(CONTINUATIONS):
+            walks = self._samplers[0].from_last_states()
+            for name, number in self._violations(walks.states):
+                self._report(walks.schedule(self.system, number), name)
 
     def _report(self, schedule: Schedule, name: str) -> None:
         """Record a violation, shrink it, and end the search."""
@@ -318,8 +323,7 @@ class Search:
     def _prove(self, lemmas: Formulas) -> Proof | None:
         """Prove the spec with lemmas, for sorts of any size, or return the first failure."""
         self.activity = "proving"
-        system = with_lemmas(self.system, lemmas)
-        self._note_alternation(system)
+        self._attempted, system = lemmas, with_lemmas(self.system, lemmas)
         for obligation in obligations(system):
             if not (proof := _attempt(system, obligation)):
                 return proof
@@ -330,7 +334,11 @@ class Search:
         """Check induction at the size of a counterexample too; return whether Z3 has one."""
         cti, obligation = failure.counterexample, failure.obligation
         formulas = (*obligation.given, ~obligation.goal)
-        sizes = cti.scope.sizes if cti else self._smallest_model(formulas, obligation.parameters)
+        if cti:
+            sizes: Sizes | None = cti.scope.sizes
+        else:
+            _, sizes = model_sizes(self.system, formulas, obligation.parameters, MODEL_LIMITS)
+            checkpoint()
         if sizes is None:
             return False
         if self._is_checked_at(sizes):
@@ -339,15 +347,15 @@ class Search:
         self._induction.add_instance(sizes)
         return True
 
-    def _note_alternation(self, system: System) -> None:
-        self.alternation = ()
-        for obligation in obligations(system):
-            checkpoint()
-            if edges := cycle(system, obligation):
-                self.alternation = edges
-                return
-
     # --- after a failure -----------------------------------------------------------------------
+
+    def alternation(self) -> tuple[Edge, ...]:
+        """Return a cycle of quantifier alternations in the spec, or in the last attempted proof."""
+        lemmas = {text(each): each for each in self._attempted}  # the report may not list them
+        attempted = replace(self.system, invariants={**self.system.invariants, **lemmas})
+        systems = (self.system, attempted) if lemmas else (self.system,)
+        cycles = (cycle(system, each) for system in systems for each in obligations(system))
+        return next(filter(None, cycles), ())
 
     def prove_candidates(self) -> None:
         """Put into ``inductive`` the candidates that are inductive by themselves.

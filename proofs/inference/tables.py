@@ -10,8 +10,9 @@ ordered sort is that of its element numbers, and has no table.
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import reduce
+from math import prod
 from typing import Any
 
 import numpy as np
@@ -36,7 +37,7 @@ from paxiom.spec.logic.formulas import (
     Sort,
     Terms,
 )
-from paxiom.spec.logic.rewriting import vocabulary
+from paxiom.spec.logic.rewriting import free_variables, vocabulary, walk
 from paxiom.spec.logic.structure import Rows
 from paxiom.spec.logic.system import Action, System
 
@@ -49,6 +50,8 @@ Axes = Mapping[Sort, Table]  # for each bound variable, its element numbers alon
 WORD = 64  # bits
 FALSE, TRUE = 0, -1
 EQUALS = "="
+# The most cells in a table that is built for many words of states, and in one for a single word.
+MAX_CELLS, MAX_CELLS_OF_A_PROPERTY = 250_000, 4_000_000
 
 
 def shape_of(symbol: AnySymbol, sizes: Sizes) -> tuple[int, ...]:
@@ -70,6 +73,34 @@ def all_symbols(system: System) -> dict[str, AnySymbol]:
 def names_in(formula: Formula) -> set[str]:
     """Return the names of the symbols that a formula mentions."""
     return {each[0] for each in vocabulary(formula) if isinstance(each, tuple)}
+
+
+def fitted(system: System, sizes: Sizes, least: Sizes) -> Sizes | None:
+    """Shrink the largest sorts until all tables fit into memory; None if ``least`` is too large."""
+    smaller = dict(sizes)
+    for sorts, limit in _tables_of(system):
+        while prod(smaller[sort] for sort in sorts) > limit:
+            if not (reducible := [sort for sort in sorts if smaller[sort] > least[sort]]):
+                return None
+            smaller[max(reducible, key=smaller.__getitem__)] -= 1
+    return smaller
+
+
+def _tables_of(system: System) -> Iterator[tuple[Sequence[type[Sort]], int]]:
+    """Yield the axes of each table that evaluating the spec builds, and the limit on its cells."""
+
+    def axes(formulas: Iterable[Formula], fixed: Terms = ()) -> Iterator[list[type[Sort]]]:
+        for part in (part for formula in formulas for part in walk(formula)):
+            yield [type(each) for each in dict.fromkeys(free_variables(part, fixed))]
+
+    yield from ((each.columns, MAX_CELLS) for each in all_symbols(system).values())
+    for action in (system.initial, *system.actions.values()):
+        updates = axes((each.body for each in action.updates.values()), action.parameters)
+        symbols = (each.columns for each in action.symbols)
+        parameters = [type(each) for each in action.parameters]
+        yield from ((x, MAX_CELLS) for x in (parameters, *symbols, *axes(action.guards), *updates))
+    properties = (*system.axioms.values(), *system.inductive.values())
+    yield from ((each, MAX_CELLS_OF_A_PROPERTY) for each in axes(properties))
 
 
 class Evaluator(ABC):

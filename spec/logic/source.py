@@ -21,6 +21,7 @@ from paxiom.spec.logic.formulas import (
     Exists,
     ForAll,
     Formula,
+    Function,
     Holds,
     Iff,
     Implies,
@@ -28,6 +29,7 @@ from paxiom.spec.logic.formulas import (
     Not,
     Or,
     Sort,
+    Symbol,
     Terms,
     conjunction,
     disjunction,
@@ -159,6 +161,8 @@ class _File:
     def __init__(self, spec: Spec) -> None:
         module = sys.modules.get(type(spec).__module__)
         self.globals = dict(vars(module)) if module else {}
+        # Decorators and annotations are evaluated in the class body, whose names come first.
+        self.globals |= dict.fromkeys(key for key, x in vars(type(spec)).items() if callable(x))
         self._missing: dict[str, list[str]] = {}
 
     def find(self, value: object, name: str) -> str | None:
@@ -249,6 +253,12 @@ class _Writer:
         self.spec = spec
         self.file = _File(spec)
         self.letters = _letters(spec)
+        # A symbol that ``__init__`` creates need not have the name of its attribute.
+        self.attributes = {
+            each.name: key
+            for key, each in vars(spec).items()
+            if isinstance(each, Symbol | Function | Sort)
+        }
         self.names: dict[Sort, str] = {}  # of the variables of the current method
 
     def method(self, name: str, parameters: Terms, body: Formula) -> Iterator[str]:
@@ -296,7 +306,7 @@ class _Writer:
             case Not(Equal(left, right)):
                 return self._comparison(left, "!=", right)
             case Holds(symbol, terms):
-                return _call(f"self.{symbol.name}", map(self._term, terms))
+                return _call(f"self.{self.attributes[symbol.name]}", map(self._term, terms))
             case Not(body):
                 return self._formula(body).operand().after("~")
             case And(()) | Or(()):
@@ -327,6 +337,7 @@ class _Writer:
     def _term(self, term: Sort) -> _Code:
         if term.arguments is None:
             return _Code(self.names[term])
-        if isinstance(getattr(self.spec, term.name), Sort):
-            return _Code(f"self.{term.name}")
-        return _call(f"self.{term.name}", map(self._term, term.arguments))
+        attribute = self.attributes[term.name]
+        if isinstance(getattr(self.spec, attribute), Sort):
+            return _Code(f"self.{attribute}")
+        return _call(f"self.{attribute}", map(self._term, term.arguments))

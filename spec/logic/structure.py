@@ -25,6 +25,7 @@ from paxiom.spec.logic.formulas import (
 from paxiom.spec.logic.system import Action, System
 
 __all__ = [
+    "Choices",
     "Compiled",
     "CompiledAction",
     "FalseAxiomError",
@@ -40,6 +41,7 @@ __all__ = [
 State = tuple[Rows, ...]
 # The values of ``Action.inputs``: an element for each parameter, then the tuples of each symbol.
 Inputs = tuple[int | Rows, ...]
+Choices = tuple[tuple[Rows, ...], ...]  # combinations of values of ``Action.symbols``
 
 # Finding the steps from one state tries every combination of values of an action's symbols.
 MAX_COMBINATIONS = 10_000
@@ -63,8 +65,9 @@ class Scope:
 
     ``rigid`` lists the tuples of each rigid relation except orders. ``functions`` maps each
     function's arguments to its results; a constant has the single key ``()``. ``names`` lists, for
-    each sort, the protocol-level values that its elements stand for. The constructor raises
-    LogicError if a symbol is missing or unknown.
+    each sort, the protocol-level values that its elements stand for. ``choices`` restricts some
+    actions, by name, to the listed values of their ``symbols``. The constructor raises LogicError
+    if a symbol is missing or unknown.
     """
 
     system: System
@@ -72,6 +75,7 @@ class Scope:
     rigid: Mapping[str, Rows]
     functions: Mapping[str, Mapping[Row, int]]
     names: Mapping[type[Sort], tuple[Hashable, ...]] = field(default_factory=dict)
+    choices: Mapping[str, Choices] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         """Reject a scope that does not fit the spec or violates an axiom."""
@@ -174,15 +178,22 @@ class CompiledAction:
             for name, update in action.updates.items()
         ]
 
+    @property
+    def is_enumerable(self) -> bool:
+        """Whether the action's symbols have at most ``MAX_COMBINATIONS`` combinations of values."""
+        return prod(map(self._scope.count, self.action.symbols)) <= MAX_COMBINATIONS
+
     @cached_property
-    def choices(self) -> tuple[tuple[Rows, ...], ...]:
-        """All combinations of values of the action's symbols.
+    def choices(self) -> Choices:
+        """All combinations of values of the action's symbols that the scope allows.
 
         Raises:
             TooManyInputsError: If there are more than ``MAX_COMBINATIONS``.
         """
         scope, symbols = self._scope, self.action.symbols
-        if prod(map(scope.count, symbols)) > MAX_COMBINATIONS:
+        if self.action.name in scope.choices:
+            return scope.choices[self.action.name]
+        if not self.is_enumerable:
             names = ", ".join(each.name for each in symbols)
             sorts = dict.fromkeys(sort.__name__ for each in symbols for sort in each.columns)
             raise TooManyInputsError(

@@ -6,9 +6,14 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
 
 import pytest
 
+from paxiom.proofs.inference.infer import DEFAULT_SECONDS, infer
+from paxiom.proofs.inference.result import Inference
+from paxiom.spec.logic.system import System
 from support.checkout import SOURCE
 from support.command import Run
 from support.shown import require_shown
@@ -79,8 +84,19 @@ def readers_files(tmp_path: Path) -> Iterator[None]:
         sys.modules.pop(path.stem, None)
 
 
+@pytest.fixture
+def inference_without_a_clock(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make a page's own time limit expire at once, as on the slowest machine, and no other ever."""
+
+    def timeless(system: System, *, seconds: float, **options: Any) -> Inference:
+        return infer(system, seconds=None if seconds == DEFAULT_SECONDS else 1e-9, **options)
+
+    monkeypatch.setattr("paxiom.model_check.analyses.chain.inference.infer", timeless)
+    monkeypatch.setattr("paxiom.proofs.inference.infer.time", SimpleNamespace(monotonic=lambda: 0))
+
+
 @pytest.mark.thorough(after=1)
-@pytest.mark.usefixtures("readers_files")
+@pytest.mark.usefixtures("readers_files", "inference_without_a_clock")
 @pytest.mark.parametrize("page", WALKTHROUGHS)
 def test_a_walkthrough_works_as_written(paxiom: Run, page: str) -> None:
     commands = SHOWN.findall(PAGES[page])

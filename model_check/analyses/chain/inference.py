@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from paxiom.model_check.analyses.chain.records import InferenceRecord, LemmaRecord, ProofVerdict
 from paxiom.model_check.analyses.chain.specs import prove_spec
-from paxiom.model_check.refinement.spec_model import replayed
+from paxiom.model_check.refinement.spec_model import enumerable, replayed
 from paxiom.model_check.targets.specs import PREFIX, with_origin
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.traces.recording import trace_document
@@ -85,10 +85,10 @@ def infer_spec(
 
 def _trace(name: str, violation: Violation) -> TraceDocument:
     """Record a violation as a trace of the model ``name``."""
-    first, *rest = violation.steps
-    steps = [(each.action, each.inputs) for each in rest]
-    model, in_model = replayed(violation.scope, name, first.state, steps, violation.name)
-    return trace_document(with_origin(model, violation.scope), in_model, shortest=False)
+    steps = [(each.action, each.inputs) for each in violation.steps]
+    scope, initial = enumerable(violation.scope, steps), violation.steps[0].state
+    model, in_model = replayed(scope, name, initial, steps[1:], violation.name)
+    return trace_document(with_origin(model, scope), in_model, shortest=False)
 
 
 def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str]:
@@ -99,6 +99,9 @@ def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str
         return
     if inference.reason is StopReason.NO_INSTANCE:
         yield "Weaken the axioms or initial() so that they allow a few elements of each sort."
+        return
+    if inference.reason is StopReason.TOO_LARGE:
+        yield "Split the relations, actions and formulas that have the most arguments or variables."
         return
     if inference.reason is StopReason.INTERRUPTED:
         yield "Let the search run to its end."
@@ -113,6 +116,6 @@ def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str
     if inference.reason is StopReason.TIME_LIMIT:
         yield f"Allow more time than --max-seconds {max_seconds:g}, or try another --seed."
     yield (
-        "The spec may be unsafe on a larger instance. Search one with: "
+        "The spec may be unsafe on a larger instance, or after more steps. Search with: "
         f"paxiom check {shlex.quote(PREFIX + name)}"
     )

@@ -48,10 +48,11 @@ def summary_of(record: InferenceRecord) -> str:
 def finding_lines(record: InferenceRecord, width: int, view: View = DEFAULT) -> Iterator[Text]:
     """Render what the inference found, without the verdict and the proofs."""
     if record.trace:
-        yield Text("Instance", HEAD)
-        for line in record.trace.model.scope:
-            yield from hang("  ", plain(line), width)
-        yield Text()
+        if scope := record.trace.model.scope:
+            yield Text("Instance", HEAD)
+            for line in scope:
+                yield from hang("  ", plain(line), width)
+            yield Text()
         yield from trace_lines(record.trace, width, view)
     elif not record.proofs:
         yield from _not_found(record, width)
@@ -91,6 +92,7 @@ def _not_found(record: InferenceRecord, width: int) -> Iterator[Text]:
 
 
 def _lemmas(title: str, record: InferenceRecord, width: int) -> Iterator[Text]:
-    yield from hang("", Text(title, HEAD), width)
+    note = " Imports go at the top of its file." if record.imports else ""
+    yield from hang("", Text(title + note, HEAD), width)
     yield Text()
     yield from (Text(plain(line)) for line in record.source.splitlines())

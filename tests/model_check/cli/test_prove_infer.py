@@ -89,9 +89,25 @@ class Leaky(Door):
     def copy(self, thieves: Rigid[Node]):
         return when().then(self.has_key.becomes(lambda n: thieves(n)))
 
+class Tangled(Spec):
+    links: Relation[Node, Node, Node, Node]
+
+    def initial(self, given: Rigid[Node, Node, Node, Node]):
+        return (self.links.becomes(lambda a, b, c, d: given(a, b, c, d) & (a == b)),)
+
+    @action
+    def flip(self, kept: Rigid[Node, Node, Node, Node]):
+        flipped = lambda a, b, c, d: self.links(c, d, a, b) & kept(a, b, c, d)
+        return when().then(self.links.becomes(flipped))
+
+    @safety
+    def starts_with_a_pair(self, a: Node, b: Node, c: Node, d: Node):
+        return implies(self.links(a, b, c, d), a == b)
+
 class Aimless(Spec):
     inside: Relation[Node]
 """
+TUPLES = {"trusts": [], "owner": [[0]]}
 DOOR, LENDING = "door.py:Door", "door.py:Lending"
 
 Search = Callable[[System], Inference]
@@ -189,6 +205,7 @@ def test_the_printed_lemmas_pass_a_plain_proof_when_pasted(paxiom: Run, fix: Fix
 
     assert (before.code, ran.code, after.code) == (1, 0, 0)
     assert before.out.endswith(f"  paxiom prove {DOOR} --infer\n")
+    assert "Imports go at the top" in one_line(ran.out)
     assert "--infer" not in ran.out + after.out
     assert f"PROVED {DOOR}: every proof obligation holds" in one_line(ran.out)
 
@@ -271,6 +288,26 @@ def test_the_real_search_gives_a_minimal_trace_with_a_chosen_relation(paxiom: Ru
     assert paxiom("trace", "replay", "t.json", "spec:door.py:Leaky").code == 1
 
 
+@pytest.mark.thorough
+def test_a_trace_replays_although_its_choices_cannot_be_enumerated(paxiom: Run) -> None:
+    """With two nodes, each of the chosen relations has 2 ** 16 values."""
+    ran = paxiom("prove", "door.py:Tangled", "--infer", "--trace", "t.json")
+    replay = ("trace", "replay", "t.json", "spec:door.py:Tangled")
+    options = json.loads(Path("t.json").read_text())["origin"]["options"]
+    choices = json.loads(options["interpretation"])["choices"]
+
+    assert (ran.code, paxiom(*replay).code) == (1, 1)
+    assert "flip: restricted to 1 of its choices" in ran.out
+    assert {name: len(tuples) for name, [[tuples]] in choices.items()} == {
+        "initially": 1,
+        "flip": 1,
+    }
+
+    Path("door.py").write_text(SPECS.replace("& kept(a, b, c, d)", "& kept(a, b, c, d) & (a == b)"))
+
+    assert paxiom(*replay).code == 0
+
+
 def test_a_false_invariant_is_not_called_a_violation_of_safety(paxiom: Run, fix: Fix) -> None:
     fix(unsafe("nobody enters", ("invite", (0,)), ("give", (0,)), ("enter", (0,))))
     shown = one_line(paxiom("prove", "door.py:Overstated", "--infer").out)
@@ -289,6 +326,10 @@ def test_a_false_invariant_is_not_called_a_violation_of_safety(paxiom: Run, fix:
         ('{"sizes": {"Node": 1}, "tuples": {"trusts": [[0]], "owner": [[0]]}}', "of trusts"),
         ('{"sizes": {"Node": 1}, "tuples": {"trusts": [], "owner": []}}', "of owner"),
         ('{"sizes": {"Node": 2}, "tuples": {"trusts": [], "owner": [[0], [1]]}}', "of owner"),
+        *(
+            (json.dumps({"sizes": {"Node": 1}, "tuples": TUPLES, "choices": each}), "fit no action")
+            for each in ({"leave": []}, {"enter": [[[[0]]]]})
+        ),
     ],
 )
 def test_an_interpretation_must_fit(paxiom: Run, interpretation: str, message: str) -> None:

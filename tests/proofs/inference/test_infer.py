@@ -30,13 +30,15 @@ from paxiom.spec.logic.formulas import (
     LogicError,
     Relation,
     Rigid,
+    Update,
     Variable,
     conjunction,
     exists,
     forall,
+    iff,
     implies,
 )
-from paxiom.spec.logic.system import Action, Spec, System, action, invariant, safety, when
+from paxiom.spec.logic.system import Action, Spec, System, action, axiom, invariant, safety, when
 from support.broken_specs import (
     CarelessLock,
     ContradictoryPaxos,
@@ -180,6 +182,24 @@ def test_the_lemmas_do_not_depend_on_the_hash_seed() -> None:
     assert first == second
 
 
+class Crowded(Token):
+    """Has at least ten members."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.founders = [Member(f"founder{number}", ()) for number in range(10)]
+        vars(self).update({each.name: each for each in self.founders})
+
+    @axiom
+    def founders_differ(self) -> Formula:
+        return conjunction(*(a != b for a, b in combinations(self.founders, 2)))
+
+
+@pytest.mark.thorough
+def test_axioms_may_need_many_elements() -> None:
+    assert infer(Crowded().system, seconds=None)
+
+
 # --- unsafe ------------------------------------------------------------------------------------
 
 
@@ -221,6 +241,28 @@ def test_bounded_model_checking_finds_what_walks_miss(monkeypatch: pytest.Monkey
     assert [step.action for step in violation.steps] == ["initially", "take", "take"]
 
 
+@pytest.mark.thorough
+def test_a_violation_is_found_beyond_the_depth_of_samples_and_unrollings() -> None:
+    class Counter(Spec):
+        def __init__(self) -> None:
+            self.bits = [Relation(f"bit{number}", ()) for number in range(6)]
+            vars(self).update({each.name: each for each in self.bits})
+
+        def incremented(self, number: int) -> Update:
+            carry = conjunction(*(each() for each in self.bits[:number]))
+            return self.bits[number].becomes(lambda: iff(self.bits[number](), ~carry))
+
+        @action
+        def increment(self) -> Action:
+            return when().then(*map(self.incremented, range(len(self.bits))))
+
+        @safety
+        def never_full(self) -> Formula:
+            return ~conjunction(*(each() for each in self.bits))
+
+    assert len(violation_of(infer(Counter().system, seconds=None)).steps) == 2**6
+
+
 @pytest.mark.slow
 def test_a_violation_that_needs_a_larger_instance_is_found() -> None:
     class Crowd(Spec):
@@ -231,11 +273,13 @@ def test_a_violation_that_needs_a_larger_instance_is_found() -> None:
             return when().then(self.present.add(m))
 
         @safety
-        def at_most_four(self, a: Member, b: Member, c: Member, d: Member, e: Member) -> Formula:
-            pairs = combinations((a, b, c, d, e), 2)
+        def at_most_five(
+            self, a: Member, b: Member, c: Member, d: Member, e: Member, f: Member
+        ) -> Formula:
+            pairs = combinations((a, b, c, d, e, f), 2)
             return ~conjunction(*(self.present(x) & self.present(y) & (x != y) for x, y in pairs))
 
-    assert violation_of(infer(Crowd().system, seconds=None)).scope.sizes == {Member: 5}
+    assert violation_of(infer(Crowd().system, seconds=None)).scope.sizes == {Member: 6}
 
 
 def needed_guards() -> Iterator[tuple[str, str, int]]:
@@ -314,17 +358,29 @@ def test_a_failure_has_inductive_lemmas_and_a_cti(monkeypatch: pytest.MonkeyPatc
 
 
 @pytest.mark.thorough
-def test_a_failure_outside_epr_names_the_alternation(monkeypatch: pytest.MonkeyPatch) -> None:
-    class Delegating(Token):
-        deputy: Function[Member, Member]
+def test_an_instance_that_would_exhaust_the_memory_is_not_built() -> None:
+    class Wide(Crowded):
+        seen: Relation[Member, Member, Member, Member, Member, Member]  # a million tuples
 
+    assert infer(Wide().system, seconds=None).reason is StopReason.TOO_LARGE
+
+
+class Delegating(Token):
+    """Is outside EPR."""
+
+    deputy: Function[Member, Member]
+
+
+@pytest.mark.thorough
+def test_a_failure_outside_epr_names_the_alternation(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "LEVELS", [search.LEVELS[0]._replace(max_cost=1)])
     result = infer(Delegating().system, seconds=None)
     assert list(map(str, result.alternation)) == ["Member → Member (function deputy)"]
 
 
 def test_the_time_limit_stops_the_search() -> None:
-    result = infer(Token().system, seconds=1e-9)
+    result = infer(Delegating().system, seconds=1e-9)
+    assert list(map(str, result.alternation)) == ["Member → Member (function deputy)"]
     assert (result.outcome, result.reason) == (InferenceOutcome.NOT_FOUND, StopReason.TIME_LIMIT)
 
 

@@ -1,12 +1,37 @@
 """Tables and circuits, against the definition of truth."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 from hypothesis import given
 
 from paxiom.proofs.inference.circuit import Circuit, values
-from paxiom.proofs.inference.tables import FALSE, TRUE, States, Tables, all_symbols, shape_of
+from paxiom.proofs.inference.tables import (
+    FALSE,
+    TRUE,
+    States,
+    Tables,
+    all_symbols,
+    fitted,
+    shape_of,
+)
+from paxiom.spec.logic.formulas import ForAll, conjunction
+from support.broken_specs import Lock, Member
 from support.random.logic import Case, cases
+
+
+def test_an_instance_shrinks_until_its_tables_fit() -> None:
+    lock, members = Lock(), tuple(Member(f"m{number}") for number in range(12))
+    take = replace(lock.system.actions["take"], parameters=members[:9])
+    with_parameters = replace(lock.system, actions={"take": take})
+    everyone = ForAll(members, conjunction(*map(lock.holds, members)))
+    with_variables = replace(lock.system, safety={"everyone": everyone})
+
+    assert fitted(lock.system, {Member: 5}, {Member: 1}) == {Member: 5}
+    assert fitted(with_parameters, {Member: 5}, {Member: 1}) == {Member: 3}  # 4 ** 9 > 250,000
+    assert fitted(with_variables, {Member: 5}, {Member: 1}) == {Member: 3}  # 4 ** 12 > 4,000,000
+    assert fitted(with_variables, {Member: 5}, {Member: 4}) is None
 
 
 def tables_of(case: Case) -> Tables:

@@ -20,6 +20,7 @@ from paxiom.spec.logic.formulas import (
     Holds,
     Not,
     Or,
+    Relation,
     Sort,
     Terms,
     exists,
@@ -194,3 +195,29 @@ def test_names_are_those_of_the_users_file(
     assert source.imports == imports
     assert written in "".join(source.methods.values())
     assert shape(pasted(module.Mine(), [lemma])[0], {}) == shape(lemma, {})
+
+
+class Unusual(Spec):
+    """Has symbols that differ from their attributes, and a method that hides a decorator."""
+
+    def __init__(self) -> None:
+        self.seen, self.default = Relation("was_seen", (Value,)), Value("usual", ())
+
+    @action
+    def see(self) -> Action:
+        return when().then(self.seen.add(self.default))
+
+    @safety
+    def has_a_default(self) -> Formula:
+        return exists(Value, lambda v: v == self.default)
+
+    def invariant(self) -> None:
+        """Has the name of the decorator."""
+
+
+def test_names_are_those_of_the_specs_class() -> None:
+    spec = Unusual()
+    lemma = forall(Value, lambda v: implies(spec.seen(v), v == spec.default))
+
+    assert lemma_source(spec, [lemma]).methods["was_seen_lemma"].split()[0] == "@invariant_2"
+    assert shape(pasted(spec, [lemma])[0], {}) == shape(lemma, {})
