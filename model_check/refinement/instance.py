@@ -285,5 +285,5 @@ def describe_instance(scope: Scope, elements: Elements) -> Iterator[str]:
             for row, value in sorted(values.items())
         ]
         yield f"{name}: {', '.join(results)}"
-    for name, listed in scope.choices.items():
-        yield f"{name}: restricted to {len(listed)} of its choices of relations and functions"
+    for name, choices in scope.choices.items():
+        yield f"{name}: restricted to {len(choices)} of its choices of relations and functions"

@@ -10,6 +10,7 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import suppress
 from typing import TypeVar
 
 import numpy as np
@@ -68,6 +69,8 @@ def run_cancellable(
             return StopReason.INTERRUPTED
         finally:
             flag[0] = 1
-            while future and not wait([future], INTERRUPT_SECONDS).done:
-                interrupt_solvers()
+            while future and not future.done():
+                with suppress(KeyboardInterrupt):  # or else Z3 would run on to its limit
+                    interrupt_solvers()
+                    wait([future], INTERRUPT_SECONDS)
     return StopReason.TIME_LIMIT

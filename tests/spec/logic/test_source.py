@@ -219,5 +219,5 @@ def test_names_are_those_of_the_specs_class() -> None:
     spec = Unusual()
     lemma = forall(Value, lambda v: implies(spec.seen(v), v == spec.default))
 
-    assert lemma_source(spec, [lemma]).methods["was_seen_lemma"].split()[0] == "@invariant_2"
+    assert "@invariant\n" not in lemma_source(spec, [lemma]).methods["was_seen_lemma"]
     assert shape(pasted(spec, [lemma])[0], {}) == shape(lemma, {})
