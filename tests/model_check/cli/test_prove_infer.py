@@ -107,7 +107,7 @@ class Tangled(Spec):
 class Aimless(Spec):
     inside: Relation[Node]
 """
-TUPLES = {"trusts": [], "owner": [[0]]}
+ONE_NODE = {"sizes": {"Node": 1}, "tuples": {"trusts": [], "owner": [[0]]}}
 DOOR, LENDING = "door.py:Door", "door.py:Lending"
 
 Search = Callable[[System], Inference]
@@ -326,10 +326,8 @@ def test_a_false_invariant_is_not_called_a_violation_of_safety(paxiom: Run, fix:
         ('{"sizes": {"Node": 1}, "tuples": {"trusts": [[0]], "owner": [[0]]}}', "of trusts"),
         ('{"sizes": {"Node": 1}, "tuples": {"trusts": [], "owner": []}}', "of owner"),
         ('{"sizes": {"Node": 2}, "tuples": {"trusts": [], "owner": [[0], [1]]}}', "of owner"),
-        *(
-            (json.dumps({"sizes": {"Node": 1}, "tuples": TUPLES, "choices": each}), "fit no action")
-            for each in ({"leave": []}, {"enter": [[[[0]]]]})
-        ),
+        (json.dumps({**ONE_NODE, "choices": {"leave": []}}), "fit no action"),
+        (json.dumps({**ONE_NODE, "choices": {"enter": [[[[0]]]]}}), "fit no action"),
     ],
 )
 def test_an_interpretation_must_fit(paxiom: Run, interpretation: str, message: str) -> None:

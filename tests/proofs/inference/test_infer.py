@@ -245,7 +245,7 @@ def test_bounded_model_checking_finds_what_walks_miss(monkeypatch: pytest.Monkey
 def test_a_violation_is_found_beyond_the_depth_of_samples_and_unrollings() -> None:
     class Counter(Spec):
         def __init__(self) -> None:
-            self.bits = [Relation(f"bit{number}", ()) for number in range(6)]
+            self.bits: list[Relation[()]] = [Relation(f"bit{number}", ()) for number in range(6)]
             vars(self).update({each.name: each for each in self.bits})
 
         def incremented(self, number: int) -> Update:

@@ -201,7 +201,8 @@ class Unusual(Spec):
     """Has symbols that differ from their attributes, and a method that hides a decorator."""
 
     def __init__(self) -> None:
-        self.seen, self.default = Relation("was_seen", (Value,)), Value("usual", ())
+        self.seen: Relation[Value] = Relation("was_seen", (Value,))
+        self.default = Value("usual", ())
 
     @action
     def see(self) -> Action:
