@@ -30,7 +30,9 @@ if TYPE_CHECKING:
 COMPONENT_WEIGHT = 40  # building a component takes about as long as visiting this many states
 COVERING_BUDGET = 8_000_000  # the size at which the covering search starts
 SHORTEST_BUDGET = 16_000_000  # the size at which the search for a shortest counterexample ends
-POLLS_PER_BUDGET = 400  # the work of the covering search that earns the other one a further budget
+# The work of the covering search that earns the other one a further budget. The second budget is
+# cheap, which favours shortest counterexamples. After it, both searches get about the same time.
+POLLS_FOR_SECOND_BUDGET, POLLS_PER_BUDGET = 400, 4_000
 PAUSED = "paused for the covering search"
 DECIDED = "the breadth-first search has finished first"
 
@@ -94,9 +96,10 @@ class Handover:
     def _take_turn(self) -> str | None:
         """Let the breadth-first search catch up; return a reason to stop the covering search."""
         self._polls += 1
+        budgets = 1 + min(self._polls / POLLS_FOR_SECOND_BUDGET, 1) + self._polls / POLLS_PER_BUDGET
         try:
             if self._weight < SHORTEST_BUDGET:
-                self._advance(COVERING_BUDGET * (1 + self._polls / POLLS_PER_BUDGET))
+                self._advance(COVERING_BUDGET * budgets)
         except ModelError as error:  # the covering search would blame it on its own assumptions
             self._error = error
         return DECIDED if self._error or self.search.violations or not self.search.stopped else None
