@@ -84,7 +84,7 @@ def test_components_count_towards_the_budget(budgets: Budgets) -> None:
 def never_finish(*arguments: Any) -> covering.Covering:
     """Stand in for a covering search that gets nowhere, and that distrusts the model's errors."""
     take_turn = arguments[-1]
-    for _poll in range(10_000):
+    for _poll in range(25 * handover.POLLS_PER_BUDGET):
         with suppress(ModelError):
             if reason := take_turn():
                 return covering.Covering(stopped=reason)
