@@ -215,7 +215,7 @@ class _Pass:
         take = self.frontier.pop if self.scouting else self.frontier.popleft
         while self.frontier and not (self.scouting and self.depth >= MAX_SCOUTING_DEPTH):
             stored = take()
-            # A state takes the turn of one that it covers, or it could be overtaken for ever.
+            # A state takes the turn of one that it covers, or it could be overtaken forever.
             while stored.covered_by and not self.scouting:
                 stored = stored.covered_by
             if closures := stored.closures:

@@ -400,7 +400,7 @@ def test_broken_connections_must_be_equal() -> None:
 
 # --- infinite models ---------------------------------------------------------------------------
 
-# A may send X for ever. It goes first, so each state with more copies covers an unexpanded one.
+# A may send X forever. It goes first, so each state with more copies covers an unexpanded one.
 FLOOD = {
     ("a0", "go"): sending("a0", "X"),
     ("b0", "X"): sending("b1", "Y", to=A),
