@@ -101,6 +101,10 @@ class Symmetry:
         sets = tuple(each for each in model.symmetry_sets if len(each) > 1)
         generators = tuple(Renaming(model.name, moves) for moves in _generators(sets))
         symmetry = cls(model, sets, generators)
+        for rename in generators:
+            for node, peers in model.peers.items():
+                what = f"the nodes that {node} can reach under Network(partitioned=...)"
+                symmetry.require(what, rename, map(rename, peers), model.peers[rename(node)])
         symmetry.check_initial_state(next(initial_states(model)))
         for rename in generators:
             for node, each in model.requests_at.items():

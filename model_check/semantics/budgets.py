@@ -23,6 +23,13 @@ class Firing:
 
 
 @dataclass(frozen=True, slots=True)
+class Submission:
+    """Consumes one unit of the budget that ``node`` has for client requests."""
+
+    node: NodeId
+
+
+@dataclass(frozen=True, slots=True)
 class ClockTick:
     """Advances the clock of ``node``; disabled if that would exceed the bound on clock skew."""
 
@@ -90,8 +97,8 @@ class UnnoticedGuard:
 
 
 # An operation by which a step reads or updates the budgets. It consumes one unit of a budget,
-# records an event, or tests a condition. A NodeId stands for a client request to that node.
-Cost = Fault | Loss | Breakage | Firing | NodeId
+# records an event, or tests a condition.
+Cost = Fault | Loss | Breakage | Firing | Submission
 Marker = ClockTick | FirstStep | TimedOut | BecameByzantine | Close | Unnoticed
 BudgetOp = Cost | Marker | SenderGuard | UnnoticedGuard
 
@@ -171,7 +178,9 @@ def initial_budgets(model: Model) -> Budgets:
         left[Loss()] = model.network.drops
     if model.network.resets:
         left[Breakage()] = model.network.resets
-    left |= {node: each.per_node for node, each in model.requests_at.items() if each.per_node}
+    for node, workload in model.requests_at.items():
+        if workload.per_node:
+            left[Submission(node)] = workload.per_node
     for name, limit in model.timer_budgets.items():
         left |= {Firing(node, name): limit for node in model.nodes if limit}
     clocks = model.skew and Clocks(model.skew, frozenset((node, 0) for node in model.nodes))

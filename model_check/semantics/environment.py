@@ -46,6 +46,7 @@ from paxiom.model_check.semantics.budgets import (
     FirstStep,
     Loss,
     SenderGuard,
+    Submission,
     UnnoticedGuard,
 )
 from paxiom.model_check.semantics.dependencies import runs_user_code
@@ -474,7 +475,7 @@ def handler_call_for(
         case ClientRequest(command) if requests and command in requests.commands:
             cause: MonitorEvent = Requested(node, command)
             handler = protocol.request
-            budget_ops = () if requests.per_node is None else (node,)
+            budget_ops = () if requests.per_node is None else (Submission(node),)
             return HandlerCall(
                 "request", handler, (state, command), cause, budget_ops, may_ignore=True
             )

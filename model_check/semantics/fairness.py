@@ -23,7 +23,7 @@ from collections.abc import Hashable, Iterator
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.model import Model, ModelError, Status
-from paxiom.model_check.semantics.budgets import SenderGuard
+from paxiom.model_check.semantics.budgets import SenderGuard, Submission
 from paxiom.model_check.semantics.dependencies import describe
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
@@ -61,7 +61,7 @@ def fairness(model: Model, step: Transition) -> Fairness:
         case Recover():
             is_fair = model.fair_restarts
         case ClientRequest():
-            is_limited = any(isinstance(op, NodeId) for op in outcome.budget_ops)
+            is_limited = Submission(step.node) in outcome.budget_ops
             is_fair = model.synchrony is not None and not is_limited
         case _:
             is_fair = False
