@@ -16,6 +16,7 @@ from frozendict import frozendict
 from paxiom import (
     Fairness,
     Model,
+    Network,
     NodeId,
     Protocol,
     Roles,
@@ -162,4 +163,5 @@ def model(*, clients: int = 3, resources: int = 2, fairness: Fairness = Fairness
             client=Client(names, frozenset(range(resources)), fairness),
         ),
         properties=(mutual_exclusion, grants_are_booked, no_starvation),
+        network=Network(keeps_ignored=True),
     )

@@ -166,6 +166,6 @@ def model(
             participant=Participant(names),
         ),
         properties=(*invariants, termination) if liveness else invariants,
-        network=Network(delivery=Delivery.DUPLICATING),
+        network=Network(delivery=Delivery.DUPLICATING, keeps_ignored=True),
         symmetry=("participant",),
     )

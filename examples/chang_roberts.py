@@ -13,6 +13,7 @@ from paxiom import (
     Envelope,
     Fairness,
     Model,
+    Network,
     NodeId,
     Protocol,
     Send,
@@ -97,4 +98,5 @@ def model(*, nodes: int = 3, fairness: Fairness = Fairness.WEAK) -> Model:
         name="Chang-Roberts",
         protocol=Election(node_ids(nodes), fairness),
         properties=(lowest_initiator_wins, lowest_name_survives, election),
+        network=Network(keeps_ignored=True),
     )

@@ -122,7 +122,7 @@ def model(
         name="EWD 998",
         protocol=Ring(node_ids(nodes)),
         properties=(detection, termination),
-        network=Network(senders=senders),
+        network=Network(senders=senders, keeps_ignored=True),
         monitor=TokenMonitor(),
         bounds=(Bound(f"balances <= {surplus}", lambda node: node.balance <= surplus),),
     )

@@ -406,4 +406,6 @@ def model(
     if not liveness:
         return safety
     rounds = UnboundedRounds(current=lambda server: server.term, max_gap=terms + 1)
-    return after_gst(safety, election_ends, election_timers=("election",), rounds=rounds)
+    return after_gst(
+        safety, election_ends, election_timers=("election",), heartbeats=(Replicate,), rounds=rounds
+    )

@@ -103,6 +103,6 @@ def model(*, managers: Annotated[int, Vary(3, 1, 2, 5)] = 3) -> Model:
         name="two-phase commit",
         protocol=Roles(tm=TransactionManager(names), rm=ResourceManager(names)),
         properties=(consistent, all_commit, all_abort),
-        network=Network(delivery=Delivery.DUPLICATING),
+        network=Network(delivery=Delivery.DUPLICATING, keeps_ignored=True),
         symmetry=("rm",),
     )

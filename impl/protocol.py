@@ -254,9 +254,8 @@ class Protocol(ABC, Generic[State, Message]):
     :class:`~paxiom.LogProtocol` for replicated logs, and :class:`~paxiom.ByzantineProtocol` for
     Byzantine faults.
 
-    ``receive`` and ``request`` may return None to ignore a message or command. A real network loses
-    an ignored message. The checker leaves it in flight on an unordered network and discards it on a
-    FIFO network; no node can observe the difference.
+    ``receive`` and ``request`` may return None to ignore a message or command. An ignored message
+    is discarded, as in a real cluster, unless the model has ``Network(keeps_ignored=True)``.
 
     A handler makes a nondeterministic choice by yielding several steps, or by returning a list of
     them. The checker tries each. Their order is irrelevant, and offering none is the same as

@@ -15,6 +15,7 @@ from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.semantics.trace import gst_suffix
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
+from paxiom.model_check.traces.messages import discards
 from paxiom.model_check.traces.recording import behaviour_document
 from paxiom.spec.property import Kind, Property
 
@@ -79,6 +80,7 @@ def rerun_recorded(model: Model, recorded: TraceDocument, *, exactly: bool = Tru
         ScheduledStep(each.node, None, alternative=each.alternative, state=each.state)
         for each in recorded.initial.nodes
     ]
+    model = model.with_discards() if any(map(discards, recorded.steps)) else model
     result = rerun(model, steps, name, exactly=exactly, gst=recorded.gst, start=start)
     prop = next((prop for prop in model.all_properties if prop.name == name), None)
     if prop is None or not prop.kind.is_temporal or result.violation or result.mismatch:

@@ -13,7 +13,7 @@ from paxiom.impl.runtime import driver
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.model_check.chaos.histories.recorder import Recorder
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.model import FAULTS, Model, Monitor, MonitorEvent, Status
+from paxiom.model_check.model.model import FAULTS, Model, Monitor, MonitorEvent, Status, kind_name
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
@@ -26,7 +26,6 @@ from paxiom.model_check.semantics.environment import (
     LocalState,
     Outcome,
     Recover,
-    kind_name,
 )
 from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace

@@ -24,7 +24,7 @@ ENVIRONMENT = (
     "network loses up to --drops messages (default: any number). On a FIFO network, --resets "
     "breaks up to that many connections, and makes a crash break the node's connections too. "
     "--capacity limits the messages in flight to each node. With --no-senders, messages do not "
-    "carry their sender."
+    "carry their sender. With --keeps-ignored, a message waits until its receiver handles it."
 )
 
 

@@ -16,7 +16,7 @@ from paxiom.model_check.explore.confirmation import vetted
 from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import short, to_json
-from paxiom.model_check.model.model import INTERFACES, Model, ModelError, Received
+from paxiom.model_check.model.model import INTERFACES, Model, ModelError, Received, kind_name
 from paxiom.model_check.model.source import (
     FUNCTION_ATTRIBUTES,
     Override,
@@ -26,7 +26,6 @@ from paxiom.model_check.model.source import (
 )
 from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.dependencies import identity
-from paxiom.model_check.semantics.environment import kind_name
 from paxiom.model_check.semantics.hidden_state import (
     reject_empty_observations,
     requiring_purity,
@@ -65,14 +64,16 @@ def with_coverage(
 
     @wraps(explore)
     def wrapper(model: Model, /, *limits: Limits.args, **keywords: Limits.kwargs) -> Result:
-        if model.timer_budgets and keywords.get("deadlock"):
+        finds_deadlocks = bool(keywords.get("deadlock"))
+        if model.timer_budgets and finds_deadlocks:
             raise ModelError(
                 f"model {model.name!r}: an exhausted timer budget would look like a deadlock: "
                 "replace timer_budgets= with a Bound, or do not search for deadlocks"
             )
         coverage = _Coverage(model)
         with requiring_purity(model, coverage.record) as log:
-            result = explore(replace(model), *limits, **keywords)  # a copy has empty caches
+            searched = model.with_discards() if finds_deadlocks else model
+            result = explore(replace(searched), *limits, **keywords)  # a copy has empty caches
             if result.stopped:  # an incomplete search proves nothing, so skip the purity check
                 log.calls.clear()
         for observe in model.observers if result else ():

@@ -30,14 +30,9 @@ from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, 
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
 from paxiom.model_check.explore.result import DIRECT, LivenessResult, Result, Violation
 from paxiom.model_check.model.json_values import sort_key, to_json
-from paxiom.model_check.model.model import Bound, Model, ModelError, Status
+from paxiom.model_check.model.model import Bound, Model, ModelError, Status, kind_name
 from paxiom.model_check.semantics.budgets import initial_budgets
-from paxiom.model_check.semantics.environment import (
-    Fire,
-    LocalState,
-    kind_name,
-    local_events,
-)
+from paxiom.model_check.semantics.environment import Fire, LocalState, local_events
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,

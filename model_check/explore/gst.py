@@ -2,13 +2,19 @@
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from enum import Enum
 
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
+from paxiom.model_check.explore.coverage import declared
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.model import Model, ModelError, kind_name
+from paxiom.model_check.semantics.budgets import initial_budgets
+from paxiom.model_check.semantics.environment import Fire, local_events
 from paxiom.model_check.semantics.global_state import GlobalState, reconnected
+from paxiom.model_check.semantics.partial_synchrony import periodic_messages
 from paxiom.model_check.semantics.trace import Trace, replay_steps
 
+LOOKAHEAD = 20_000  # how many states beyond a violation are searched for a timer or a heartbeat
 WORST_FIRST = (
     Verdict.VIOLATED,
     Verdict.INCOMPLETE,
@@ -34,6 +40,11 @@ def search_after_gst(
     searches together.
     """
     assert model.after_gst
+    if not initial_budgets(model.after_gst).left <= initial_budgets(model).left:
+        raise ModelError(
+            f"model {model.name!r}: the budgets of faults, losses and requests continue at GST: in "
+            "after_gst(), give each the limit that it has before GST, or leave it out"
+        )
     search = BreadthFirstSearch(model.after_gst, gst_states)
     search.start_time -= before.seconds
     search.visit_all(max_states, max_seconds, max_memory)
@@ -42,6 +53,7 @@ def search_after_gst(
             f"model {model.name!r}: no reachable state has an empty network, so GST never occurs; "
             "remove empty_at_gst=True"
         )
+    _require_known_names(search)
 
     def with_prefix(suffix: Trace) -> Trace:
         """Prepend the steps before GST to a trace of the second search."""
@@ -76,3 +88,36 @@ def search_after_gst(
         states_after_gst=after.states,
         seconds=after.seconds,
     )
+
+
+def _require_known_names(search: BreadthFirstSearch) -> None:
+    """Raise ModelError if the name of an election timer or of a heartbeat matches nothing."""
+    model = search.model
+    error = _unknown_name(model, search.parents) if model.election_timers else None
+    if error and search.violations:  # the name may occur in a state that was not yet visited
+        limit = len(search.parents) + LOOKAHEAD
+        search = BreadthFirstSearch(replace(model, properties=()), search.parents)
+        search.visit_all(limit, None)
+        error = _unknown_name(model, search.parents)
+    if error and not (search.stopped or search.violations):
+        raise ModelError(f"model {model.name!r}: {error}")
+
+
+def _unknown_name(model: Model, states: Iterable[GlobalState]) -> str | None:
+    """Describe a name that is neither used in ``states`` nor declared by the protocol."""
+    assert model.synchrony
+    timers, messages = set[str](), {name for p in model.protocols for name in declared(type(p))}
+    for node, local in {each for s in states for each in zip(model.nodes, s.locals, strict=True)}:
+        for timer in (each.timer for each in local_events(model, local) if isinstance(each, Fire)):
+            timers.update(map(kind_name, type(timer) if isinstance(timer, Enum) else [timer]))
+        for alternatives in periodic_messages(model, node, local):
+            messages.update(kind_name(each.message) for sent in alternatives for each in sent)
+    for argument, known, what in (
+        ("election_timers", timers, "no node sets"),
+        ("heartbeats", messages, "no fair timer sends"),
+    ):
+        for name in getattr(model.synchrony, argument) or ():
+            if name not in known:
+                others = f"; choose from {', '.join(sorted(known))}" if known else ": remove it"
+                return f"{argument}= names {name!r}, which {what} after GST{others}"
+    return None

@@ -27,6 +27,7 @@ from paxiom.spec.property import Kind, Property, Subject
 INTERFACES = (Protocol, LogProtocol, ByzantineProtocol)
 Observe = Callable[[Any], Hashable]
 Nodes = tuple[NodeId | str, ...] | str  # nodes or roles, or one role
+Name = str | Enum | type  # of a kind of timer or message: see kind_name
 MAX_COUNT = 1_000_000  # the limit on a model's numeric options; far more than any search needs
 
 
@@ -114,6 +115,9 @@ class Network:
         senders: Whether messages carry their sender. If not, ``receive`` gets None as ``source``,
             and equal messages from different nodes are interchangeable.
         partitioned: Pairs of nodes between which every message is lost, in both directions.
+        keeps_ignored: Whether a message that its receiver ignores waits until it is handled, like
+            one that enables no action in TLA+. By default it is discarded, as in a real cluster.
+            Requires an unordered network.
 
     Raises:
         ModelError: If a number is out of range, or the options contradict each other.
@@ -132,6 +136,7 @@ class Network:
     capacity: int | None = None
     senders: bool = True
     partitioned: tuple[tuple[NodeId, NodeId], ...] = ()
+    keeps_ignored: bool = False
 
     def __post_init__(self) -> None:
         """Validate the options."""
@@ -155,11 +160,21 @@ class Network:
                 "Network(senders=False) cannot be FIFO: FIFO order is per sender, so "
                 "set senders=True"
             )
+        if self.delivery is Delivery.FIFO and self.keeps_ignored:
+            raise ModelError(
+                "Network(keeps_ignored=True) cannot be FIFO: store an early message in the state "
+                "of its receiver instead (--no-keeps-ignored)"
+            )
+
+    @property
+    def loses_any(self) -> bool:
+        """Whether any number of messages may be lost."""
+        return self.lossy and self.drops is None
 
     @property
     def overwrites(self) -> bool:
         """Whether a new message can always replace the message in flight to the same node."""
-        return self.capacity == 1 and self.lossy and self.drops is None
+        return self.capacity == 1 and self.loses_any
 
     @property
     def can_defer_delivery(self) -> bool:
@@ -173,10 +188,10 @@ class Network:
         return f"messages to a node <= {self.capacity}"
 
 
-class Ignored(Enum):
-    """What an unordered network does after GST with a message that its receiver does not handle.
+class Undeliverable(Enum):
+    """What an unordered network does after GST with a message that cannot be delivered.
 
-    This applies if the receiver is down, or if it ignores the message.
+    That is a message to a node that is down or, with ``keeps_ignored``, to one that ignores it.
     """
 
     DISCARDED = "discarded"
@@ -519,9 +534,10 @@ class NoMonitor(Monitor):
 class PartialSynchrony:
     """The timing assumptions that hold from GST on: see :func:`after_gst`."""
 
-    election_timers: tuple[Hashable, ...]
+    election_timers: tuple[str, ...]
+    heartbeats: tuple[str, ...] | None
     empty_at_gst: bool
-    ignored: Ignored
+    undeliverable: Undeliverable
     backlog: int | None
 
 
@@ -616,6 +632,7 @@ class Model:
     # Internal. _origin records how to rebuild the model: see analyses.saved_model.
     _refines: Scope | None = None  # the spec instance that refined() checks against
     _unrefined: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
+    _shows_discards: bool = False  # see with_discards()
     _origin: Mapping[str, Any] | None = field(default=None, compare=False, repr=False)
     _cache: dict[Hashable, dict[Any, Any]] = field(  # caches of the explorers
         init=False, default_factory=lambda: defaultdict(dict), compare=False, repr=False
@@ -763,14 +780,14 @@ class Model:
         return bool(synchrony and synchrony.empty_at_gst)
 
     @property
-    def election_timers(self) -> tuple[Hashable, ...]:
-        """The timers that heartbeats keep resetting after GST, such as election timeouts."""
+    def election_timers(self) -> tuple[str, ...]:
+        """The names of the timers that heartbeats keep resetting after GST."""
         return self.synchrony.election_timers if self.synchrony else ()
 
     @property
-    def ignored(self) -> Ignored:
-        """After GST, what happens to a message that its receiver ignores."""
-        return self.synchrony.ignored if self.synchrony else Ignored.DISCARDED
+    def undeliverable(self) -> Undeliverable:
+        """After GST, what happens to a message that cannot be delivered."""
+        return self.synchrony.undeliverable if self.synchrony else Undeliverable.DISCARDED
 
     @property
     def backlog(self) -> int | None:
@@ -791,12 +808,13 @@ class Model:
 
     @property
     def reconnected(self) -> "Model":
-        """The same model with the links that exist after GST, and unlimited network capacity."""
-        partitioned = (
-            self.after_gst.network.partitioned if self.after_gst else self.network.partitioned
+        """The same model, extended by the steps that may follow GST. It replays whole traces."""
+        after = (self.after_gst or self).network
+        lossy = self.network.lossy or after.lossy
+        network = replace(self.network, partitioned=after.partitioned, lossy=lossy, capacity=None)
+        return replace(
+            self, network=network, rounds=None, timer_budgets=frozendict(), _shows_discards=True
         )
-        network = replace(self.network, partitioned=partitioned, capacity=None)
-        return replace(self, network=network, rounds=None, timer_budgets=frozendict())
 
     @property
     def has_monitor(self) -> bool:
@@ -821,6 +839,32 @@ class Model:
             self.temporal_properties
             or (self.after_gst and not (self.empty_at_gst or self.after_gst.drops_only_stale))
         )
+
+    @cached_property
+    def discards_ignored(self) -> bool:
+        """Whether discarding an ignored message is a step of its own.
+
+        An unordered network can instead delay the message forever, or lose it, which takes fewer
+        states. Only a check of progress, or of the whole network, can tell the difference.
+        """
+        if self.network.delivery is Delivery.FIFO or self._shows_discards:
+            return True
+        if self.network.keeps_ignored or (self.network.loses_any and self.synchrony is None):
+            return False
+        if self.network.delivery is Delivery.DUPLICATING:
+            return self.tracks_optional
+        return bool(
+            self.temporal_properties
+            or self.synchrony
+            or (self.after_gst and not self.empty_at_gst)
+            or any(prop.subject is Subject.NETWORK for prop in self.properties)
+        )
+
+    def with_discards(self) -> "Model":
+        """Return the model with the discards that only a search for deadlocks needs."""
+        network = self.network
+        is_needed = network.delivery is Delivery.ONCE and not network.keeps_ignored
+        return replace(self, _shows_discards=is_needed and not network.loses_any)
 
     @property
     def drains_before_gst(self) -> bool:
@@ -868,7 +912,8 @@ def reject_temporal(model: Model, method: str) -> None:
 def after_gst(
     model: Model,
     *properties: Property,
-    election_timers: tuple[Hashable, ...] = (),
+    election_timers: tuple[Name, ...] = (),
+    heartbeats: tuple[Name, ...] | None = None,
     empty_at_gst: bool = False,
     **changes: Any,
 ) -> Model:
@@ -881,10 +926,14 @@ def after_gst(
         model: The model before GST.
         properties: Checked on the suffix of each behaviour that starts at GST. The history that
             they read includes the events before GST.
-        election_timers: Timers that heartbeats reset, such as election timeouts.
+        election_timers: The timers that heartbeats reset, by their names in action coverage. An
+            enum member or a class stands for its name. Nodes fire these timers in turn.
+        heartbeats: The messages that reset them, named in the same way. A node fires no election
+            timer while a fair timer of another node is certain to send it a heartbeat that it
+            handles. Required if timers send messages between the nodes of one role; may be ``()``.
         empty_at_gst: Assume that no message is in flight at GST, which leaves far fewer states.
             On a lossless FIFO network, GST then waits for empty channels. Any other network loses
-            the messages in flight at GST, and from then on drops messages that a receiver ignores.
+            the messages in flight at GST, and from then on those to a node that is down.
         changes: Overrides fields of the model after GST, which by default has no bounds and no
             partition. May also set ``backlog``, which defaults to the network's capacity. Once
             ``backlog`` copies of a message are in flight, a step that leaves its node unchanged
@@ -892,21 +941,25 @@ def after_gst(
             ``backlog`` restarts before any timer fires.
 
     Raises:
-        ModelError: If ``model`` has Byzantine nodes, or ``changes`` replaces its monitor.
+        ModelError: If ``model`` has Byzantine nodes, or ``changes`` replaces its monitor. The
+            search raises it if the name of a timer or a heartbeat matches nothing.
 
     Example:
         >>> from paxiom import after_gst
-        >>> from paxiom.impl.raft import Timer
+        >>> from paxiom.impl.raft import AppendEntries, Timer
         >>> from paxiom.protocols import raft
         >>> from paxiom.spec.properties.replicated_log import leader_exists
-        >>> model = after_gst(raft(), leader_exists, election_timers=(Timer.ELECTION,))
+        >>> timers, heartbeats = (Timer.ELECTION,), (AppendEntries,)
+        >>> model = after_gst(raft(), leader_exists, election_timers=timers, heartbeats=heartbeats)
         >>> leader_exists in model.all_properties
         True
 
     """
-    ignored = Ignored.MERGED if model.network.delivery is Delivery.DUPLICATING else Ignored.KEPT
-    if empty_at_gst or changes.get("rounds", model.rounds):
-        ignored = Ignored.DISCARDED
+    keeps_ignored = getattr(changes.get("network"), "keeps_ignored", model.network.keeps_ignored)
+    is_duplicating = model.network.delivery is Delivery.DUPLICATING
+    undeliverable = Undeliverable.MERGED if is_duplicating else Undeliverable.KEPT
+    if (empty_at_gst and not keeps_ignored) or changes.get("rounds", model.rounds):
+        undeliverable = Undeliverable.DISCARDED
     if not model.has_monitor:
         model = replace(model, monitor=changes.get("monitor", model.monitor))
     unchecked: tuple[object, ...] = properties  # Model later rejects items of any other type
@@ -915,7 +968,9 @@ def after_gst(
     defaults: dict[str, Any] = {
         "properties": properties,
         "network": Network(
-            delivery=Delivery.FIFO if is_fifo else Delivery.ONCE, senders=model.network.senders
+            delivery=Delivery.FIFO if is_fifo else Delivery.ONCE,
+            senders=model.network.senders,
+            keeps_ignored=model.network.keeps_ignored,
         ),
         "faults": Faults(),
         "fair_restarts": True,
@@ -925,13 +980,41 @@ def after_gst(
         "symmetry": (),
         "expected_actions": (),
         "synchrony": PartialSynchrony(
-            election_timers=election_timers,
+            election_timers=_names("election_timers", election_timers),
+            heartbeats=None if heartbeats is None else _names("heartbeats", heartbeats),
             empty_at_gst=empty_at_gst,
-            ignored=ignored,
+            undeliverable=undeliverable,
             backlog=changes.pop("backlog", model.network.capacity),
         ),
     }
     return replace(model, after_gst=replace(model, **defaults | changes))
+
+
+def kind_name(value: object) -> str:
+    """Return the name that ``value`` contributes to an action: "receive Vote", "fire retry".
+
+    Enum members and strings are their own names. A tuple that starts with an enum member or a
+    string is named after that first item. Any other value is named after its class.
+    """
+    if type(value) is tuple and value and isinstance(value[0], Enum | str):
+        value = value[0]
+    if isinstance(value, Enum):
+        return (value.name or str(value)).lower()
+    return str(value) if isinstance(value, str) else type(value).__name__
+
+
+def _names(argument: str, given: object) -> tuple[str, ...]:
+    """Return the name that each entry of an argument of :func:`after_gst` stands for."""
+    if type(given) not in (tuple, list):
+        raise ModelError(f"after_gst: {argument}= {not_a_tuple(given)}")
+    names = []
+    for each in cast("Iterable[object]", given):
+        if not isinstance(each, Name):
+            raise ModelError(
+                f"after_gst: {argument}= takes names, not {each!r}: write {kind_name(each)!r}"
+            )
+        names.append(each.__name__ if isinstance(each, type) else kind_name(each))
+    return tuple(names)
 
 
 def extended(
@@ -1129,6 +1212,28 @@ def _errors(model: Model) -> list[str]:
     ]
     if model.faults.byzantine:
         errors += _byzantine_errors(model)
+    errors += _gst_errors(model)
+    if model.skew is not None:
+        errors += _clock_errors(model)
+    if invalid := {each for pair in model.network.partitioned for each in pair} - set(
+        protocol.nodes
+    ):
+        errors.append(f"the partition names unknown nodes: {sorted(invalid)}")
+    is_default = replace(model.network, keeps_ignored=False) == Network()
+    if model.rounds and not is_default and model.synchrony is None:
+        errors.append("UnboundedRounds requires the default Network(): remove network= or rounds=")
+    if model.rounds and model.network.keeps_ignored and not model.drops_only_stale:
+        errors.append("UnboundedRounds drops ignored messages: to keep them, give it is_stale=")
+    errors += [
+        f"it has client requests, but {each} does not define request(state, command)"
+        for each in _lacking(model, model.requests_at, "request")
+    ]
+    return errors + _timer_budget_errors(model) + _property_errors(model)
+
+
+def _gst_errors(model: Model) -> list[str]:
+    """List the errors in a use of :func:`after_gst`."""
+    errors = []
     fifo = {each.network.delivery is Delivery.FIFO for each in (model, model.after_gst or model)}
     if len(fifo) > 1 and not model.empty_at_gst:
         errors.append("its network is FIFO on one side of GST only: pass empty_at_gst=True")
@@ -1142,19 +1247,14 @@ def _errors(model: Model) -> list[str]:
             "after_gst() does not cover connections that are still broken at GST: put the temporal "
             "properties in properties=, or remove Network(resets=...)"
         )
-    if model.skew is not None:
-        errors += _clock_errors(model)
-    if invalid := {each for pair in model.network.partitioned for each in pair} - set(
-        protocol.nodes
-    ):
-        errors.append(f"the partition names unknown nodes: {sorted(invalid)}")
-    if model.rounds and model.network != Network() and model.synchrony is None:
-        errors.append("UnboundedRounds requires the default Network(): remove network= or rounds=")
-    errors += [
-        f"it has client requests, but {each} does not define request(state, command)"
-        for each in _lacking(model, model.requests_at, "request")
-    ]
-    return errors + _timer_budget_errors(model) + _property_errors(model)
+    if model.synchrony and model.network.delivery is Delivery.DUPLICATING:
+        errors.append("after GST, each message arrives once: give after_gst() another network=")
+    if model.synchrony and model.synchrony.heartbeats:
+        if not model.election_timers:
+            errors.append("heartbeats= has no effect without election_timers=: name those too")
+        if model.network.lossy:
+            errors.append("a lossy network after GST may lose every heartbeat: pass heartbeats=()")
+    return errors
 
 
 def _timer_budget_errors(model: Model) -> list[str]:

@@ -5,9 +5,8 @@ from typing import Any
 
 from paxiom.impl.protocol import Fairness, Protocol
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.model.model import Delivery, Ignored, Model
+from paxiom.model_check.model.model import Delivery, Model, Undeliverable
 from paxiom.model_check.semantics.adapter import adapters
-from paxiom.model_check.semantics.environment import kind_name
 from paxiom.spec.property import Kind, Subject
 
 TIMER_BOUND = "timer bound"  # the topic under which timer budgets are stated
@@ -71,7 +70,7 @@ def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[s
         yield f"{prefix}weak fairness for {', '.join(weak)}"
         yield from _timer_fairness(phase, timers)
         if phase.synchrony:
-            yield "a timer that is set but has to wait for its turn does not count as disabled"
+            yield "a step that only has to wait for its turn does not count as disabled"
         if phase.rounds:
             yield "timers or messages that differ only in their round numbers count as one action"
         if unfair:
@@ -160,8 +159,12 @@ def _after_gst(model: Model) -> Iterator[str]:
     yield "timeouts, client requests and restarts occur only when no message can be delivered"
     yield from _delivery_after_gst(after)
     if after.election_timers:
-        timers = ", ".join(dict.fromkeys(map(kind_name, after.election_timers)))
-        yield f"election timers ({timers}) fire only at nodes that receive no heartbeats"
+        assert after.synchrony
+        timers = f"election timers ({', '.join(after.election_timers)})"
+        if heartbeats := ", ".join(after.synchrony.heartbeats or ()):
+            yield f"{timers} fire only at nodes to which no timer sends heartbeats ({heartbeats})"
+        else:
+            yield f"no heartbeats suppress the {timers}"
         backoff = after.rounds and after.rounds.backoff
         yield (
             "the node in the lowest round times out first" if backoff else "nodes time out in turn"
@@ -172,11 +175,11 @@ def _after_gst(model: Model) -> Iterator[str]:
 
 
 def _delivery_after_gst(after: Model) -> Iterator[str]:
+    yield "messages are delivered in synchronous rounds"
     if after.network.delivery is Delivery.ONCE:
-        yield "messages are delivered in synchronous rounds, to one node at a time"
-        if after.ignored is Ignored.DISCARDED and not after.drops_only_stale:
-            yield "a message that its receiver ignores is discarded"
-        elif after.ignored is Ignored.KEPT and after.backlog:
+        if after.undeliverable is Undeliverable.DISCARDED and not after.drops_only_stale:
+            yield "a message to a node that is down is discarded"
+        elif after.undeliverable is Undeliverable.KEPT and after.backlog:
             yield (
                 f"an undeliverable message with {after.backlog} or more copies in flight is not "
                 "retransmitted, unless the step also changes the sender's state"

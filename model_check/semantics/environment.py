@@ -15,7 +15,7 @@ from itertools import chain, groupby, islice, product, zip_longest
 from typing import Any, NamedTuple, TypeVar, TypeVarTuple
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Apply, ChoiceError, Effect, Persist, Restore, Send, Step
+from paxiom.impl.protocol import Apply, ChoiceError, Effect, Fairness, Persist, Restore, Send, Step
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import (
@@ -32,6 +32,7 @@ from paxiom.model_check.model.model import (
     Received,
     Requested,
     Status,
+    kind_name,
     observe_nothing,
     observe_state,
 )
@@ -49,7 +50,7 @@ from paxiom.model_check.semantics.budgets import (
     Submission,
     UnnoticedGuard,
 )
-from paxiom.model_check.semantics.dependencies import runs_user_code
+from paxiom.model_check.semantics.dependencies import describe, runs_user_code
 from paxiom.model_check.semantics.purity import (
     MAX_ALTERNATIVES,
     Choice,
@@ -63,6 +64,7 @@ from paxiom.model_check.semantics.purity import (
     intern,
     offered,
 )
+from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.user_code import raised_at
 from paxiom.model_check.semantics.values import HashedOnce, difference
 
@@ -128,10 +130,10 @@ class OptionalEnvelope(Envelope):
 
 
 @dataclass(frozen=True, slots=True)
-class DeferredEnvelope:
+class Deferred:
     """A message sent after GST, which is delivered only after the messages already in flight."""
 
-    envelope: Envelope
+    message: Hashable
 
 
 @dataclass(frozen=True, slots=True)
@@ -242,19 +244,7 @@ class Outcome:
     error: str | None = None
     raised_at: str | None = None  # its file and line
     alternative: Alternative | None = None  # None unless the handler offers several steps
-
-
-def kind_name(value: object) -> str:
-    """Return the name that ``value`` contributes to an action: "receive Vote", "fire retry".
-
-    Enum members and strings are their own names. A tuple that starts with an enum member or a
-    string is named after that first item. Any other value is named after its class.
-    """
-    if type(value) is tuple and value and isinstance(value[0], Enum | str):
-        value = value[0]
-    if isinstance(value, Enum):
-        return (value.name or str(value)).lower()
-    return str(value) if isinstance(value, str) else type(value).__name__
+    is_discard: bool = False  # whether a message is consumed without being handled
 
 
 def memoized(
@@ -320,6 +310,36 @@ def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
     return timers if ordered and not once and isinstance(timers, tuple) else in_order(model, timers)
 
 
+def timer_fairness(model: Model, node: NodeId, timer: Hashable) -> Fairness:
+    """Ask the protocol for the fairness of a timer; raise ModelError if the answer is invalid."""
+    if timer is ClockTimer.TICK:
+        return Fairness.WEAK
+    declared: dict[tuple[NodeId, Hashable], Fairness] = model._cache["fairness"]
+    if (node, timer) in declared:
+        return declared[node, timer]
+    method = model.protocol_of(node).fairness
+
+    def where() -> str:
+        return f"{describe(method)} for the timer {timer!r}"
+
+    strength: object = call_user_code(where, call_pure, where, method, timer)
+    if not isinstance(strength, Fairness):
+        raise ModelError(
+            f"{where()} returned {strength!r}: return Fairness.WEAK, Fairness.STRONG or "
+            "Fairness.NONE"
+        )
+    if model.rounds:
+        key = node, without_rounds(timer)
+        other, expected = model._cache["round-free fairness"].setdefault(key, (timer, strength))
+        if strength is not expected:
+            raise ModelError(
+                f"{where()} returned {strength}, but {expected} for {other!r}: with rounds=, "
+                "fairness must not depend on a round number"
+            )
+    declared[node, timer] = strength
+    return strength
+
+
 def in_order(model: Model, values: Iterable[Value]) -> list[Value]:
     """Sort values of any kind in an order that does not depend on the hash seed."""
     cache = model._cache["order"]
@@ -367,8 +387,8 @@ def outcomes(
 ) -> Iterator[Outcome]:
     """Yield every possible outcome of ``event`` at ``node``.
 
-    An event that the node ignores has no outcome, except that a FIFO network discards an ignored
-    message.
+    An event that the node ignores has no outcome, except that the network may discard an ignored
+    message: see ``Model.discards_ignored``.
 
     Handlers are called repeatedly to check that they are pure, unless ``once`` is set. In that case
     the caller is responsible for comparing results.
@@ -417,9 +437,15 @@ def _node_outcomes(
                 call = replace(call, budget_ops=(*call.budget_ops, FirstStep()))
             for outcome in _run(model, node, local, call, once=once) if call else ():
                 yield from _split_by_sender(model, event, outcome)
-            ignored, fifo = call and outcome is None, model.network.delivery is Delivery.FIFO
-            if ignored and fifo and isinstance(event, Deliver):
-                yield Outcome(f"discard {kind_name(event.envelope.message)}", local)
+            if call and outcome is None and isinstance(event, Deliver):
+                yield from _discards(model, local, event.envelope)
+
+
+def _discards(model: Model, local: LocalState, envelope: Envelope) -> Iterator[Outcome]:
+    """Yield the outcome of an ignored message, unless a search would gain nothing from it."""
+    is_optional = isinstance(envelope, OptionalEnvelope) and not model._shows_discards
+    if model.discards_ignored and not is_optional:
+        yield Outcome(f"discard {kind_name(envelope.message)}", local, is_discard=True)
 
 
 @memoized
@@ -430,6 +456,12 @@ def cached_outcomes(
     for each in outcomes(model, node, local, event):
         sent = tuple(canonical(model, envelope) for envelope in each.sent)
         yield replace(each, local=canonical(model, each.local), sent=sent)
+
+
+def handles(model: Model, local: LocalState, envelope: Envelope) -> bool:
+    """Whether the receiver of a message, in the state ``local``, is up and does not ignore it."""
+    found = cached_outcomes(model, envelope.to, local, Deliver(envelope))
+    return any(not each.is_discard for each in found)
 
 
 def remaining_duplicate(model: Model, event: Event, outcome: Outcome) -> OptionalEnvelope | None:
@@ -891,7 +923,7 @@ def _connection_outcomes(
         if local.status is Status.UP and draining[source]:
             draining -= Counter([source] if isinstance(message, EndOfStream) else [])
             after = replace(local, draining=frozenset(draining.items()))
-            yield Outcome(f"discard {kind_name(message)}", after)
+            yield Outcome(f"discard {kind_name(message)}", after, is_discard=True)
         return
     found = _node_outcomes(model, node, local, event, once=once)
     closed, budget_ops = frozenset[NodeId](), list[BudgetOp]()

@@ -12,34 +12,29 @@ neither as enabled nor as taken.
 Deliveries must not be strongly fair: a message that is resent forever would then eventually arrive
 before a timeout. That would hide livelocks such as dueling proposers.
 
-After GST, a timer is *postponed* while messages are delivered or other timers are due. Any periodic
-message would starve a weakly fair timer if that counted as disabling it. So after GST, a weakly
-fair timer must fire if it is enabled infinitely often, and is postponed whenever it is not enabled.
+After GST, timers, requests and restarts are *postponed* while messages are delivered or other
+timers are due. Any periodic message would starve a weakly fair step if that counted as disabling
+it. So such a step must be taken if it is enabled infinitely often, and postponed otherwise.
 """
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator
+from collections.abc import Iterator
 
-from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.model.model import Model, ModelError, Status
+from paxiom.model_check.model.model import Model, Status, kind_name
 from paxiom.model_check.semantics.budgets import SenderGuard, Submission
-from paxiom.model_check.semantics.dependencies import describe
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
-    ClockTimer,
     Deliver,
     Fire,
     Notice,
     OptionalEnvelope,
     Recover,
     cached_outcomes,
-    kind_name,
     local_events,
+    timer_fairness,
 )
 from paxiom.model_check.semantics.global_state import GlobalState, Transition, events_at
-from paxiom.model_check.semantics.purity import call_pure, call_user_code
-from paxiom.model_check.semantics.rounds import without_rounds
 
 
 def fairness(model: Model, step: Transition) -> Fairness:
@@ -48,10 +43,10 @@ def fairness(model: Model, step: Transition) -> Fairness:
     if outcome.fault:
         return Fairness.NONE
     match event:
-        case Fire(ClockTimer.TICK) | Notice():
+        case Notice():
             is_fair = True
         case Fire(timer):
-            return _timer_fairness(model, step.node, timer)
+            return timer_fairness(model, step.node, timer)
         case Deliver(envelope):
             is_fair = not (
                 outcome.local.status is Status.BYZANTINE
@@ -66,34 +61,6 @@ def fairness(model: Model, step: Transition) -> Fairness:
         case _:
             is_fair = False
     return Fairness.WEAK if is_fair else Fairness.NONE
-
-
-def _timer_fairness(model: Model, node: NodeId, timer: Hashable) -> Fairness:
-    """Ask the protocol for the fairness of a timer; raise ModelError if the answer is invalid."""
-    declared: dict[tuple[NodeId, Hashable], Fairness] = model._cache["fairness"]
-    if (node, timer) in declared:
-        return declared[node, timer]
-    method = model.protocol_of(node).fairness
-
-    def where() -> str:
-        return f"{describe(method)} for the timer {timer!r}"
-
-    strength: object = call_user_code(where, call_pure, where, method, timer)
-    if not isinstance(strength, Fairness):
-        raise ModelError(
-            f"{where()} returned {strength!r}: return Fairness.WEAK, Fairness.STRONG or "
-            "Fairness.NONE"
-        )
-    if model.rounds:
-        key = node, without_rounds(timer)
-        other, expected = model._cache["round-free fairness"].setdefault(key, (timer, strength))
-        if strength is not expected:
-            raise ModelError(
-                f"{where()} returned {strength}, but {expected} for {other!r}: with rounds=, "
-                "fairness must not depend on a round number"
-            )
-    declared[node, timer] = strength
-    return strength
 
 
 def declared_fairness(model: Model) -> dict[str, Fairness]:
@@ -117,11 +84,11 @@ def declared_fairness(model: Model) -> dict[str, Fairness]:
 
 
 def postponed_steps(model: Model, state: GlobalState) -> Iterator[Transition]:
-    """Yield a step, without a target, for each way that a postponed timer would change a state."""
+    """Yield a step, without a target, for each way that a postponed event would change a state."""
     for position, local in enumerate(state.locals) if model.synchrony else ():
         node, enabled = model.nodes[position], set(events_at(model, state, position))
         for event in local_events(model, local):
-            if isinstance(event, Fire) and event not in enabled:
+            if event not in enabled:
                 for each in cached_outcomes(model, node, local, event):
                     if each.local != local or each.sent or each.monitor_events or each.budget_ops:
                         yield Transition(node, event, each, None)

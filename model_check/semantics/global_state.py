@@ -14,18 +14,18 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
 from paxiom.model_check.model.model import (
     Delivery,
-    Ignored,
     Model,
     ModelError,
     MonitorEvent,
     Status,
+    Undeliverable,
 )
 from paxiom.model_check.semantics.adapter import Viewed, with_views
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
 from paxiom.model_check.semantics.dependencies import describe, runs_user_code
 from paxiom.model_check.semantics.environment import (
     Concurrent,
-    DeferredEnvelope,
+    Deferred,
     Deliver,
     Envelope,
     Event,
@@ -39,6 +39,7 @@ from paxiom.model_check.semantics.environment import (
     boots,
     cached_outcomes,
     canonical,
+    handles,
     interleaved,
     is_adapted,
     is_viewed_lazily,
@@ -174,14 +175,11 @@ def events_at(model: Model, state: GlobalState, position: int) -> Iterator[Event
         yield from local_events(model, local)
         yield from network_events(model, state.flight, node)
         return
-    receiver = _next_receiver(model, state)
-    if receiver is None:
-        if local.status is Status.UP and _is_restart_due(model, state):
-            return
+    if _can_deliver(model, state):
+        yield from network_events(model, state.flight, node)
+    elif not (local.status is Status.UP and _is_restart_due(model, state)):
         nodes = dict(zip(model.nodes, state.locals, strict=True))
         yield from idle_events(model, nodes, node, state.budgets)
-    elif model.network.delivery is not Delivery.ONCE or position == receiver:
-        yield from network_events(model, state.flight, node)
 
 
 def _is_restart_due(model: Model, state: GlobalState) -> bool:
@@ -226,12 +224,11 @@ def _state_after(
     outcome: Outcome,
     budgets: Budgets,
 ) -> GlobalState:
-    in_lockstep = model.synchrony is not None and model.network.delivery is Delivery.ONCE
-    sent: tuple[Envelope | DeferredEnvelope, ...] = outcome.sent
+    sent = outcome.sent
     if model.synchrony is not None:
-        kept = _sent_after_gst(model, state, position, outcome)
         sent = tuple(
-            canonical(model, DeferredEnvelope(each)) if in_lockstep else each for each in kept
+            canonical(model, replace(each, message=Deferred(each.message)))
+            for each in _sent_after_gst(model, state, position, outcome)
         )
     after = GlobalState(
         (*state.locals[:position], outcome.local, *state.locals[position + 1 :]),
@@ -241,7 +238,7 @@ def _state_after(
     )
     if model.rounds and (model.rounds.is_stale or model.synchrony is None):
         after = replace(after, flight=_without_discarded(model, after))
-    return _release_deferred(model, after) if in_lockstep else after
+    return _release_deferred(model, after) if model.synchrony else after
 
 
 def _sent_after_gst(
@@ -252,7 +249,8 @@ def _sent_after_gst(
     Messages to crash-stopped nodes are dropped. So is the retransmission of an undeliverable
     message that already has ``model.backlog`` copies in flight.
     """
-    is_retransmission = model.ignored is Ignored.KEPT and outcome.local == state.locals[position]
+    is_kept = model.undeliverable is Undeliverable.KEPT
+    is_retransmission = is_kept and outcome.local == state.locals[position]
     for each in outcome.sent:
         receiver = state.locals[model.nodes.index(each.to)]
         exceeds_backlog = (
@@ -267,44 +265,45 @@ def _sent_after_gst(
 
 def _release_deferred(model: Model, state: GlobalState) -> GlobalState:
     """After GST, release the deferred messages once no other message can be delivered."""
-    if _next_receiver(model, state) is not None:
+    if _can_deliver(model, state):
         return state
-    arriving = Counter[Envelope]()
-    for each, copies in state.flight:
-        arriving[each.envelope if isinstance(each, DeferredEnvelope) else each] += copies
-    state = replace(state, flight=canonical(model, frozenset(arriving.items())))
-    if model.drops_only_stale or _next_receiver(model, state) is not None:
+    arriving = tuple(map(_released, envelopes_of(model, state.flight)))
+    state = replace(state, flight=canonical(model, add_messages(model, frozenset(), arriving)))
+    if (
+        model.network.delivery is Delivery.FIFO
+        or model.drops_only_stale
+        or _can_deliver(model, state)
+    ):
         return state
     waiting = (
-        (each, 1 if model.ignored is Ignored.MERGED else copies)
+        (each, 1 if model.undeliverable is Undeliverable.MERGED else copies)
         for each, copies in state.flight
         if state.locals[model.nodes.index(each.to)].status is not Status.STOPPED
     )
-    return replace(state, flight=frozenset(() if model.ignored is Ignored.DISCARDED else waiting))
+    are_dropped = model.undeliverable is Undeliverable.DISCARDED
+    return replace(state, flight=frozenset(() if are_dropped else waiting))
 
 
-def _next_receiver(model: Model, state: GlobalState) -> int | None:
-    """Return the position of the first node that can handle a message in flight.
+def _released(envelope: Envelope) -> Envelope:
+    message = envelope.message
+    return replace(envelope, message=message.message) if isinstance(message, Deferred) else envelope
 
-    Simultaneous deliveries to different nodes commute, so it is enough to explore them in one
-    order.
-    """
-    for position, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
-        for event in network_events(model, state.flight, node):
-            if cached_outcomes(model, node, local, event):
-                return position
-    return None
+
+def _can_deliver(model: Model, state: GlobalState) -> bool:
+    """Whether some message in flight can be delivered, discarded or lost."""
+    return any(
+        cached_outcomes(model, node, local, event)
+        for node, local in zip(model.nodes, state.locals, strict=True)
+        for event in network_events(model, state.flight, node)
+    )
 
 
 def _without_discarded(model: Model, state: GlobalState) -> Flight:
     """Return the messages in flight, except those that :func:`is_discarded` drops."""
     nodes = dict(zip(model.nodes, state.locals, strict=True))
-
-    def is_kept(each: Envelope | DeferredEnvelope) -> bool:
-        envelope = each.envelope if isinstance(each, DeferredEnvelope) else each
-        return not is_discarded(model, nodes[envelope.to], envelope)
-
-    return frozenset(each for each in state.flight if is_kept(each[0]))
+    envelopes = envelopes_of(model, state.flight)
+    kept = (each for each in envelopes if not is_discarded(model, nodes[each.to], _released(each)))
+    return add_messages(model, frozenset(), tuple(kept))
 
 
 def is_discarded(model: Model, local: LocalState, envelope: Envelope) -> bool:
@@ -313,7 +312,7 @@ def is_discarded(model: Model, local: LocalState, envelope: Envelope) -> bool:
     is_stale = model.rounds.is_stale
     if local.status is not Status.UP or (is_stale and not is_stale(local.state, envelope.message)):
         return False
-    return not cached_outcomes(model, envelope.to, local, Deliver(envelope))
+    return not handles(model, local, envelope)
 
 
 def pruned_successor(model: Model, state: GlobalState, step: Transition) -> GlobalState:
@@ -336,8 +335,9 @@ def network_events(model: Model, flight: Flight, node: NodeId) -> Iterator[Event
             Envelope(source, to, queue[0]) for (source, to), queue in flight if to == node
         ]
     else:
-        deliverable = [each for each, _ in flight if isinstance(each, Envelope) and each.to == node]
-    for envelope in sorted(deliverable, key=_message_key):
+        deliverable = [each for each, _ in flight if each.to == node]
+    due = (each for each in deliverable if not isinstance(each.message, Deferred))
+    for envelope in sorted(due, key=_message_key):
         yield Deliver(envelope)
         if model.network.lossy:
             yield Lose(envelope)
@@ -385,8 +385,6 @@ def longest_inbox(flight: Flight) -> int:
     for key, content in flight:
         if isinstance(key, Envelope):
             sizes[key.to] += content
-        elif isinstance(key, DeferredEnvelope):
-            sizes[key.envelope.to] += content
         else:
             sizes[key[1]] += len(content)
     return max(sizes.values(), default=0)

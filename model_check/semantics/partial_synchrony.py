@@ -7,26 +7,28 @@ Partial Synchrony" (JACM 35(2), 1988).
 
 All election timeouts have the same length, so no election timer fires twice before every other
 enabled election timer has fired. A node's election timer is also suppressed while the node receives
-heartbeats: that is, while another node's timer would send a message that this node would handle. A
-leader whose messages the node ignores does not suppress the timer. With ``backoff``, timeouts grow
-with the round, so the timers of nodes in earlier rounds fire first.
+heartbeats: that is, while a fair timer of another node is certain to send it a message that the
+model names as a heartbeat, and that this node would handle. With ``backoff``, timeouts grow with
+the round, so the timers of nodes in earlier rounds fire first.
 """
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from paxiom.impl.names import NodeId
-from paxiom.model_check.model.model import Model
+from paxiom.impl.protocol import Fairness
+from paxiom.model_check.model.model import Model, ModelError, kind_name
 from paxiom.model_check.semantics.budgets import Budgets, TimedOut
 from paxiom.model_check.semantics.environment import (
-    Deliver,
     Envelope,
     Event,
     Fire,
     LocalState,
     cached_outcomes,
+    handles,
     local_events,
     memoized,
+    timer_fairness,
 )
 
 Nodes = Mapping[NodeId, LocalState]
@@ -70,7 +72,8 @@ def record_election_timeout(model: Model, budgets: Budgets, node: NodeId) -> Bud
 
 def is_election_timeout(model: Model, event: Event) -> bool:
     """Whether ``event`` fires one of the model's election timers."""
-    return isinstance(event, Fire) and event.timer in model.election_timers
+    names = model.election_timers
+    return bool(names) and isinstance(event, Fire) and kind_name(event.timer) in names
 
 
 def _can_time_out(model: Model, node: NodeId, local: LocalState) -> bool:
@@ -79,19 +82,36 @@ def _can_time_out(model: Model, node: NodeId, local: LocalState) -> bool:
 
 
 def _receives_heartbeats(model: Model, nodes: Nodes, node: NodeId) -> bool:
-    """Whether a timer of another node would send ``node`` a message that it would handle."""
+    """Whether a timer of another node is certain to send ``node`` a heartbeat that it handles."""
+    assert model.synchrony
+    heartbeats = model.synchrony.heartbeats
+
+    def is_heartbeat(sender: NodeId, envelope: Envelope) -> bool:
+        if sender == node or envelope.to != node or not handles(model, nodes[node], envelope):
+            return False
+        name = kind_name(envelope.message)
+        if heartbeats is None and model.role_of[sender] == model.role_of[node]:
+            raise ModelError(
+                f"model {model.name!r}: after GST, a timer of {sender} sends {name} to {node}. If "
+                f"that resets its election timer, pass heartbeats=({name!r},) to after_gst(); "
+                "otherwise pass heartbeats=()"
+            )
+        return name in (heartbeats or ())
+
     return any(
-        envelope.to == node and cached_outcomes(model, node, nodes[node], Deliver(envelope))
-        for other, local in nodes.items()
-        if other != node
-        for envelope in _heartbeats(model, other, local)
+        all(any(is_heartbeat(sender, each) for each in sent) for sent in alternatives)
+        for sender, local in nodes.items()
+        for alternatives in periodic_messages(model, sender, local)
     )
 
 
 @memoized
-def _heartbeats(model: Model, node: NodeId, local: LocalState) -> Iterator[Envelope]:
-    """Yield the messages that ``node`` would send on local events other than election timeouts."""
+def periodic_messages(
+    model: Model, node: NodeId, local: LocalState
+) -> Iterator[tuple[tuple[Envelope, ...], ...]]:
+    """For each fair timer other than an election timer, yield what each alternative sends."""
     for event in local_events(model, local):
-        if not is_election_timeout(model, event):
-            for outcome in cached_outcomes(model, node, local, event):
-                yield from outcome.sent
+        if isinstance(event, Fire) and not is_election_timeout(model, event):
+            steps = [each for each in cached_outcomes(model, node, local, event) if not each.fault]
+            if steps and timer_fairness(model, node, event.timer) is not Fairness.NONE:
+                yield tuple(each.sent for each in steps)

@@ -120,7 +120,7 @@ def _kinds(events: Iterable[Json]) -> set[str]:
 
 
 def _kind(message: Json) -> str:
-    """Name the kind of a message like ``semantics.environment.kind_name``, but from its JSON."""
+    """Name the kind of a message like ``model.model.kind_name``, but from its JSON."""
     match message:
         case {"$": str(name)} | {"$enum": _, "name": str(name)} | str(name):
             return name

@@ -46,6 +46,7 @@ class NetworkSummary(Struct, frozen=True, kw_only=True, omit_defaults=True):
     resets: int | None = None
     newest: bool = False
     partitioned: list[list[str]] = []
+    keeps_ignored: bool = False
 
 
 class RequestsSummary(Struct, frozen=True, kw_only=True):

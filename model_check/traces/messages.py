@@ -74,7 +74,7 @@ def offending_sends(document: TraceDocument, messages: tuple[Message, ...]) -> l
 
 
 def discards(step: EventRecord) -> bool:
-    """Whether a node discards the message at the head of a FIFO channel."""
+    """Whether a node discards a message instead of handling it."""
     return step.event.get("$") == "Deliver" and step.action.startswith("discard ")
 
 

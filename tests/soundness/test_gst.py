@@ -1,7 +1,8 @@
 """GST may occur in every reachable state, with whatever is in flight."""
 
 from collections.abc import Hashable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import Any
 
 import pytest
 
@@ -11,6 +12,8 @@ from paxiom import (
     Model,
     Monitor,
     Network,
+    NodeId,
+    Requests,
     Send,
     Step,
     Subject,
@@ -25,6 +28,7 @@ from support.automata import Automata, temporal, to, verdict
 from support.scripted import N1, N2, NODES, model_of
 
 DONE = temporal(Kind.EVENTUALLY_ALWAYS)
+ROOM_FOR_ONE = Network(capacity=1, keeps_ignored=True)
 ECHO = Automata(
     (to("asked", n2="ping"), to("idle")),
     on_message={("idle", "ping"): to("done", n1="pong"), ("asked", "pong"): to("done")},
@@ -69,11 +73,18 @@ def test_draining_before_gst_is_a_printed_assumption() -> None:
         engine.explore(after_gst(model_of(busy, network=fifo), DONE, empty_at_gst=True))
 
 
-def test_a_message_waits_until_its_receiver_is_ready() -> None:
+@pytest.mark.parametrize("empty_at_gst", [False, True])
+def test_a_message_waits_for_its_receiver_only_if_the_network_keeps_it(
+    *, empty_at_gst: bool
+) -> None:
     timers = {"a": to("b", n1="m"), "b": to("ready")}
     protocol = Automata((to("a"),), timers, {("ready", "m"): to("done")})
 
-    assert verdict(after_gst(model_of(protocol), DONE)) == "HOLDS"
+    keeping = model_of(protocol, network=Network(keeps_ignored=True))
+
+    for model, expected in ((model_of(protocol), "VIOLATED"), (keeping, "HOLDS")):
+        bounded = replace(model, timer_budgets={"timer": 0})
+        assert verdict(after_gst(bounded, DONE, empty_at_gst=empty_at_gst)) == expected
 
 
 def test_eventually_counts_from_gst() -> None:
@@ -99,7 +110,7 @@ def test_an_invariant_that_is_false_at_gst() -> None:
 def endless() -> Model:
     """Return a model whose state space is finite only before GST."""
     protocol = Automata((to("done"),), {"done": to("done", n1="ignored")})
-    model = model_of(protocol, DONE, network=Network(capacity=1))
+    model = model_of(protocol, DONE, network=ROOM_FOR_ONE)
     return after_gst(model, temporal(Kind.ALWAYS), backlog=None)
 
 
@@ -113,13 +124,14 @@ def test_the_state_limit_applies_after_gst() -> None:
 
 def test_a_pile_of_messages_after_gst_is_reported_and_can_be_bounded() -> None:
     model = model_of(
-        Automata((to("a"),), {"a": to("b", n1="m"), "b": to("a")}), network=Network(capacity=1)
+        Automata((to("a"),), {"a": to("b", n1="m"), "b": to("a")}), network=ROOM_FOR_ONE
     )
 
     assert "pile up after GST" in str(
         engine.explore(after_gst(model, DONE), max_states=50).warnings
     )
-    assert verdict(after_gst(model, DONE, network=Network(capacity=2))) == "INCONCLUSIVE"
+    room_for_two = replace(ROOM_FOR_ONE, capacity=2)
+    assert verdict(after_gst(model, DONE, network=room_for_two)) == "INCONCLUSIVE"
 
 
 @pytest.mark.parametrize(
@@ -133,7 +145,7 @@ def test_a_pile_of_messages_after_gst_is_reported_and_can_be_bounded() -> None:
 def test_capacity_loses_no_message_after_gst(sending: dict[str, Step[str]]) -> None:
     counting = {("ready", "m"): to("half"), ("half", "m"): to("done")}
     protocol = Automata((to("a"),), sending | {"c": to("ready")}, counting)
-    model = model_of(protocol, network=Network(capacity=1))
+    model = model_of(protocol, network=ROOM_FOR_ONE)
 
     assert verdict(after_gst(model, DONE)) == "HOLDS"
     assert verdict(after_gst(model, temporal(Kind.ALWAYS, lambda s: s != "done"))) == "VIOLATED"
@@ -214,3 +226,92 @@ def test_states_at_gst_that_differ_only_in_their_history(*, wanted: bool) -> Non
     prop = temporal(Kind.EVENTUALLY, lambda heard: heard is wanted, Subject.HISTORY)
 
     assert verdict(after_gst(model, prop)) == "VIOLATED"
+
+
+@pytest.mark.parametrize("delivery", Delivery)
+@pytest.mark.parametrize("first", [1, 2])
+def test_a_round_delivers_to_its_receivers_in_every_order(delivery: Delivery, first: int) -> None:
+    on_message = {("idle", "m"): to("done")}
+    protocol = Automata(
+        (to("a"), to("idle"), to("idle")), {"a": to("b", n2="m", n3="m")}, on_message
+    )
+    model = model_of(protocol, network=Network(delivery=delivery), timer_budgets={"timer": 0})
+    not_alone = temporal(
+        Kind.ALWAYS,
+        lambda nodes: (nodes[first], nodes[3 - first]) != ("done", "idle"),
+        Subject.NODES,
+    )
+
+    assert verdict(after_gst(model, not_alone)) == "VIOLATED"
+
+
+@pytest.mark.parametrize("delivery", Delivery)
+def test_a_forwarded_message_does_not_overtake_a_direct_one(delivery: Delivery) -> None:
+    on_message = {
+        ("relay", "m"): to("done", n3="forwarded"),
+        ("idle", "m"): to("done"),
+        ("idle", "forwarded"): to("overtaken"),
+    }
+    protocol = Automata(
+        (to("a"), to("relay"), to("idle")), {"a": to("b", n2="m", n3="m")}, on_message
+    )
+    model = model_of(protocol, network=Network(delivery=delivery), timer_budgets={"timer": 0})
+
+    assert verdict(after_gst(model, temporal(Kind.ALWAYS, "overtaken".__ne__))) == "HOLDS"
+
+
+class Served(Automata):
+    """A request makes a node "done"."""
+
+    def request(self, state: str, command: Hashable) -> Step[str]:
+        return to("done")
+
+
+def with_chatter(third: str, **parts: Any) -> Model:
+    """Return a model in which n1 pings n2 forever, and n3 starts in the state ``third``."""
+    initial = to("pinging"), to("listening"), to(third)
+    on_message = {("listening", "ping"): to("listening")}
+    protocol = Served(initial, {"pinging": to("pinging", n2="ping")}, on_message)
+    return model_of(protocol, timer_budgets={"timer": 0}, **parts)
+
+
+@pytest.mark.parametrize("faults", [Faults(crashes=1), Faults(disk_losses=1)])
+def test_periodic_messages_do_not_starve_a_restart(faults: Faults) -> None:
+    model = with_chatter("up", faults=replace(faults, nodes=NODES[2:]))
+    is_up = temporal(Kind.EVENTUALLY, lambda nodes: nodes[2] is not None, Subject.NODES)
+
+    assert verdict(after_gst(model, is_up)) == "HOLDS"
+    assert verdict(after_gst(model, is_up, fair_restarts=False)) == "VIOLATED"
+
+
+@pytest.mark.parametrize(("per_node", "expected"), [(None, "HOLDS"), (1, "VIOLATED")])
+def test_periodic_messages_do_not_starve_a_client_that_retries(
+    per_node: int | None, expected: str
+) -> None:
+    requests = Requests(nodes=NODES[2:], commands=("get",), per_node=per_node)
+    is_served = temporal(Kind.EVENTUALLY, lambda nodes: nodes[2] == "done", Subject.NODES)
+
+    assert verdict(after_gst(with_chatter("idle", requests=requests), is_served)) == expected
+
+
+@pytest.mark.parametrize("name", ["store", NodeId("store")], ids=["str", "NodeId"])
+def test_a_limited_workload_is_unfair_whatever_the_type_of_a_name(name: Any) -> None:
+    protocol = Served((to("idle"),))
+    object.__setattr__(protocol, "nodes", (name,))
+    model = model_of(protocol, requests=Requests(nodes=(name,), commands=("get",), per_node=2))
+
+    assert verdict(after_gst(model, DONE)) == "VIOLATED"
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"faults": Faults(crashes=1)},
+        {"network": Network(lossy=True, drops=1)},
+        {"requests": Requests(nodes=(N1,), commands=("get",), per_node=2)},
+    ],
+    ids=["faults", "losses", "requests"],
+)
+def test_a_budget_that_exists_only_after_gst_is_rejected(changes: dict[str, Any]) -> None:
+    with pytest.raises(ModelError, match=r"budgets .* continue at GST"):
+        verdict(after_gst(model_of(Served((to("done"),))), DONE, **changes))

@@ -186,7 +186,8 @@ def test_an_unknown_sender_is_none(explore: Explorer) -> None:
 
 @explorers
 def test_only_the_network_shows_messages_of_nodes_that_are_down(explore: Explorer) -> None:
-    model = model_of(Mail(("junk",)), faults=Faults(crash_stops=1))
+    network = Network(keeps_ignored=True)
+    model = model_of(Mail(("junk",)), faults=Faults(crash_stops=1), network=network)
     junk = (Envelope(N1, N2, "junk"),)
 
     assert seen(model, Subject.MESSAGE, explore) == {(-1, 0, "junk")}
@@ -330,13 +331,14 @@ def test_the_models_own_properties_are_not_checked_after_gst() -> None:
     """After GST, the ignored message is discarded."""
     kept = invariant(lambda _, messages: bool(messages), Subject.NETWORK)
     never = replace(eventually(Subject.NODES)(lambda nodes: nodes[1] == 2), name="never")
-    model = after_gst(model_of(Mail(("a", "junk")), kept), never)
+    before = model_of(Mail(("a", "junk")), kept, network=Network(keeps_ignored=True))
+    model = after_gst(before, never, network=Network())
     violation = check(model).violation
     assert violation
     steps = trace_document(model, violation).steps
 
     assert violation.name == "never"
-    assert [each.violates for each in steps] == [[]]
+    assert [each.violates for each in steps] == [[], []]
 
 
 # --- rejections --------------------------------------------------------------------------------

@@ -230,7 +230,7 @@ def _rerun_here(model: Model, result: Result, start: Start) -> Result:
     if trace is None or not adapters(model):
         return result
     name = violation.name if violation else None
-    again = rerun(model, steps_of(trace), name, exactly=True, start=start)
+    again = rerun(model.with_discards(), steps_of(trace), name, exactly=True, start=start)
     if len(again.trace) < len(trace) or bool(again.violation) != bool(violation):
         raise AdapterError(
             f"model {model.name!r}: this machine cannot reproduce the trace that the cluster "

@@ -129,7 +129,7 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
 
 
 def postponed_actions(model: Model, state: GlobalState) -> set[Action]:
-    """Return the actions of the timers that are set in ``state``, but have to wait after GST."""
+    """Return the actions that ``state`` would enable, but that have to wait after GST."""
     return {fairness_action(model, step) for step in postponed_steps(model, state)}
 
 

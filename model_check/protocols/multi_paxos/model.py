@@ -4,6 +4,7 @@ from typing import Annotated
 
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import Leader, MultiPaxos, Retired, Server, Timer
+from paxiom.impl.multi_paxos.core import Accept, Decided
 from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.model_check.model.model import (
     Bound,
@@ -160,6 +161,7 @@ def multi_paxos(
             model,
             spec.a_leader_applies_its_proposals,
             election_timers=(Timer.ELECTION,),
+            heartbeats=(Accept, Decided),
             rounds=UnboundedRounds(current=last_round, max_gap=ballots + 1),
             empty_at_gst=True,
         )

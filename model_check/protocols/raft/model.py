@@ -6,6 +6,7 @@ from typing import Annotated, Any, TypeVar
 from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Entry, Leader, Raft, Retired, Server, Timer
+from paxiom.impl.raft.core import AppendEntries
 from paxiom.model_check.model.model import (
     Bound,
     Delivery,
@@ -156,6 +157,7 @@ def raft(
             a_leader_commits_its_log,
             no_leader_is_disrupted,
             election_timers=(Timer.ELECTION,),
+            heartbeats=(AppendEntries,),
             rounds=unbounded_terms,
             empty_at_gst=True,
         )

@@ -7,6 +7,7 @@ from typing import Annotated
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Follower, Server, Stable, Timer
+from paxiom.impl.raft.core import AppendEntries
 from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.model_check.model.model import (
     Delivery,
@@ -125,6 +126,7 @@ def raft_partition(
         commits_agree,
         one_history,
         election_timers=(Timer.ELECTION,),
+        heartbeats=(AppendEntries,),
         bounds=base_model.bounds,
         empty_at_gst=True,
     )

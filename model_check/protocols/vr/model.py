@@ -12,6 +12,7 @@ from paxiom.impl.vr import (
     Timer,
     ViewstampedReplication,
 )
+from paxiom.impl.vr.core import Commit
 from paxiom.model_check.model.model import (
     Bound,
     Delivery,
@@ -127,6 +128,7 @@ def vr(
             model,
             a_leader_commits_its_log,
             election_timers=(Timer.VIEW_CHANGE,),
+            heartbeats=(Commit,),
             rounds=UnboundedRounds(
                 current=lambda replica: replica.view, max_gap=views + 1, period=nodes
             ),

@@ -138,7 +138,7 @@ def zab(
             model,
             spec.an_epoch_begins,
             protocol=replace(server, leaders=names[:1]),
-            election_timers=(Trust(names[0]),),
+            election_timers=(Trust,),
             rounds=UnboundedRounds(
                 current=lambda server: server.stable.promised, max_gap=epochs + nodes
             ),

@@ -219,7 +219,8 @@ def _network(network: NetworkSummary) -> str:
     if network.resets is not None:
         resets = f"up to {count(network.resets, 'reset')}" if network.resets else "no resets"
         return f"{delivery}, over connections that a crash breaks; {resets}{partitions}"
-    return f"{delivery}, {lost} lost{senders}{partitions}"
+    kept = "; an ignored message waits until it is handled" if network.keeps_ignored else ""
+    return f"{delivery}, {lost} lost{senders}{partitions}{kept}"
 
 
 def _faults(faults: dict[str, int]) -> str:

@@ -165,3 +165,19 @@ def test_a_single_asymmetric_result_is_rejected(nodes: int, every: int) -> None:
     for OneAsymmetricCall.call in handler_calls(gossip(nodes))[::every]:
         with pytest.raises(ModelError, match="changes OneAsymmetricCall"):
             explore(gossip(nodes, protocol=OneAsymmetricCall))
+
+
+@pytest.mark.parametrize("cut", [[(0, 1)], [(0, 1), (2, 3)], [(0, 1), (1, 2), (2, 3), (3, 0)]])
+def test_a_partition_that_renaming_changes_is_rejected(cut: list[tuple[int, int]]) -> None:
+    """In the last two, all nodes have equally many peers."""
+    model = gossip(4)
+    pairs = tuple((model.nodes[a], model.nodes[b]) for a, b in cut)
+
+    with pytest.raises(ModelError, match=r"can reach under Network\(partitioned"):
+        Symmetry.of(replace(model, network=Network(partitioned=pairs)))
+
+
+def test_a_partition_between_the_nodes_of_a_set_is_symmetric() -> None:
+    model = gossip(2)
+
+    assert Symmetry.of(replace(model, network=Network(partitioned=((N1, NodeId("n2")),)))).order > 1

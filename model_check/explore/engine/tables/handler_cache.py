@@ -30,7 +30,7 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
     normalized,
 )
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
-from paxiom.model_check.model.model import Emitted, ModelError, Received, Status
+from paxiom.model_check.model.model import Emitted, ModelError, Received, Status, kind_name
 from paxiom.model_check.semantics.environment import (
     Deliver,
     Event,
@@ -38,7 +38,6 @@ from paxiom.model_check.semantics.environment import (
     Lose,
     bypasses_handler,
     is_watched,
-    kind_name,
     local_events,
     outcomes,
     responds_with,
@@ -252,7 +251,7 @@ class HandlerCache:
                 and not self._encoder.is_temporal
                 and not bypasses_handler(local, event.envelope)
             ):
-                if not first or first.action.startswith("discard "):
+                if not first or first.is_discard:
                     effects = ()
                 elif not (flags_of(words[2]) & NO_STATE or first.alternative):
                     after, effects = words[1], first.executed_effects

@@ -112,7 +112,7 @@ class AcknowledgesBeforePersisting(Raft):
 @bugs.add(
     "R02",
     violates="a leader commits its log",
-    length=11,
+    length=12,
     found_at={"nodes": 2, "terms": 2, "max_log": 2, "liveness": True},
     missed_at={"terms": 1},
     source="zhebrak/raftos#30",

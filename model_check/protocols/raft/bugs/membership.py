@@ -156,7 +156,7 @@ class NewServerDoesNotVote(Membership):
 @bugs.add(
     "J09",
     violates="reconfiguration completes",
-    length=14,
+    length=15,
     found_at={**SWAP, "terms": 2, "max_log": 4, "liveness": True},
     missed_at={"terms": 1},
     source="etcd-io/etcd#12136",
@@ -216,7 +216,7 @@ class LeavesJointConsensusEarly(Membership):
 @bugs.add(
     "J17",
     violates="reconfiguration completes",
-    length=12,
+    length=13,
     found_at={**REMOVALS, "nodes": 2, "terms": 1, "max_log": 2, "liveness": True},
     missed_at={"remove": 0},
     source="etcd-io/etcd#11038",

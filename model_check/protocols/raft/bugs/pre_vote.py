@@ -28,7 +28,7 @@ bugs = Bugs(
 @bugs.add(
     "V01",
     violates="a leader commits its log",
-    length=7,
+    length=9,
     found_at=TWO_NODES,
     missed_at={"nodes": 1},
     source="etcd-io/etcd#8243; canonical/raft#279",
@@ -45,7 +45,7 @@ class IgnoresOtherTerms(PreVoteRaft):
 @bugs.add(
     "V03",
     violates="a leader commits its log",
-    length=8,
+    length=10,
     found_at=TWO_NODES,
     missed_at={"nodes": 1},
     source="databendlabs/openraft#1796",
@@ -132,7 +132,7 @@ class LeaderGrantsPreVote(PreVoteRaft):
 @bugs.add(
     "V10",
     violates="stable leadership",
-    length=30,
+    length=34,
     found_at={**LIVENESS, "reachable_peers": 1},
     missed_at={"reachable_peers": 2},
     source=f"Cloudflare, 2 November 2020; {HOWARD}",
@@ -151,7 +151,7 @@ class NoLeaderStickiness(PreVoteRaft):
 @bugs.add(
     "V11",
     violates="a leader commits its log",
-    length=25,
+    length=30,
     found_at={"terms": 1, "max_log": 1, "liveness": True, "nodes": 4, "reachable_peers": 1},
     missed_at={"nodes": 3},
     source=HOWARD,

@@ -67,7 +67,7 @@ class ReadsBeforeApplying(FollowerReadRaft):
 @bugs.add(
     "V20",
     violates="no read waits",
-    length=18,
+    length=20,
     misconfiguration={"noop": False},
     found_at={"nodes": 2, "max_log": 2, "liveness": True},
     missed_at={"terms": 1},

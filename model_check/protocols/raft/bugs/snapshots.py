@@ -176,7 +176,7 @@ class IgnoresHigherTerm(SnapshotRaft):
 @bugs.add(
     "S10",
     violates="a leader commits its log",
-    length=13,
+    length=15,
     found_at={"terms": 1, "max_log": 1, "snapshot_every": 2, "requests": 2, "liveness": True},
     missed_at={"requests": 1},
     source="etcd-io/raft, commit 76f1249",

@@ -17,7 +17,7 @@ bugs = Bugs(raft_transfer)
 @bugs.add(
     "V07",
     violates="transfer completes",
-    length=13,
+    length=16,
     found_at=LIVENESS,
     missed_at={"nodes": 1},
     source="canonical/raft#203",
@@ -32,7 +32,7 @@ class TransfereeRunsPreVote(TransferRaft):
 @bugs.add(
     "V07b",
     violates="transfer completes",
-    length=13,
+    length=16,
     found_at=LIVENESS,
     missed_at={"nodes": 1},
     source="Ongaro's thesis, section 4.2.3",

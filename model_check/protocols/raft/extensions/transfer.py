@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from paxiom.impl.raft import Timer
+from paxiom.impl.raft.core import AppendEntries
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, after_gst
 from paxiom.model_check.protocols.raft.extensions.pre_vote import restrict_candidates
@@ -104,6 +105,7 @@ def raft_transfer(
         ),
         spec.transfer_completes,
         election_timers=(Timer.ELECTION,),
+        heartbeats=(AppendEntries,),
         bounds=model.bounds,
         empty_at_gst=True,
     )
