@@ -111,7 +111,7 @@ def options(bug: Bug, arguments: Mapping[str, Any]) -> Options:
         option: getattr(value, option.field) if option.field else value
         for option, value in given.items()
     }
-    needed = without_defaults(values)
+    needed = without_defaults(bug.model, values)
     converted: Options = {
         option.name: value.value if isinstance(value, Enum) else to_json(value)
         for option, value in values.items()

@@ -4,14 +4,16 @@ A trace's ``origin`` names a built-in model with its options, or a mutant. It ma
 file, but traces are untrusted input, so that file is executed only if the user names it too.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
 from paxiom.model_check.analyses.minimise_bounds import Family, Values
-from paxiom.model_check.model.model import Faults, Model, UserError
+from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.model.options import (
     Option,
     arguments,
+    defaults,
     option_args,
     option_values,
     options_of,
@@ -84,11 +86,10 @@ def family_of(origin: Origin | None, args: Sequence[str] = ()) -> Family:
         target, args = _target_and_options(origin, args)
         factory = search.find(target)
         parsed = parse_options(factory.name, factory.options(), args)
-        values = {option: parsed.get(option, option.default) for option in factory.options()}
-        faults = search.make(factory, args).faults
-        for option in values:
-            if option.is_default_computed and option.field and isinstance(option.record, Faults):
-                values[option] = getattr(faults, option.field)
+        source = factory.source
+        values = {} if isinstance(source, Model) else defaults(source, parsed) | parsed
+        names = Counter(each.name for each in factory.options())
+        values = {each: values[each] for each in values if names[each.name] == 1}  # can be given
         return Family(
             values, lambda values: search.make(factory, option_args(option_values(values)))
         )

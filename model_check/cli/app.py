@@ -10,7 +10,7 @@ from cyclopts import App, CycloptsError, Group, Parameter, UnusedCliTokensError
 from paxiom.model_check.cli.exit_codes import INTERRUPTED, SUCCESS, USAGE
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.model.model import UserError
-from paxiom.model_check.model.options import UnknownOptionError, suggestion
+from paxiom.model_check.model.options import UnknownOptionError, suggestion, taken_by_command
 from paxiom.model_check.traces.format import paxiom_version
 from paxiom.model_check.view.reports.github import usage_error
 
@@ -109,7 +109,7 @@ def run(args: Sequence[str]) -> int:
     args = _with_address(args)
     try:
         command, rest = _find_command(args)
-        code = app(args, exit_on_error=False, print_error=False, result_action="return_value")
+        code = _call(command, args)
         if command and not set(HELP).isdisjoint(rest):
             _show_model_options(command, rest[0])
     except (CycloptsError, UserError) as error:
@@ -125,6 +125,19 @@ def run(args: Sequence[str]) -> int:
         notify("error: a value of this model is nested too deeply to be serialized")
         return USAGE
     return code if isinstance(code, int) else SUCCESS
+
+
+def _call(command: App | None, args: Sequence[str]) -> object:
+    """Call the command. Its model, once loaded, must not have an option that the command took."""
+    flags = [arg.partition("=")[0] for arg in args if arg.startswith("--")]
+    may_clash = flags and {"--", *OPTIONS}.isdisjoint(args)
+    own = command.assemble_argument_collection() if command and may_clash else ()
+    names = {name for each in own for name in each.names}
+    token = taken_by_command.set([each for each in flags if each in names and "MODEL" in names])
+    try:
+        return app(args, exit_on_error=False, print_error=False, result_action="return_value")
+    finally:
+        taken_by_command.reset(token)
 
 
 def _with_address(args: Sequence[str]) -> Sequence[str]:

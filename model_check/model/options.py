@@ -2,8 +2,8 @@
 
 A parameter that is a number, a boolean, a string, a Literal of strings or an enum becomes an option
 of the same name. A dataclass with fields of these types, such as Network or Faults, becomes one
-option per field. If such a parameter defaults to None, the function chooses its value unless a
-field is given.
+option per field, which changes only that field of the default. If such a parameter defaults to
+None, its default is the value that the function chooses.
 """
 
 import inspect
@@ -11,20 +11,23 @@ import shlex
 import typing
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
+from contextvars import ContextVar
 from dataclasses import dataclass, fields, is_dataclass, replace
 from difflib import get_close_matches
 from enum import Enum
-from functools import partial
+from functools import lru_cache, partial
 from types import NoneType, UnionType
 from typing import Any, Literal, Union, get_args, get_origin
 
-from paxiom.model_check.model.model import Faults, Model, UserError
+from paxiom.model_check.model.model import UserError
 
 # Options whose name differs from that of their field or parameter.
 SPELLINGS = {"delivery": "network", "value_count": "values", "view": "views"}
 BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
 TYPE_DESCRIPTIONS = {int: "an integer", float: "a number", bool: "true or false", str: "text"}
 REQUIRED = inspect.Parameter.empty
+# The options that the running command took for itself, from a command line without "--".
+taken_by_command = ContextVar[Sequence[str]]("taken_by_command", default=())
 
 
 def suggestion(name: str, known: Iterable[str]) -> str:
@@ -81,6 +84,11 @@ class Option:
         if issubclass(self.kind, Enum):
             return {str(member.value): member for member in self.kind}
         return {each: each for each in self.literals}
+
+    def is_spelled(self, name: str) -> bool:
+        """Whether ``--name`` sets this option."""
+        spelled = name.replace("_", "-")
+        return spelled == self.name or (self.kind is bool and spelled == f"no-{self.name}")
 
     def usage(self) -> str:
         """Describe the option: its name, the values that it accepts and its default."""
@@ -190,6 +198,12 @@ def parse_options(
     owner: str, options: Sequence[Option], args: Sequence[str], *, allow_missing: bool = False
 ) -> dict[Option, object]:
     """Parse the options of a model; ``owner`` names the model in error messages."""
+    for flag in taken_by_command.get():
+        if any(option.is_spelled(flag.removeprefix("--")) for option in options):
+            raise UserError(
+                f"{flag} is an option of both the command and {owner}. Add -- to separate them: "
+                f"write '{flag} ... --' for the command's, or '-- {flag} ...' for the model's"
+            )
     values = {}
     remaining = list(args)
     while remaining:
@@ -219,13 +233,14 @@ def _find_option(owner: str, options: Sequence[Option], name: str) -> tuple[Opti
     The implied value is True for a flag ``--x``, False for ``--no-x``, and None for an option that
     is not boolean.
     """
-    spelled = name.replace("_", "-")
-    for option in options:
-        if spelled == option.name:
-            return option, True if option.kind is bool else None
-        if option.kind is bool and spelled == f"no-{option.name}":
-            return option, False
-    raise UnknownOptionError(owner, name, [option.name for option in options])
+    matching = [option for option in options if option.is_spelled(name)]
+    if not matching:
+        raise UnknownOptionError(owner, name, [option.name for option in options])
+    if len(matching) > 1:
+        twins = " or ".join(".".join(filter(None, (x.parameter, x.field))) for x in matching)
+        raise UserError(f"--{name} of {owner} could set {twins}: rename or remove one of them")
+    (option,) = matching
+    return option, name.replace("_", "-") == option.name if option.kind is bool else None
 
 
 def arguments(values: Mapping[Option, object]) -> dict[str, object]:
@@ -241,27 +256,65 @@ def arguments(values: Mapping[Option, object]) -> dict[str, object]:
 
 
 def instantiate(factory: Callable[..., Any], values: Mapping[Option, object]) -> Any:
-    """Call a model's factory function with these options.
-
-    Options set the limits of faults, but not the nodes that may fail. If the function chooses its
-    own default faults, their nodes are therefore carried over.
-    """
-    keywords: dict[str, Any] = arguments(values)
-    computed = (each for each in values if each.is_default_computed)
-    for name in {each.parameter: None for each in computed if isinstance(each.record, Faults)}:
-        with suppress(UserError):  # the default faults need not suit the other options
-            if isinstance(default := factory(**keywords | {name: None}), Model):
-                keywords[name] = replace(keywords[name], nodes=default.faults.nodes)
-    return factory(**keywords)
-
-
-def without_defaults(values: Mapping[Option, object]) -> dict[Option, object]:
-    """Omit the options that have their default value, but keep one that overrides a None."""
-    kept = {option: value for option, value in values.items() if value != option.default}
+    """Call a model's factory function with these options. Each changes only what it names."""
+    rebased = {}
     for option, value in values.items():
-        if option.is_default_computed and all(each.parameter != option.parameter for each in kept):
-            kept[option] = value
-    return {option: value for option, value in values.items() if option in kept}
+        base = _base(factory, values, option)
+        rebased[option if base is None else replace(option, record=base)] = value
+    model = factory(**arguments(rebased))  # its own errors come first
+    for option in values:
+        if option.is_default_computed and _base(factory, values, option) is None:
+            siblings = (x for x in options_of(factory) if x.parameter == option.parameter)
+            if missing := ", ".join(str(each) for each in siblings if each not in values):
+                raise UserError(
+                    f"cannot tell what the model function chooses if {option.parameter} is None: "
+                    f"write that default in its signature, or give {missing} as well as {option}"
+                )
+    return model
+
+
+def _base(factory: Callable[..., Any], values: Mapping[Option, object], option: Option) -> Any:
+    """Return the record in which ``option`` sets a field, or None if that is unknown."""
+    if not option.is_default_computed:
+        return option.record
+    others = frozenset(each for each in values.items() if each[0].parameter != option.parameter)
+    return _chosen_record(factory, option.parameter, type(option.record), others)
+
+
+@lru_cache(maxsize=4096)  # a sweep asks repeatedly, and a model may be slow to build
+def _chosen_record(
+    factory: Callable[..., Any], name: str, kind: type, others: frozenset[tuple[Option, object]]
+) -> Any:
+    """Return the model's only field of type ``kind``, if passing it as ``name`` preserves it."""
+    with suppress(Exception):  # the default need not suit the other options
+        model = instantiate(factory, dict(others))
+        (field,) = (x.name for x in fields(model) if isinstance(getattr(model, x.name), kind))
+        record = getattr(model, field)
+        if getattr(instantiate(partial(factory, **{name: record}), dict(others)), field) == record:
+            return record
+    return None
+
+
+def defaults(factory: Callable[..., Any], values: Mapping[Option, object]) -> dict[Option, object]:
+    """Return the value that each option has if it is left out of ``values``, where it is known."""
+    known = {}
+    for option in options_of(factory):
+        if option.field is None:
+            known[option] = option.default
+        elif (record := _base(factory, values, option)) is not None:
+            known[option] = getattr(record, option.field)
+    return known
+
+
+def without_defaults(
+    factory: Callable[..., Any], values: Mapping[Option, object]
+) -> dict[Option, object]:
+    """Omit the options that change nothing."""
+    known = defaults(factory, values)
+    if len({each.parameter for each in values if each.is_default_computed}) > 1:
+        # The function may choose each of these records by the others.
+        known = {each: value for each, value in known.items() if not each.is_default_computed}
+    return {each: value for each, value in values.items() if value != known.get(each, REQUIRED)}
 
 
 def option_values(values: Mapping[Option, object]) -> dict[str, Any]:

@@ -14,6 +14,7 @@ from paxiom.model_check.model.model import Model, ModelError, UserError
 from paxiom.model_check.model.options import (
     REQUIRED,
     Option,
+    defaults,
     flags,
     instantiate,
     option_values,
@@ -197,7 +198,7 @@ class Space:
 
     def flags(self, point: Point) -> str:
         """Return the command-line options that select a configuration, omitting defaults."""
-        return flags(option_values(without_defaults(self.setting(point))))
+        return flags(option_values(without_defaults(self.function, self.setting(point))))
 
     def describe(self, point: Point) -> str:
         """Return a phrase that identifies a configuration in an error message."""
@@ -215,7 +216,7 @@ class Space:
         """Parse the output of :meth:`flags`; raise UserError if it is not a valid configuration."""
         with suppress(UserError, ValueError):
             given = parse_options("the model", self.options, shlex.split(text))
-            values = {option: given.get(option, option.default) for option in self.options}.items()
+            values = (defaults(self.function, given) | given).items()
             matching = [
                 [index for index, setting in enumerate(axis.settings) if setting.items() <= values]
                 for axis in self.axes

@@ -12,6 +12,8 @@ from paxiom.model_check.analyses.record import ResultRecord, Walks
 from paxiom.model_check.explore.result import DIRECT, Verdict
 from paxiom.model_check.model.json_values import Json, plain, short
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Delivery
+from paxiom.model_check.model.options import spelling
+from paxiom.model_check.refinement.spec_model import SpecProtocol
 from paxiom.model_check.semantics.assumptions import TIMER_BOUND
 from paxiom.model_check.traces.causal_analysis import ending
 from paxiom.model_check.traces.format import ModelSummary, NetworkSummary
@@ -55,7 +57,7 @@ def result_lines(result: ResultRecord, width: int, view: View = DEFAULT) -> list
     verdicts = _properties_by_verdict(result) if result.sweep else _properties(result)
     properties = [Text("Properties", HEAD), *rows(verdicts, width)]
     if result.sweep and not result.trace:
-        if assumed := adapter_rows(result):
+        if assumed := [*_fixed_faults(result), *adapter_rows(result)]:
             lines += [Text("Checked", HEAD), *rows(assumed, width), Text()]
         return [*lines, *properties, Text(), *sweep_lines(result.sweep, width)]
     lines += [Text("Checked", HEAD), *rows(checked(result), width), Text(), *properties]
@@ -147,12 +149,24 @@ def checked(result: ResultRecord) -> Iterator[Row]:
     """Describe the model that was searched."""
     model = result.model
     yield from (("scope", line) for line in model.scope)
-    # If a single node models the entire system, there is no network or fault model to describe.
+    # If a single node models the entire system, there is no network to describe.
     if not model.scope or len(model.nodes) > 1:
         yield from _environment(result)
+    elif not (model.transition_system or model.protocol == SpecProtocol.__name__):
+        yield "faults", _faults(model.faults)
     yield from model.assumptions.items()
     if result.explorer == DIRECT:
         yield "purity", "checked in a sample of states and along traces; --reference checks all"
+
+
+def _fixed_faults(result: ResultRecord) -> Iterator[Row]:
+    """List the faults of a sweep that its ranges do not show."""
+    assert result.sweep
+    model, ranges = result.model, result.sweep.ranges
+    fixed = {name: n for name, n in model.faults.items() if spelling(name) not in ranges}
+    is_shown = "faults" in ranges or (fixed != model.faults and not any(fixed.values()))
+    if not (is_shown or model.transition_system):
+        yield "faults", f"{_faults(fixed)} (first configuration)"
 
 
 def adapter_rows(result: ResultRecord) -> list[Row]:

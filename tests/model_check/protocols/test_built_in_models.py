@@ -56,12 +56,12 @@ def test_a_core_model_has_a_crash_and_a_request_by_default(name: str) -> None:
     ("option", "faults"),
     [
         ("--crashes=0", Faults()),
-        ("--disk-losses=1", Faults(disk_losses=1)),
+        ("--disk-losses=1", Faults(crashes=1, disk_losses=1)),
         ("--liveness", Faults()),
         ("--refinement", Faults()),
     ],
 )
-def test_an_option_removes_the_default_crash(name: str, option: str, faults: Faults) -> None:
+def test_which_options_remove_the_default_crash(name: str, option: str, faults: Faults) -> None:
     assert load.find(name).model([option]).faults == faults
 
 

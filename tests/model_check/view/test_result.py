@@ -288,7 +288,7 @@ def test_quiet_suppresses_progress(capsys: pytest.CaptureFixture[str]) -> None:
     ("command", "has_note"),
     [
         ("paxos --nodes 2 --ballots 1 --crashes 0", True),
-        ("paxos --nodes 2 --ballots 2 --values 1 --crash-stops 1", False),
+        ("paxos --nodes 2 --ballots 2 --values 1 --crashes 0 --crash-stops 1", False),
         ("paxos --nodes 2 --ballots 1 --crashes 0 --lossy", False),
         ("paxos --nodes 1 --ballots 1 --crashes 0", False),
         ("spec:consensus", False),

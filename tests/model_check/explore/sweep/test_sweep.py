@@ -126,7 +126,7 @@ def test_a_rejected_combination_is_listed_and_a_constraint_is_not() -> None:
 def test_the_command_reproduces_a_parameter_named_like_an_option(paxiom: Run, name: str) -> None:
     ranged(f"def model({name}: Top = 1): return counter({name}, below(3))")
 
-    assert paxiom(*printed_command(paxiom(*SWEEP).out)).code == 1
+    assert paxiom(*printed_command(paxiom(*SWEEP, "--").out)).code == 1
 
 
 @pytest.mark.parametrize(
