@@ -8,9 +8,10 @@ value for each of its parameters.
 from abc import abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, make_dataclass, replace
-from inspect import isgeneratorfunction, signature, unwrap
+from functools import cache
+from inspect import CO_OPTIMIZED, currentframe, isgeneratorfunction, signature, unwrap
 from itertools import islice, product
-from types import MappingProxyType
+from types import FunctionType, MappingProxyType
 from typing import Any, ClassVar, Never, TypeVar, overload
 
 from paxiom.impl.names import NodeId
@@ -21,6 +22,7 @@ Domain = Iterable[Hashable] | Callable[[Any], Iterable[Hashable]]
 
 FINAL = ("nodes", "start", "timers", "fire", "fairness")  # the direct search bypasses these
 RESERVED = ("initial", "actions", *FINAL)
+DECLARED = "__declared_actions__"  # lists each use of @action in the body of a class
 MAX_VALUES = 1_000_000  # a larger domain is taken to be an endless generator
 
 
@@ -79,11 +81,56 @@ def action(method: Any = None, /, *, fairness: Fairness = Fairness.WEAK, **domai
         if not isinstance(fairness, Fairness):
             raise TypeError(f"action {name}: fairness= takes a Fairness, not {fairness!r}")
         ordered = tuple(_reusable(domains[each]) for each in parameters)
-        instance = make_dataclass(name, parameters, frozen=True, slots=True)
-        method.action = Action(method, ordered, fairness, instance)
+        if isinstance(method, FunctionType) and hasattr(method, "action"):
+            method = _copy(method)  # the original keeps its declaration
+        method.action = Action(method, ordered, fairness, _instance(name, *parameters))
+        _class_body().setdefault(DECLARED, []).append(method.action)
         return method
 
     return declare if method is None else declare(method)
+
+
+def _copy(old: FunctionType) -> FunctionType:
+    new = FunctionType(old.__code__, old.__globals__, None, old.__defaults__, old.__closure__)
+    new.__kwdefaults__, new.__dict__ = old.__kwdefaults__, dict(vars(old))
+    return new
+
+
+@cache
+def _instance(name: str, *parameters: str) -> type:
+    return make_dataclass(name, parameters, frozen=True, slots=True)
+
+
+def _class_body() -> dict[str, Any]:
+    """Return the namespace of the class that the caller is defining, or else an empty one."""
+    frame = currentframe()
+    while frame and frame.f_code.co_flags & CO_OPTIMIZED:  # a function, such as a decorator
+        frame = frame.f_back
+    return frame.f_locals if frame and "__qualname__" in frame.f_locals else {}
+
+
+def actions_of(cls: type) -> dict[str, Action]:
+    """Name each action of a class after its attribute; raise TypeError if one would be lost."""
+    actions, owners = dict[str, Action](), dict[str, type]()
+    for base in reversed(cls.__mro__):
+        members = {name: getattr(member, "action", None) for name, member in vars(base).items()}
+        declared = {name: each for name, each in members.items() if isinstance(each, Action)}
+        for each in vars(base).get(DECLARED, ()):
+            if each not in declared.values():
+                raise TypeError(
+                    f"{base.__name__} declares the action {each.instance.__name__}, but no method "
+                    "has it: give each action its own name, and put @action above other decorators"
+                )
+        for name, each in declared.items():
+            if not (issubclass(base, owners.get(name, base)) or name in vars(cls)):
+                raise TypeError(
+                    f"{base.__name__} and {owners[name].__name__} both declare the action {name}: "
+                    f"rename one, or choose one in {cls.__name__}: {name} = {base.__name__}.{name}"
+                )
+            instance = _instance(name, *vars(each.instance)["__match_args__"])
+            actions[name] = replace(each, method=getattr(cls, name), instance=instance)
+            owners[name] = base
+    return actions
 
 
 def _reusable(domain: Domain) -> Domain:
@@ -118,7 +165,8 @@ class TransitionSystem(Protocol[State, Never]):
     transition system needs no :class:`~paxiom.Subject`: its predicate receives the state.
 
     Raises:
-        TypeError: If ``initial`` is not a generator, or a member has a reserved name.
+        TypeError: If ``initial`` is not a generator, a member has a reserved name, or an action is
+            hidden by a decorator or by another of the same name.
 
     Example:
         >>> from dataclasses import dataclass
@@ -147,12 +195,7 @@ class TransitionSystem(Protocol[State, Never]):
     def __init_subclass__(cls) -> None:
         """Collect the actions. A method that overrides an action inherits its declaration."""
         super().__init_subclass__()
-        declared = {
-            name: member.action
-            for base in reversed(cls.__mro__)
-            for name, member in vars(base).items()
-            if isinstance(getattr(member, "action", None), Action)
-        }
+        declared = actions_of(cls)
         for name in RESERVED:
             if name in declared or name in cls.__annotations__:
                 raise TypeError(
@@ -166,12 +209,7 @@ class TransitionSystem(Protocol[State, Never]):
                 )
         for name in (*declared, *{"initial"} & vars(cls).keys()):
             _require_generator(getattr(cls, name))
-        cls.actions = MappingProxyType(
-            {
-                each.instance.__name__: replace(each, method=getattr(cls, name))
-                for name, each in declared.items()
-            }
-        )
+        cls.actions = MappingProxyType(declared)
 
     @abstractmethod
     def initial(self) -> Iterator[State]:

@@ -4,7 +4,7 @@ import random
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
-from paxiom.impl.transition_system import TransitionSystem
+from paxiom.impl.transition_system import TransitionSystem, actions_of
 from paxiom.model_check.model.model import Model, ModelError, Observe
 from paxiom.model_check.semantics.dependencies import (
     RANDOM,
@@ -71,6 +71,12 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
     if before.sources:
         raise ModelError(before.sources[0])
     if isinstance(system := model.protocol, TransitionSystem):
+        for name, each in actions_of(type(system)).items():
+            if name not in system.actions or system.actions[name].method != each.method:
+                raise ModelError(
+                    f"{type(system).__name__}.{name} was set after the class was defined: declare "
+                    "it in the body of the class, or of a subclass"
+                )
         methods = system.initial, *(each.method for each in system.actions.values())
         for method in filter(returns_value, methods):
             raise ModelError(
