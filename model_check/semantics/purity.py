@@ -99,6 +99,16 @@ class CallLog:
     listener: Listener | None = None
     calls: dict[Hashable, tuple[Invocation, Any]] = field(default_factory=dict)
 
+    def add(self, call: Invocation, result: object) -> bool:
+        """Record a call; return whether it is new. Equal arguments may differ, like 1 and True."""
+        variant = 0
+        while True:
+            key = identity(call.function), call.arguments, variant
+            first, _ = self.calls.setdefault(key, (call, result))
+            if not difference(first.arguments, call.arguments):
+                return first is call
+            variant += 1
+
 
 _log = ContextVar[CallLog | None]("log", default=None)
 
@@ -158,11 +168,10 @@ def call_pure(
     result, is_user_defined = call(), runs_user_code(function)
     if log and log.listener:
         log.listener(call, result)
-    if log and is_user_defined and len(log.calls) < (MAX_LOGGED_VIEWS if views else MAX_LOGGED):
-        first, _ = log.calls.setdefault((identity(function), digest), (call, result))
-        once |= first is not call and unordered is _unchanged and first.arguments == arguments
     if (is_user_defined or not once) and hash(arguments) != digest:
         raise ModelError(f"{describe_call()} modified its arguments: use frozen dataclasses")
+    if log and is_user_defined and len(log.calls) < (MAX_LOGGED_VIEWS if views else MAX_LOGGED):
+        once |= not log.add(call, result) and unordered is _unchanged
     if not once and (is_user_defined or not views):
         _require_same_result(describe_call, call, result, unordered)
     if isinstance(result, Raised):
