@@ -214,7 +214,7 @@ def warnings(model: Model, result: Result) -> list[str]:
         ]
     messages += _vacuity_warnings(result)
     messages += result.warnings
-    if not (result.transitions or messages):
+    if not (result.transitions or result.actions or messages):
         reason = f": all were pruned ({', '.join(result.pruned)})" if result.pruned else ""
         messages.append(f"no step was ever taken, so only the initial state was checked{reason}")
     return messages

@@ -5,7 +5,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Protocol
@@ -112,8 +112,10 @@ def explore(
         # A partition may not stop on its own: all of them must stop after the same superstep.
         if search.communicator.count == 1:
             search.memory_limit = watchdog.over_memory
+        # Partitions must compute equal tables, which a time limit does not ensure.
+        guesses = nullcontext() if communicator else search.tables.handlers.guesses.watched()
         with closing(search):
-            with interruptible(watchdog):
+            with interruptible(watchdog), guesses:
                 try:
                     handover.run()
                 except OSError as error:

@@ -5,7 +5,9 @@ local state. The search knows only part of the graph of local states, so a class
 learns more. A verdict stands only if no class that the search relied on has split.
 """
 
+import operator
 from collections.abc import Callable, Hashable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from hashlib import blake2b
@@ -33,7 +35,7 @@ class MessageClasses:
     """Chooses a representative for each message, by the graph as it was at the last ``learn``."""
 
     def __init__(self, steps: LocalSteps, poll: Callable[[], None]) -> None:
-        self._steps, self._poll = steps, poll
+        self._steps, self._poll, self._handlers = steps, poll, steps.tables.handlers
         # Speculative calls use a copy of the model, so that they do not fill the original's caches.
         self._speculative_model = replace(steps.model)
         self._behaviours: Numbers = np.zeros((0, 0), np.int32)  # by row and message
@@ -48,12 +50,16 @@ class MessageClasses:
 
     def forget(self) -> None:
         """Discard the representatives, for a new pass."""
+        self._handlers.call = operator.call
         self.representatives = Memo[int, Memo[int, int]](
             lambda local: Memo(partial(self._representative, local, {b"": DEAD}))
         )
 
     def _representative(self, local: int, first: dict[Hashable, int], message: int) -> int:
-        return first.setdefault(self.future(local, message), message)
+        chosen = first.setdefault(self.future(local, message), message)
+        if chosen != message:  # from now on, the pass may invent states and messages
+            self._handlers.call = self._handlers.guesses.call
+        return chosen
 
     def future(self, local: int, message: int) -> Hashable:
         """Return a value that is equal for equivalent messages, and ``b""`` for dead ones."""
@@ -96,19 +102,21 @@ class MessageClasses:
         """Number the outcomes of a message that may never arrive in this local state."""
         steps, model = self._steps, self._speculative_model
         state, envelope = steps.state(local), steps.objects.envelopes[message]
+        if (local, message) in steps.failed:
+            return self._number((local, message))
         if state.status in (Status.DOWN, Status.STOPPED):
             return NO_EFFECT
         steps.check_limits()
         is_handled = state.status is Status.UP and not bypasses_handler(state, envelope)
-        if is_handled and responds_with(model, state, envelope, None):
-            return NO_EFFECT
-        behaviour: Hashable
-        try:
+        behaviour: Hashable = local, message  # differs from every other
+        guess = self._handlers.guesses.call
+        with suppress(ModelError):  # it is raised again if the message does arrive
+            if is_handled and guess(responds_with, model, state, envelope, None):
+                return NO_EFFECT
             with logging_to(None):
-                found = [*outcomes(model, envelope.to, state, Deliver(envelope), once=True)]
-        except ModelError:  # it is raised again if the message does arrive
-            behaviour = local, message
-        else:
+                found = guess(
+                    list, outcomes(model, envelope.to, state, Deliver(envelope), once=True)
+                )
             blocks_queue = steps.is_fifo and not found
             if not (blocks_queue or any(has_effect(state, each) for each in found)):
                 return NO_EFFECT
@@ -123,6 +131,9 @@ class MessageClasses:
                 )
                 for each in found
             )
+        return self._number(behaviour)
+
+    def _number(self, behaviour: Hashable) -> int:
         return self._numbers.setdefault(behaviour, NO_EFFECT + 1 + len(self._numbers))
 
     def learn(self) -> bool:
@@ -131,6 +142,9 @@ class MessageClasses:
             return True
         self._edges, self._futures = self._steps.edges, Memo(self._future)
         self._find_later_states()
+        for local, message in self._steps.failed:
+            if (row := self._rows.get(local)) is not None:  # the table may not have this cell yet
+                self._behaviours[row : row + 1, message : message + 1] = UNKNOWN
         return all(
             self.future(local, message) == (b"" if other == DEAD else self.future(local, other))
             for local, message, other in self._replaced()
@@ -175,8 +189,11 @@ class MessageClasses:
             met = later[is_met[later]]
             self._later[start] = rows[least[met]], to_least[met]
 
-    def confirm(self) -> None:
-        """Repeat the calls that let messages be replaced, now checking purity and symmetry."""
+    def confirm(self) -> bool:
+        """Repeat the calls that let messages be replaced, now checking purity and symmetry.
+
+        A call that fails splits its class. Returns whether none did.
+        """
         steps, keys = self._steps, set[tuple[int, int]]()
         for local, message, _ in self._replaced():
             _, least, to_least = steps.to_least[local]
@@ -186,8 +203,10 @@ class MessageClasses:
             used[self._cells(*key)] = True
         for row, message in np.argwhere(used).tolist():
             local = self._least[row]
-            _, records = steps.evaluate(local, message)
-            steps.idle_actions.update(
-                x.action for x in records if x.target == local and not x.operations
-            )
+            with suppress(ModelError):
+                _, records = steps.evaluate(local, message)
+                steps.idle_actions.update(
+                    x.action for x in records if x.target == local and not x.operations
+                )
             self._poll()
+        return self.learn()

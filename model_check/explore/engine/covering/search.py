@@ -19,17 +19,19 @@ from paxiom.model_check.explore.engine.covering.properties import ProductChecker
 from paxiom.model_check.explore.engine.covering.steps import GiveUp, LocalSteps, Memo, Record
 from paxiom.model_check.explore.engine.covering.witness import Witness
 from paxiom.model_check.explore.engine.kernel.encoding import operation_slot
+from paxiom.model_check.explore.engine.tables.guesses import MAX_TIMEOUTS, GuessTimeoutError
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import BYZANTINE, Model, ModelError
-from paxiom.model_check.semantics.budgets import Budgets, Cost
+from paxiom.model_check.semantics.budgets import Budgets, Cost, initial_budgets
 from paxiom.model_check.semantics.environment import Outcome
 from paxiom.model_check.semantics.global_state import boot_combinations, booted, observation
 
 SCOUTING_PASSES = 2
 MAX_SCOUTING_DEPTH = 100  # a depth-first pass would never leave an infinite branch
 MAX_GROUP_ORDER = 1_440  # each local state and message has a list of all its images
+MAX_SPARE = 256  # the units of a budget that have a bit in the mask
 POLL_INTERVAL = 32  # units of work, such as expansions, between two calls of ``take_turn``
 
 
@@ -59,8 +61,9 @@ def cover(
         return Covering(gave_up=f"the symmetry group has over {MAX_GROUP_ORDER:,} permutations")
     search = _Search(model, symmetry, must_stop, take_turn)
     try:
-        return Covering(search.run(), counts=search.counts())
-    except GiveUp as reason:
+        with search.steps.tables.handlers.guesses.watched():
+            return Covering(search.run(), counts=search.counts())
+    except (GiveUp, GuessTimeoutError) as reason:
         return Covering(gave_up=str(reason))
     except MemoryError:
         return Covering(gave_up="its tables do not fit in memory")
@@ -117,6 +120,8 @@ class _Search:
     def _check_limits(self) -> None:
         if reason := self._must_stop(self._progress):
             raise _Stopped(reason)
+        if self.steps.tables.handlers.guesses.timeouts >= MAX_TIMEOUTS:
+            raise GiveUp("handlers take too long on messages that may never arrive")
 
     def poll(self) -> None:
         """Count a unit of work, and stop if the caller says so."""
@@ -169,8 +174,8 @@ class _Search:
             }
             if found:
                 return self.current.replay(found)
-            if not self.current.scouting and self.newly_visible <= self.never_silent:
-                self.classes.confirm()
+            is_complete = not self.current.scouting and self.newly_visible <= self.never_silent
+            if is_complete and self.classes.confirm():
                 return None
 
 
@@ -289,12 +294,16 @@ class _Pass:
         """Return the part of the budgets that must be equal, and a mask of the rest.
 
         More of a budget disables no step. That is false of clocks and markers, and the Byzantine
-        budget decides whether a node's first step is silent.
+        budget decides whether a node's first step is silent. Only the first ``MAX_SPARE`` units to
+        be spent have bits; beyond them, a budget must be equal too.
         """
         slot, budgets = self._objects.locals[number]
         assert isinstance(budgets, Budgets)
-        spare = {(op, n) for op, n in budgets.left if isinstance(op, Cost) and op != BYZANTINE}
-        mask = sum(self.components.bits[op, unit] for op, n in spare for unit in range(n))
+        least = {op: max(n - MAX_SPARE, 0) for op, n in initial_budgets(self._search.model).left}
+        costs = ((op, n) for op, n in budgets.left if isinstance(op, Cost) and op != BYZANTINE)
+        spare = {(op, n) for op, n in costs if n > least.get(op, 0)}
+        bits = self.components.bits
+        mask = sum(bits[op, unit] for op, n in spare for unit in range(least.get(op, 0), n))
         return self._objects.local(slot, Budgets(budgets.left - spare, budgets.clocks)), mask
 
     def _image(self, state: Sequence[int], element: int) -> list[int]:

@@ -10,7 +10,7 @@ from paxiom.model_check.explore.engine.tables.images import elements
 from paxiom.model_check.explore.engine.tables.outcomes import LIVE, LOCAL_EVENTS, records_in
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import Delivery, Model, Status
+from paxiom.model_check.model.model import Delivery, Model, ModelError, Status
 from paxiom.model_check.semantics.environment import LocalState
 
 Key = TypeVar("Key")
@@ -74,7 +74,8 @@ class LocalSteps:
             lambda local: Memo(partial(self._records, local))
         )
         self.successors = defaultdict[int, set[int]](set)  # of each least local state
-        self.edges = 0  # grows whenever ``successors`` does
+        self.failed = set[tuple[int, int]]()  # local states, each with a message that fails there
+        self.edges = 0  # grows whenever ``successors`` or ``failed`` does
         self.interned = 0  # the orbits of this many local states are complete, even after an error
         self.actions = set[int]()  # those that the current pass has found to be enabled
         self.idle_actions = set[int]()  # those that lose or ignore a message
@@ -105,8 +106,18 @@ class LocalSteps:
         key, tables = encoding.make_key(local, event), self.tables
         if key not in tables.outcomes.starts:
             self.check_limits()
-            tables.handlers.resolve([key])
-            self.interned = len(self.objects.locals)
+            try:
+                tables.handlers.resolve([key])
+            except ModelError as error:
+                if self.objects.unfinished:
+                    raise GiveUp("it met a value that is not symmetric") from error
+                if event != LOCAL_EVENTS:
+                    images = self.local_images[local], self.message_images[event]
+                    self.failed.update(zip(*images, strict=True))
+                    self.edges += 1
+                raise
+            finally:
+                self.interned = len(self.objects.locals)
             self.require_stuttering()
         words = tables.outcomes.words_at(key)
         return bool(words[0] & LIVE), map(partial(decoded, event), records_in(words))
@@ -117,9 +128,9 @@ class LocalSteps:
             raise GiveUp(reason)
 
     def _records(self, local: int, event: int) -> list[Record]:
-        is_live, records = self.evaluate(local, event)
         _, least, to_least = self.to_least[local]
         kept, successors = list[Record](), self.successors[least]
+        is_live, records = self.evaluate(local, event)
         self.edges -= len(successors)
         successors.add(least)
         for record in records:

@@ -6,9 +6,10 @@ renamed result of the original call. Its record is then derived by table lookups
 path*. Any other result is encoded from scratch and compared with the image of the original record.
 """
 
-from collections.abc import Iterable
+import operator
+from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import NamedTuple, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,6 +19,7 @@ from paxiom.impl.protocol import Effect, Step
 from paxiom.model_check.explore.engine.kernel import encoding, maps
 from paxiom.model_check.explore.engine.kernel.encoding import flags_of, key_high, key_low
 from paxiom.model_check.explore.engine.tables.dead_messages import SPECULATIVE, DeadMessages
+from paxiom.model_check.explore.engine.tables.guesses import Guesses
 from paxiom.model_check.explore.engine.tables.interning import Interner
 from paxiom.model_check.explore.engine.tables.native import NativeTables
 from paxiom.model_check.explore.engine.tables.outcomes import (
@@ -77,6 +79,9 @@ class HandlerCache:
         self.log: list[tuple[int, int]] = []
         # Speculative calls use a copy of the model, so that they do not fill the original's caches.
         self._speculative_model = replace(self.model)
+        self.guesses = Guesses()
+        # Makes the other calls. It is ``guesses.call`` while their arguments rest on a guess.
+        self.call: Callable[..., Any] = operator.call
         self._group_order = objects.symmetry.order if objects.symmetry else 1
         self._equivalent: list[dict[int, bool]] = [{} for _ in objects.generators]
         self._effect_images = [
@@ -163,7 +168,8 @@ class HandlerCache:
                 return None
             step = Step(state.state, effects)
         self.count += 1
-        if not responds_with(model, local, self._objects.envelopes[key_low(image_key)], step):
+        envelope = self._objects.envelopes[key_low(image_key)]
+        if not self.call(responds_with, model, local, envelope, step):
             return None
         words = self._encoder.outcomes_image(generator, result.words)
         return HandlerResult(words, after=after, effects=effects)
@@ -226,7 +232,7 @@ class HandlerCache:
         node, losses = self.model.nodes[slot], list[Event]()
         events: Iterable[Event]
         if event_number == LOCAL_EVENTS:
-            events = local_events(self.model, local)
+            events = self.call(local_events, self.model, local)
         else:
             envelope = self._objects.envelopes[event_number]
             events, losses = [Deliver(envelope)], [Lose(envelope)] * self.model.network.lossy
@@ -235,9 +241,8 @@ class HandlerCache:
         effects: tuple[Effect, ...] | None = None
         for event in events:
             self.count += 1
-            results = [
-                (event, each) for each in outcomes(self.model, node, local, event, once=once)
-            ]
+            found = self.call(list, outcomes(self.model, node, local, event, once=once))
+            results = [(event, each) for each in found]
             first = results[0][1] if results else None
             for loss in losses:
                 results += [(loss, each) for each in outcomes(self.model, node, local, loss)]
@@ -283,9 +288,17 @@ class HandlerCache:
         if self.dead_messages:
             c = self._native.c
             expanded = set(c.local[c.transition_at != maps.NONE].tolist())
-            self.resolve(
-                key for key in self.dead_messages.unconfirmed() if key_high(key) in expanded
-            )
+            logged = len(self.log)
+            keys = [key for key in self.dead_messages.unconfirmed() if key_high(key) in expanded]
+            try:
+                self.resolve(keys)
+            except ModelError:
+                if self._objects.unfinished:
+                    raise
+                # Keep the message. The error is raised again if it does arrive in that state.
+                failed = self._encoder.orbit(self.log[-1][0])
+                self.dead_messages.classify({key: [LIVE] for key in failed})
+                del self.log[logged:]
             self._outcomes.publish()
             self._reduction.misspeculated |= self.dead_messages.misspeculated
         return self._reduction.misspeculated
@@ -298,7 +311,8 @@ class HandlerCache:
         try:
             with logging_to(None):
                 model = self._speculative_model
-                results = [*outcomes(model, model.nodes[slot], local, event, once=True)]
+                found = outcomes(model, model.nodes[slot], local, event, once=True)
+                results = self.guesses.call(list, found)
         except ModelError:
             return True
         if any(has_effect(local, each) for each in results):

@@ -92,6 +92,7 @@ class Interner:
         self.operations: list[tuple[Hashable, ...]] = []
         self._operation_images: list[dict[int, int]] = [{} for _ in self.generators]
         self._operation_words = 0
+        self.unfinished = 0  # the orbits that an error has left incomplete
         self.slot_images = slot_permutations(symmetry, nodes) if symmetry else []
         if symmetry:
             self.local_images = Images(symmetry)
@@ -103,6 +104,7 @@ class Interner:
         if known is not None:
             return known
         first = len(self.locals)
+        self.unfinished += 1
         for generator, _, number, image in walk_orbit(
             (slot, value),
             self._local_ids,
@@ -113,6 +115,7 @@ class Interner:
             self.local_images.append(generator, image)
             if slot != self.budget_slot:
                 self._record_observation_image(generator, number, image)
+        self.unfinished -= 1
         return first
 
     def local_orbits(self) -> NDArray[np.int64]:
@@ -181,10 +184,12 @@ class Interner:
         if known is not None:
             return known
         first = len(self.envelopes)
+        self.unfinished += 1
         for generator, _, _, image in walk_orbit(
             value, self._envelope_ids, self._new_envelope, self._renamed, len(self.generators)
         ):
             self.envelope_images.append(generator, image)
+        self.unfinished -= 1
         return first
 
     def _renamed(self, generator: int, value: T) -> T:

@@ -1,0 +1,82 @@
+"""A time limit for speculative calls.
+
+A handler need not terminate on a message that cannot arrive in that state. A thread therefore
+interrupts a speculative call that takes too long. The search then assumes nothing about its result.
+"""
+
+import ctypes
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any, TypeVar
+
+from paxiom.model_check.model.model import ModelError
+
+MAX_SECONDS = 1.0  # of CPU time, for one call
+MAX_TIMEOUTS = 8  # after this many, every speculative call fails at once
+
+Result = TypeVar("Result")
+
+
+class GuessTimeoutError(ModelError):
+    """A speculative call was interrupted."""
+
+
+class _Interrupt(KeyboardInterrupt):
+    """Passes through the code that turns a handler's exceptions into violations."""
+
+
+class Guesses:
+    """Makes the speculative calls of one search."""
+
+    def __init__(self) -> None:
+        self.timeouts = self._calls = self._interrupted = 0
+        # The thread of the current call, by the call's number. Whoever removes it ends the call.
+        self._running = dict[int, int]()
+
+    def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
+        """Call ``function``; raise GuessTimeoutError if it takes too long."""
+        if self.timeouts < MAX_TIMEOUTS:
+            self._calls += 1
+            try:
+                self._running[self._calls] = threading.get_ident()
+                try:
+                    return function(*arguments)
+                finally:
+                    if not self._running.pop(self._calls, None):
+                        self._await_interrupt()
+            except _Interrupt:
+                self.timeouts += 1
+        raise GuessTimeoutError("a handler takes too long on a message that may never arrive")
+
+    def _await_interrupt(self) -> None:
+        """Receive an interrupt that is under way, or repeat one that the call has caught."""
+        while self._interrupted != self._calls:
+            time.sleep(0)
+        time.sleep(0)
+        raise _Interrupt
+
+    @contextmanager
+    def watched(self) -> Iterator[None]:
+        """Enforce the limit within the block."""
+        is_done = threading.Event()
+        thread = threading.Thread(target=self._watch, args=(is_done,), daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            is_done.set()
+            thread.join()
+
+    def _watch(self, is_done: threading.Event) -> None:
+        call, since = 0, 0.0
+        while not is_done.wait(MAX_SECONDS / 4):
+            now = time.process_time()
+            if call != self._calls:
+                call, since = self._calls, now
+            elif now - since >= MAX_SECONDS and (thread := self._running.pop(call, None)):
+                ctypes.pythonapi.PyThreadState_SetAsyncExc(
+                    ctypes.c_ulong(thread), ctypes.py_object(_Interrupt)
+                )
+                self._interrupted = call
