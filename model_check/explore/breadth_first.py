@@ -18,7 +18,11 @@ from paxiom.spec.property import Kind, Property
 
 # The default limit, as a fraction of physical memory, stops a search before the OOM killer does.
 MAX_MEMORY_FRACTION = 0.9
-MEASURE_EVERY = 1_000  # the number of new states between two measurements of memory use
+MEASURE_EVERY = 1_000  # the new states, or polls, between two measurements of memory use
+
+
+class _LimitError(Exception):
+    """A limit was reached during the liveness check."""
 
 
 class BreadthFirstSearch:
@@ -38,24 +42,37 @@ class BreadthFirstSearch:
         self.violations: list[tuple[int, GlobalState, Transition | None]] = []
         self.deadlocks: list[GlobalState] = []  # states without a successor
         self.start_time, self.stopped = time.monotonic(), ""
+        self.max_seconds: float | None = None
+        self.max_memory: int | None = None
+        self._polls = self._last_measured = 0
+
+    def _exceeded_limit(self) -> str:
+        """Return the limit on time or memory that has been reached, if any."""
+        if self.max_seconds and time.monotonic() - self.start_time > self.max_seconds:
+            return f"reached {self.max_seconds:g} seconds"
+        work = len(self.parents) + self._polls
+        if self.max_memory and work >= self._last_measured + MEASURE_EVERY:
+            self._last_measured = work
+            if psutil.Process().memory_info().rss > self.max_memory:
+                return f"reached {self.max_memory / 1e9:.2f} GB of memory"
+        return ""
+
+    def poll(self) -> None:
+        """End the liveness check if a limit has been reached."""
+        self._polls += 1
+        if reason := self._exceeded_limit():
+            raise _LimitError(reason)
 
     def visit_all(
         self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
     ) -> None:
         """Explore level by level, until a level has a violation or a limit is reached."""
-        last_measured = 0
+        self.max_seconds, self.max_memory = max_seconds, max_memory
 
         def limit_reached() -> str:
-            nonlocal last_measured
             if max_states and len(self.parents) >= max_states:
                 return f"reached {max_states:,} states"
-            if max_seconds and time.monotonic() - self.start_time > max_seconds:
-                return f"reached {max_seconds:g} seconds"
-            if max_memory and len(self.parents) >= last_measured + MEASURE_EVERY:
-                last_measured = len(self.parents)
-                if psutil.Process().memory_info().rss > max_memory:
-                    return f"reached {max_memory / 1e9:.2f} GB of memory"
-            return ""
+            return self._exceeded_limit()
 
         try:
             for start in self.starts:
@@ -128,7 +145,7 @@ class BreadthFirstSearch:
 
     def check_liveness(self) -> tuple[LivenessResult | None, Violation | None]:
         """Check the temporal properties, given all states within the bounds."""
-        return check_liveness(self.states, self.parents)
+        return check_liveness(self.states, self.parents, self.poll)
 
     def is_reached(self, goal: Property) -> bool:
         """Whether a visited state satisfies a ``@reachable`` property."""
@@ -144,6 +161,8 @@ class BreadthFirstSearch:
         if not (violation or self.stopped):
             try:
                 liveness, violation = self.check_liveness()
+            except _LimitError as error:
+                self.stopped = str(error)
             except KeyboardInterrupt:
                 self.stopped = result.INTERRUPTED
         stopped = None if violation else self.stopped or None

@@ -5,10 +5,10 @@ pays off when many global states share a local state. A transition system has on
 cached result is ever used twice. This module therefore runs the reference explorer's search and
 liveness check on the system's own states, with one plain call for each action and predicate.
 
-The reference semantics *audits* a sample of the states: it repeats the calls with all its checks,
-and must find the same successors and truth values. It also audits each state in which a call
-raises or returns something unusual, and each state of a trace. So a counterexample is checked in
-full, whereas HOLDS assumes that the model is also pure in the states that were not audited.
+The reference semantics *audits* the first states, and then a sample: it repeats the calls with all
+its checks, and must find the same successors and truth values. It also audits each state in which a
+call raises or returns something unusual, and each state of a trace. So a counterexample is checked
+in full, whereas HOLDS assumes that the model is also pure in the states that were not audited.
 """
 
 import time
@@ -50,7 +50,8 @@ from paxiom.model_check.semantics.purity import (
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, truth
 
-AUDIT_FIRST, AUDIT_EVERY = 16, 4096  # audit the first 16 states, then every 4,096th
+AUDIT_CALLS = 10_000  # every state is audited until that has repeated this many calls
+AUDIT_FIRST, AUDIT_EVERY = 16, 4096  # in any case, audit the first 16 states and every 4,096th
 LIVENESS_BYTES = 700  # what the liveness check needs for each state and each transition, roughly
 RAISES = object()  # the successor of a step whose action raises an exception
 MAX_SORT_KEYS = 4096  # how many states' sort keys an ordered search caches
@@ -75,7 +76,7 @@ def explore(
 
     def run(*, ordered: bool) -> Result:
         search = DirectSearch(model, on_progress, ordered=ordered)
-        search.start_time, search.max_seconds = start_time, max_seconds  # for both searches
+        search.start_time = start_time  # for both searches
         search.visit_all(max_states, max_seconds, max_memory)
         if model.temporal_properties:
             search.require_memory_for_graph(max_memory)
@@ -91,25 +92,10 @@ def explore(
     return result
 
 
-class _OutOfTimeError(Exception):
-    """The time limit was reached during the liveness check."""
-
-
-class _TimedSteps(list[Any]):
-    """The steps of a graph. Each lookup calls ``on_lookup``, which can stop any graph algorithm."""
-
-    on_lookup: Callable[[], None]
-
-    def __getitem__(self, index: Any) -> Any:
-        self.on_lookup()
-        return super().__getitem__(index)
-
-
 class DirectSearch(BreadthFirstSearch):
     """A breadth-first search on the states of a transition system, instead of global states."""
 
     explorer = DIRECT
-    max_seconds: float | None = None
     parents: dict[Any, Any]  # the predecessor of each state; an initial state is its own
 
     def __init__(
@@ -136,7 +122,7 @@ class DirectSearch(BreadthFirstSearch):
             for kind in (Kind.ALWAYS, Kind.STEP)
         )
         self.taken = [0] * len(self.events)  # how often each action instance was taken
-        self.expanded = 0
+        self.expanded = self.audited_calls = 0
 
     # --- plain calls ---------------------------------------------------------------------------
 
@@ -216,6 +202,7 @@ class DirectSearch(BreadthFirstSearch):
                 calls += [(prop, prop.predicate, state, after) for after in within]
             elif prop.kind is not Kind.ALWAYS:
                 calls += [(prop, each, state) for each in (prop.predicate, prop.after) if each]
+        self.audited_calls += len(self.calls) + len(self.invariants) + len(checked) + len(calls)
         if set(checked) != set(self.moves(state)) or any(
             self.holds(*call) != self._checked_holds(*call) for call in calls
         ):
@@ -262,7 +249,8 @@ class DirectSearch(BreadthFirstSearch):
         """Expand the next state; audit it if it is sampled, or the first to take an action."""
         state, parents, taken = self.frontier.popleft(), self.parents, self.taken
         self.expanded += 1
-        if self.expanded <= AUDIT_FIRST or not self.expanded % AUDIT_EVERY:
+        is_early = self.expanded <= AUDIT_FIRST or self.audited_calls < AUDIT_CALLS
+        if is_early or not self.expanded % AUDIT_EVERY:
             self.audit(state)
             self._report("exploring")
         is_deadlock, has_new_action = True, False
@@ -332,21 +320,13 @@ class DirectSearch(BreadthFirstSearch):
         if not self.model.temporal_properties:
             return None, None
         self._report("liveness")
-        try:
-            return self._check_graph(*self._graph())
-        except _OutOfTimeError as error:
-            self.stopped = str(error)
-            return None, None
-
-    def _require_time(self) -> None:
-        if self.max_seconds and time.monotonic() - self.start_time > self.max_seconds:
-            raise _OutOfTimeError(f"reached {self.max_seconds:g} seconds")
+        return self._check_graph(*self._graph())
 
     def _check_graph(
         self, graph: Graph, states: list[Any]
     ) -> tuple[LivenessResult | None, Violation | None]:
         def labels(prop: Property, state: Any) -> Labels:
-            self._require_time()
+            self.poll()
             start = self.holds(prop, prop.after, state) if prop.after else True
             return Labels(goal=self.holds(prop, prop.predicate, state), start=start, down=False)
 
@@ -371,19 +351,16 @@ class DirectSearch(BreadthFirstSearch):
         numbers = {state: number for number, state in enumerate(self.parents)}
         steps: list[Any] = []
         for each in self.parents:
-            self._require_time()
+            self.poll()
             steps.append([(numbers.setdefault(to, len(numbers)), n) for n, to in self.moves(each)])
         beyond = frozenset(range(len(steps), len(numbers)))
         steps += [()] * len(beyond)
-        if self.max_seconds:
-            steps = _TimedSteps(steps)
-            steps.on_lookup = self._require_time
         strengths = (self.system.fairness(event.timer) for event in self.events)
         fair: dict[Action, Fairness] = {
             number: each for number, each in enumerate(strengths) if each is not Fairness.NONE
         }
         initial = tuple(range(len(self.initial)))
-        return Graph(steps, fair, beyond, initial), [*numbers]
+        return Graph(steps, fair, beyond, initial, poll=self.poll), [*numbers]
 
 
 def _initial(system: TransitionSystem[Any]) -> list[Any]:

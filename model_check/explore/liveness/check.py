@@ -46,14 +46,14 @@ Group = tuple[int, ...]  # indices into the model's nodes
 
 
 def check_liveness(
-    states: States, visited: Iterable[GlobalState]
+    states: States, visited: Iterable[GlobalState], poll: Callable[[], None]
 ) -> tuple[LivenessResult | None, Violation | None]:
     """Check the model's temporal properties, given all states within the bounds."""
     model = states.model
     if not model.temporal_properties:
         return None, None
     global_states = [*visited]
-    graph = graph_of(states, global_states)
+    graph = graph_of(states, global_states, poll)
     results = [
         (prop, worst(check_groups(model, graph, global_states, prop).values()))
         for prop in model.temporal_properties
@@ -91,7 +91,9 @@ def combine_results(
     return liveness, violated and Violation.of(*violated)
 
 
-def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
+def graph_of(
+    states: States, global_states: list[GlobalState], poll: Callable[[], None] = lambda: None
+) -> Graph:
     """Build the state graph; append each new successor, pruned or not, to ``global_states``."""
     numbers = {state: number for number, state in enumerate(global_states)}
     steps: list[list[tuple[int, Action]]] = []
@@ -99,6 +101,7 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
     round_increases = set[tuple[int, Action]]()
     beyond, passive = set[int](), set[Action]()
     for number, state in enumerate(global_states):  # the list grows during the loop
+        poll()
         steps.append([])
         for step, after in steps_from(states, state) if number not in beyond else ():
             successor = states.normalized(after) if step.pruned_by else states.renamed(after)
@@ -125,6 +128,7 @@ def graph_of(states: States, global_states: list[GlobalState]) -> Graph:
         passive,
         corruptions(states.model),
         cache(lambda number: postponed_actions(states.model, global_states[number])),
+        poll,
     )
 
 
@@ -197,17 +201,15 @@ def check_groups(
     model: Model, graph: Graph, global_states: Sequence[GlobalState], prop: Property
 ) -> dict[Group, GraphResult]:
     """Check ``prop`` for each group of nodes."""
-    observations = [
-        tuple(observation(model, local) for local in global_state.locals)
-        for global_state in global_states
-    ]
-    results = {}
+    observations, results = [], {}
+    for global_state in global_states:
+        graph.poll()
+        observations.append(tuple(observation(model, local) for local in global_state.locals))
     for group in groups_of(model, prop):
-        label = cache(partial(labels_of, model, prop))
-        labels = [
-            label(tuple(nodes[at] for at in group), global_state.history)
-            for nodes, global_state in zip(observations, global_states, strict=True)
-        ]
+        label, labels = cache(partial(labels_of, model, prop)), []
+        for nodes, global_state in zip(observations, global_states, strict=True):
+            graph.poll()
+            labels.append(label(tuple(nodes[at] for at in group), global_state.history))
         results[group] = check_labels(graph, prop, labels)
     return results
 

@@ -36,7 +36,8 @@ class Graph:
     ``round_increases`` holds the edges (state, action) that only increase rounds. Renumbering the
     rounds turns these edges into self-loops, but they are not stuttering steps.
     ``postponed`` returns the actions that are not enabled in a state only because they have to wait
-    after GST. Weak fairness does not count them as disabled there.
+    after GST. Weak fairness does not count them as disabled there. Every algorithm calls ``poll``
+    often, which may raise an exception to stop it.
     """
 
     steps: Sequence[Sequence[tuple[int, Action]]]  # per state: (successor, action)
@@ -47,9 +48,11 @@ class Graph:
     passive: AbstractSet[Action] = frozenset()  # actions, such as faults, that are not progress
     setup: AbstractSet[Action] = frozenset()  # actions that choose the Byzantine nodes at the start
     postponed: Callable[[int], Container[Action]] = lambda _: ()
+    poll: Callable[[], None] = lambda: None
 
     def non_stuttering_steps(self, state: int) -> Iterator[tuple[int, Action]]:
         """Yield the non-stuttering steps from ``state``."""
+        self.poll()
         return (
             (to, action)
             for to, action in self.steps[state]

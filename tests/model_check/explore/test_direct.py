@@ -37,7 +37,7 @@ from paxiom import (
     simulate,
     values,
 )
-from paxiom.model_check.explore import direct, engine, growth
+from paxiom.model_check.explore import breadth_first, direct, engine, growth
 from paxiom.model_check.explore.liveness.check import check_labels
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.rerun import shrink_violation
@@ -74,6 +74,7 @@ def test_random_systems_have_the_result_of_the_reference_explorer(
     kind: Kind, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(direct, "AUDIT_FIRST", 0)
+    monkeypatch.setattr(direct, "AUDIT_CALLS", 0)
     verdicts = set()
     for seed in range(15):
         model = random_system(seed, kind)
@@ -228,21 +229,34 @@ def counter(successors: Callable[[int], Any], starts: Callable[[], Any] = lambda
 LATE = direct.AUDIT_FIRST + 1  # a state of the counter that is not in the sample
 
 
+@pytest.fixture
+def small_sample(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(direct, "AUDIT_CALLS", 0)
+
+
 def late(successors: Callable[[], Any]) -> Model:
     return counter(lambda number: [number + 1] if number < LATE else successors())
 
 
+@pytest.mark.usefixtures("small_sample")
 def test_an_exception_outside_the_sample_is_a_violation() -> None:
     violation = check(late(lambda: [LATE // 0])).violation
     assert violation
     assert (violation.name, len(violation.trace)) == (RAISED, LATE + 1)
 
 
+@pytest.mark.usefixtures("small_sample")
 def test_a_counterexample_is_checked_for_purity_outside_the_sample() -> None:
     model = late(lambda: [next(iter({-1, -2}))])
     assert check(model)
     with pytest.raises(ModelError, match="depends on the order of a set"):
         check(replace(model, properties=(always(lambda number: number >= 0),)))
+
+
+@pytest.mark.parametrize("last", [lambda: [next(iter({-1, -2}))], lambda: [-1, -1.0]])
+def test_every_state_of_a_small_system_is_audited(last: Callable[[], Any]) -> None:
+    with pytest.raises(ModelError, match=r"order of a set|equals a different value"):
+        check(counter(lambda n: last() if n == 200 else [n + 1] * (n >= 0)))
 
 
 def test_hidden_state_in_an_action_is_rejected() -> None:
@@ -269,6 +283,7 @@ def test_hidden_state_in_an_action_is_rejected() -> None:
         pytest.param(late(count), "add", marks=pytest.mark.thorough),
     ],
 )
+@pytest.mark.usefixtures("small_sample")
 def test_a_wrong_system_is_rejected(model: Model, complaint: str) -> None:
     with pytest.raises(ModelError, match=complaint):
         check(model)
@@ -351,7 +366,7 @@ def test_a_stopped_search_warns_of_growth_without_booting(monkeypatch: pytest.Mo
 
 def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
     def check_late(*arguments: Any) -> Any:
-        monkeypatch.setattr(direct, "time", SimpleNamespace(monotonic=lambda: math.inf))
+        monkeypatch.setattr(breadth_first, "time", SimpleNamespace(monotonic=lambda: math.inf))
         return check_labels(*arguments)
 
     monkeypatch.setattr(direct, "check_labels", check_late)

@@ -1,0 +1,108 @@
+"""The liveness check in plain Python stops at a limit, and then claims nothing."""
+
+import math
+from collections.abc import Callable, Hashable, Iterator
+from dataclasses import dataclass
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from paxiom import (
+    Model,
+    NodeId,
+    Protocol,
+    Step,
+    Subject,
+    TransitionSystem,
+    Verdict,
+    action,
+    after_gst,
+    check,
+    eventually,
+    node_ids,
+)
+from paxiom.model_check.analyses.record import record_of
+from paxiom.model_check.explore import breadth_first
+
+
+@dataclass(frozen=True)
+class Cycle(Protocol[int, Any]):
+    """Counts modulo 3."""
+
+    nodes: tuple[NodeId, ...] = node_ids(1)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0)
+
+    def timers(self, state: int) -> tuple[str]:
+        return ("next",)
+
+    def fire(self, state: int, timer: Hashable) -> Step[int]:
+        return Step((state + 1) % 3)
+
+
+class CycleSystem(TransitionSystem[int]):
+    """The same, as a transition system."""
+
+    def initial(self) -> Iterator[int]:
+        yield 0
+
+    @action
+    def advance(self, state: int) -> Iterator[int]:
+        yield (state + 1) % 3
+
+
+@eventually(Subject.NODE)
+def two(state: int) -> bool:
+    """The count reaches 2."""
+    return state == 2
+
+
+def interrupt() -> float:
+    raise KeyboardInterrupt
+
+
+FULL = SimpleNamespace(memory_info=lambda: SimpleNamespace(rss=math.inf))
+
+
+@pytest.mark.parametrize(
+    ("model", "reference"),
+    [
+        (Model(protocol=Cycle(), properties=(two,)), True),
+        (Model(protocol=CycleSystem(), properties=(two,)), False),
+        (after_gst(Model(protocol=Cycle(), properties=()), two), False),
+    ],
+    ids=["reference", "system", "after GST"],
+)
+@pytest.mark.parametrize(
+    ("module", "stand_in", "reason"),
+    [
+        ("time", {"monotonic": lambda: 1e15}, "1000 seconds"),
+        ("psutil", {"Process": lambda: FULL}, "of memory"),
+        ("psutil", {"Process": interrupt}, "interrupted"),
+    ],
+)
+def test_a_limit_ends_the_check(
+    monkeypatch: pytest.MonkeyPatch,
+    model: Model,
+    reference: bool,  # noqa: FBT001
+    module: str,
+    stand_in: dict[str, Callable[[], object]],
+    reason: str,
+) -> None:
+    limits: Any = {"max_seconds": 1000, "max_memory": 10**12, "reference": reference}
+    assert check(model, **limits).verdict is Verdict.HOLDS
+    original = breadth_first.BreadthFirstSearch.result
+
+    def at_the_limit(search: breadth_first.BreadthFirstSearch, *, deadlock: bool) -> Any:
+        monkeypatch.setattr(breadth_first, module, SimpleNamespace(**stand_in))
+        monkeypatch.setattr(breadth_first, "MEASURE_EVERY", 1)
+        return original(search, deadlock=deadlock)
+
+    monkeypatch.setattr(breadth_first.BreadthFirstSearch, "result", at_the_limit)
+    result = check(model, **limits)
+
+    assert result.verdict is Verdict.INCOMPLETE
+    assert reason in (result.stopped or "")
+    assert record_of(model, result).properties[0].verdict == "not checked yet"
