@@ -21,6 +21,7 @@ class Searched(Struct, frozen=True):
         claim: A digest of those names, and of the network, faults, requests and bounds.
         reached: The names of the ``reachable`` properties that the trial satisfied.
         maximal: Whether no other configuration in its list has the same or higher bounds.
+        states_after_gst: The number of distinct states of the search after GST, if there was one.
     """
 
     options: str
@@ -30,6 +31,7 @@ class Searched(Struct, frozen=True):
     claim: str
     reached: list[str]
     maximal: bool
+    states_after_gst: int = 0
 
 
 class SweepSummary(Struct, frozen=True, kw_only=True):

@@ -192,6 +192,7 @@ class Tally:
                 _claim(self.models[point], result),
                 [name for name, is_reached in result.examples.items() if is_reached],
                 maximal=not any(other != point and includes(other, point) for other in results),
+                states_after_gst=result.states_after_gst,
             )
             for point, result in sorted(results.items(), key=lambda at: (-at[1].states, at[0]))
         ]

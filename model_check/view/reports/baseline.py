@@ -88,6 +88,7 @@ def _entry(result: ResultRecord) -> Entry:
         checked = sorted({name for each in sweep.exhausted for name in each.properties})
         exhausted = {
             each.options: f"{each.states} states, {each.transitions} transitions"
+            + (f", {each.states_after_gst} states after GST" if each.states_after_gst else "")
             for each in sweep.exhausted
         }
         digests = {each.options: each.claim for each in sweep.exhausted}
@@ -96,6 +97,8 @@ def _entry(result: ResultRecord) -> Entry:
         return Entry(result.paxiom, claim, {EXHAUSTED: exhausted, "reached": reached})
     names = [each.name for each in result.properties]
     counts = {name: getattr(result, name) for name in COUNT_FIELDS}
+    if result.states_after_gst:
+        counts["states_after_gst"] = result.states_after_gst
     verdicts = {each.name: each.verdict for each in result.properties}
     model = msgspec.to_builtins(result.model)
     model["assumptions"].pop("audit", None)  # the number of checks is not part of the claim

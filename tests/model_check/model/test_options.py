@@ -64,6 +64,8 @@ def insists(faults: Faults | None = None) -> Model:
 
 @dataclass(frozen=True)
 class Size:
+    """A record that is no field of the model."""
+
     nodes: int = 1
     ballots: int = 1
 

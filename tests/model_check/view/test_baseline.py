@@ -79,6 +79,16 @@ def test_a_changed_count_fails_and_is_attributed_to_the_protocol(counter: Run) -
     assert f'+ "states": {after["states"]}' in (failure.text or "")
 
 
+def test_a_change_that_shows_only_after_gst_fails(tmp_path: Path) -> None:
+    model, path = paxos(nodes=1, ballots=1, liveness=True), tmp_path / "counts.json"
+    record = record_of(model, explore(model))
+    compare(path, "live", record, update=True)
+    grown = replace(record, states_after_gst=record.states_after_gst + 1)
+
+    assert compare(path, "live", record, update=False).verdict == "unchanged"
+    assert compare(path, "live", grown, update=False).verdict == "changed"
+
+
 def test_updated_counts_become_the_baseline(counter: Run) -> None:
     changed("(Send(self.nodes[-1], count),)", "()")
     ran = counter(*CHECK, "--update-baseline")
