@@ -278,7 +278,8 @@ def _base(factory: Callable[..., Any], values: Mapping[Option, object], option: 
     if not option.is_default_computed:
         return option.record
     others = frozenset(each for each in values.items() if each[0].parameter != option.parameter)
-    return _chosen_record(factory, option.parameter, type(option.record), others)
+    kind: type = type(option.record)
+    return _chosen_record(factory, option.parameter, kind, others)
 
 
 @lru_cache(maxsize=4096)  # a sweep asks repeatedly, and a model may be slow to build

@@ -9,14 +9,12 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, TypeVar
+from typing import Any
 
 from paxiom.model_check.model.model import ModelError
 
 MAX_SECONDS = 1.0  # of CPU time, for one call
 MAX_TIMEOUTS = 8  # after this many, every speculative call fails at once
-
-Result = TypeVar("Result")
 
 
 class GuessTimeoutError(ModelError):
@@ -35,7 +33,7 @@ class Guesses:
         # The thread of the current call, by the call's number. Whoever removes it ends the call.
         self._running = dict[int, int]()
 
-    def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
+    def call(self, function: Callable[..., Any], *arguments: Any) -> Any:
         """Call ``function``; raise GuessTimeoutError if it takes too long."""
         if self.timeouts < MAX_TIMEOUTS:
             self._calls += 1
