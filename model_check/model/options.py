@@ -310,12 +310,16 @@ def defaults(factory: Callable[..., Any], values: Mapping[Option, object]) -> di
 def without_defaults(
     factory: Callable[..., Any], values: Mapping[Option, object]
 ) -> dict[Option, object]:
-    """Omit the options that change nothing."""
-    known = defaults(factory, values)
-    if len({each.parameter for each in values if each.is_default_computed}) > 1:
-        # The function may choose each of these records by the others.
-        known = {each: value for each, value in known.items() if not each.is_default_computed}
-    return {each: value for each, value in values.items() if value != known.get(each, REQUIRED)}
+    """Omit the options that have their default value, unless the function chooses another one."""
+    # If there are several records, the function may choose each by the others.
+    is_entangled = len({each.parameter for each in values if each.is_default_computed}) > 1
+    known = {} if is_entangled else defaults(factory, values)
+    return {
+        option: value
+        for option, value in values.items()
+        if value != option.default
+        or (option.is_default_computed and value != known.get(option, REQUIRED))
+    }
 
 
 def option_values(values: Mapping[Option, object]) -> dict[str, Any]:
