@@ -42,7 +42,8 @@ def test_actions_from_factories_decorators_and_aliases_are_all_checked() -> None
         a = action(to(1))
         b = action(opaque(to(2)))
         c = action(opaque(to(3)))
-        d = wraps(inner := action(to(4)))(opaque(inner))
+        inner = action(to(4))
+        d = wraps(inner)(opaque(inner))
         alias = a
 
     assert taken(Many) == dict.fromkeys(("a", "b", "c", "d", "inner", "alias"), 1)
