@@ -238,7 +238,8 @@ def _leaders_of_one_term(history: LogHistory) -> Explanation:
     term = min(term for term, count in terms.items() if count > 1)
     leaders = sorted((each for each in history.leaders if each[0] == term), key=str)
     names = " and ".join(str(node) for _, node in leaders)
-    return Explanation(f"{names} both became leader in term {term}.", (*leaders,))
+    both = "all" if leaders[2:] else "both"
+    return Explanation(f"{names} {both} became leader in term {term}.", (*leaders,))
 
 
 @always(Subject.HISTORY, explain=_leaders_of_one_term)
@@ -294,11 +295,12 @@ def _not_stored(
 
     lost = (each for each in history.committed if 2 * replica_count(each) <= len(replicas))
     first = min(lost, key=lambda each: (each.index, each.term))
-    holder_names = " and ".join(holders(first))
+    have = holders(first)
+    who = f"only {' and '.join(have)}" if have else "none"
     down_nodes = f", and {replicas.count(None)} more may (down)" if None in replicas else ""
     return Explanation(
         f"At index {first.index} {first.entry} is committed, but of {len(names)} nodes "
-        f"{f'only {holder_names} has' if holder_names else 'none has'} it there{down_nodes}.",
+        f"{who} {'have' if len(have) > 1 else 'has'} it there{down_nodes}.",
         (first,),
     )
 

@@ -182,6 +182,15 @@ def test_a_node_that_is_down_may_have_what_is_committed() -> None:
     assert found.description.endswith("but of 4 nodes only n3 has it there, and 1 more may (down).")
 
 
+def test_several_holders_take_the_plural() -> None:
+    assert replication.durability.explain is not None
+    found = replication.durability.explain(
+        ("n1", "n2", "n3", "n4"), (follower(1, A), follower(1, A), follower(1), follower(2)), PAST
+    )
+
+    assert found.description.endswith("only n1 and n2 have it there.")
+
+
 def test_every_property_is_tested_both_ways() -> None:
     everything = {*spec.SAFETY, some_leader, some_commit}
 
