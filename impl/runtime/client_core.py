@@ -8,7 +8,7 @@ sections 6.1 to 6.3.
 """
 
 from collections.abc import Callable, Hashable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
 from typing import Any, Protocol
@@ -67,7 +67,7 @@ class Transport(Protocol):
         ...
 
     def send(self, address: str, message: Hashable) -> None:
-        """Send a message on an open connection."""
+        """Send a message on an open connection. If it is lost, the connection must end."""
         ...
 
     def close(self, address: str) -> None:
@@ -106,6 +106,7 @@ class Call:
     on_reply: Callable[[Any], object] = lambda _: None
     address: str = ""
     send_count: int = 0
+    unanswered: set[str] = field(default_factory=set)  # open connections that carry the message
     attempt_timeout: float = ATTEMPT  # seconds that the current attempt may take
     retry_at: float = 0
     is_sent: bool = False
@@ -270,7 +271,7 @@ class ClientCore:
     ) -> None:
         """Send ``message`` to ``address``, and then to other nodes until there is a response."""
         call.message, call.address, call.on_reply = message, address, on_reply
-        call.send_count, call.attempt_timeout = 0, self.attempt_timeout
+        call.send_count, call.unanswered, call.attempt_timeout = 0, set(), self.attempt_timeout
         self.calls[key_of(message) or call] = call
         if not self.is_polling:
             self.is_polling = True
@@ -278,12 +279,20 @@ class ClientCore:
         self.attempt(call)
 
     def attempt(self, call: Call) -> None:
-        """Send a call's current message; if there is no connection yet, open one instead."""
+        """Send a call's current message; if there is no connection yet, open one instead.
+
+        A node answers every request, if only with NotLeader, so none is repeated on a connection
+        before that. A small probe takes its place: TCP notices a dead peer only when it sends.
+        """
         now, address = self.clock.now(), call.address
         call.is_sent, call.is_paused, call.retry_at = False, False, now + call.attempt_timeout
-        if address in self.connected:
+        if address in call.unanswered:
+            call.is_sent = True
+            self.transport.send(address, StatusRequest())
+        elif address in self.connected:
             call.is_sent = call.was_ever_sent = True
             call.send_count += 1
+            call.unanswered.add(address)
             self.transport.send(address, call.message)
         elif address not in self.connecting:
             self.connecting[address] = now
@@ -348,9 +357,10 @@ class ClientCore:
             case Welcome():
                 self.on_welcome(address, message)
             case NotLeader(_, _, leader):
-                call = self.calls.get(key_of(message))
-                if call and call.is_sent and call.address == address:
-                    self.retry(call, leader)
+                if call := self.calls.get(key_of(message)):
+                    call.unanswered.discard(address)
+                    if call.is_sent and call.address == address:
+                        self.retry(call, leader)
             case Status() | ConfChangeResponse():
                 request_type = StatusRequest if isinstance(message, Status) else ConfChange
                 for call in self.calls_at(address):
@@ -375,6 +385,8 @@ class ClientCore:
         """Move the calls at ``address`` to another node."""
         self.connecting.pop(address, None)
         self.connected.discard(address)
+        for call in self.calls.values():
+            call.unanswered.discard(address)
         for call in self.calls_at(address):
             call.problem = f"; {address}: {reason}"
             if call.is_pinned:

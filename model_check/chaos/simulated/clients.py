@@ -44,12 +44,13 @@ class SimulatedClient:
         self.simulation.transmit(self.name, address, None, connection.accept, is_reliable=True)
 
     def send(self, address: str, message: Hashable) -> None:
-        """Send a request."""
-        assert isinstance(message, Request)
-        connection = self.connections[address]
-        handle = partial(connection.request, message)
-        arrive = partial(connection.machine.do, handle, self.group)
-        self.simulation.transmit(self.name, address, message, arrive)
+        """Send a request. Probes are left out, since no connection here is ever half-open."""
+        if isinstance(message, Request):
+            connection = self.connections[address]
+            handle = partial(connection.request, message)
+            arrive = partial(connection.machine.do, handle, self.group)
+            if not self.simulation.transmit(self.name, address, message, arrive):
+                connection.close()
 
     def close(self, address: str) -> None:
         """End a connection."""
@@ -58,7 +59,7 @@ class SimulatedClient:
 
 @dataclass(eq=False)
 class SimulatedConnection:
-    """A connection that, unlike TCP, may lose and reorder messages once it is established."""
+    """A connection that ends when it loses a message. Unlike TCP, it may reorder messages."""
 
     client: SimulatedClient
     machine: "Machine"
@@ -85,8 +86,9 @@ class SimulatedConnection:
     def respond(self, message: Hashable) -> None:
         """Send a message to the client."""
         endpoints, arrive = (self.machine.name, self.client.name), partial(self.receive, message)
-        is_reliable = isinstance(message, Welcome)
-        self.client.simulation.transmit(*endpoints, message, arrive, is_reliable=is_reliable)
+        simulation, is_reliable = self.client.simulation, isinstance(message, Welcome)
+        if not simulation.transmit(*endpoints, message, arrive, is_reliable=is_reliable):
+            simulation.world.call_at(simulation.world.now, self.close)  # after the server's step
 
     def receive(self, message: Hashable) -> None:
         """Pass a message to the client's core."""

@@ -364,20 +364,26 @@ class Simulation:
 
     def transmit(
         self, source: str, to: str, message: Any, arrive: Action, *, is_reliable: bool = False
-    ) -> None:
-        """Send a message, which may be delayed, reordered or lost; a slow link only delays it."""
+    ) -> bool:
+        """Delay, reorder or lose a message, and return whether it will arrive.
+
+        A slow link only delays it.
+        """
         world, cluster = self.world, self.cluster
         loss_rate, delay = (
             (DISTURBED_LOSS_RATE, 10 * self.delay) if self.is_disturbed else (LOSS_RATE, self.delay)
         )
         if (source, to) in self.cuts and not is_reliable:
-            return
+            return False
         if link := self.slow.get((source, to)):
             is_peer = source in self.machines and to in self.machines
             codec = cluster.codec if is_peer else cluster.codec_of_clients
             world.call_at(link.transmit(world.now, len(codec.encode(message))), arrive)
         elif is_reliable or world.random.random() >= loss_rate:
             world.call_at(world.now + world.random.expovariate(1 / delay), arrive)
+        else:
+            return False
+        return True
 
     # The clients.
 

@@ -13,11 +13,11 @@ from typing import Any
 import pytest
 
 from paxiom.impl.names import node_ids
-from paxiom.impl.requests import Client
+from paxiom.impl.requests import Client, Request
 from paxiom.impl.runtime.client import AsyncClient, connect
 from paxiom.impl.runtime.client_core import ClientCore, UnknownOutcome
 from paxiom.impl.runtime.cluster import LIFETIME, codec_of_clients
-from paxiom.impl.runtime.messages import NotLeader, Welcome
+from paxiom.impl.runtime.messages import NotLeader, StatusRequest, Welcome
 from paxiom.impl.service import Open, Response, SessionExpired
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from support.fake_world import FakeWorld
@@ -35,6 +35,7 @@ class Scripted:
     delay: float = 0
     world: FakeWorld = field(default_factory=FakeWorld)
     sent: list[tuple[str, Any]] = field(default_factory=list)
+    probes: list[tuple[str, Any]] = field(default_factory=list)
     outcomes: list[Any] = field(default_factory=list)
 
     def __post_init__(self) -> None:
@@ -46,7 +47,7 @@ class Scripted:
         )
 
     def send(self, address: str, message: Hashable) -> None:
-        self.sent.append((address, message))
+        (self.probes if message == StatusRequest() else self.sent).append((address, message))
 
     def close(self, address: str) -> None:
         self.core.disconnected(address, "closed")
@@ -96,6 +97,45 @@ def test_a_redirect_repeats_the_same_request() -> None:
     client.core.receive("a", NotLeader(request.client, request.number, N2))
     client.world.advance(0)
     assert client.sent[-1] == ("b", request)
+
+
+def recipients(client: Scripted, request: Request) -> list[str]:
+    return [address for address, each in client.sent if each == request]
+
+
+def test_a_request_is_sent_once_on_each_open_connection() -> None:
+    client = in_a_session(Put("x", "1"))
+    _, request = client.sent[-1]
+    client.world.advance(20)
+    assert recipients(client, request) == ["a", "b"]
+    assert {address for address, _ in client.probes} == {"a", "b"}  # or a dead peer goes unnoticed
+    client.answer(None)
+    assert client.outcomes == [(None, None)]
+
+
+def test_a_redirect_to_the_node_that_has_the_request_does_not_repeat_it() -> None:
+    client = in_a_session(Put("x", "1"))
+    _, request = client.sent[-1]
+    not_leader = NotLeader(request.client, request.number, N1)
+    client.world.advance(1.5)
+    client.core.receive("b", not_leader)
+    assert recipients(client, request) == ["a", "b"]
+    client.core.receive("a", not_leader)  # it has waited too long there
+    client.world.advance(0.1)
+    assert recipients(client, request) == ["a", "b", "a"]
+
+
+@pytest.mark.parametrize("is_reset", [False, True])
+def test_a_request_is_repeated_at_a_node_that_drops_it_meanwhile(*, is_reset: bool) -> None:
+    client = in_a_session(Put("x", "1"))
+    _, request = client.sent[-1]
+    client.world.advance(1.5)  # the call has moved on to b
+    if is_reset:
+        client.core.disconnected("a", "connection reset")
+    else:
+        client.core.receive("a", NotLeader(request.client, request.number, None))
+    client.world.advance(20)
+    assert recipients(client, request) == ["a", "b", "a"]
 
 
 @pytest.mark.parametrize(

@@ -167,6 +167,19 @@ def test_a_missing_rule_is_detected(rule: str) -> None:
 # --- by hand and by Hypothesis ------------------------------------------------------------------
 
 
+@pytest.mark.parametrize("link", [("0", "n1"), ("n1", "0")], ids=["request", "response"])
+def test_a_client_recovers_from_a_lost_message(link: tuple[str, str]) -> None:
+    """It repeats nothing on an open connection, so the loss must end the connection."""
+    simulation = Simulation(kv(nodes=1), seed=1)
+    simulation.wait_for_leaders()
+    simulation.cuts.add(link)
+    simulation.call(0, Get("x"))
+    simulation.world.run(0.5)
+    simulation.heal()
+
+    assert [bool(call.result) for call in simulation.recorder.calls.values()] == [True]
+
+
 def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
     """Its Recovery messages must not reset the backups' timers: it waits for a new primary."""
     simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
