@@ -17,6 +17,7 @@ from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.local import Processes
+from paxiom.impl.runtime.disk.data_dir import RefusedError, read_identity
 from paxiom.model_check.chaos.histories.history import SECOND
 from paxiom.model_check.chaos.histories.recorder import Recorder
 from paxiom.model_check.chaos.live.faulty_node import MachineFault
@@ -24,6 +25,7 @@ from paxiom.model_check.chaos.live.flight_recorder import replay_recordings
 from paxiom.model_check.chaos.live.proxies import HOST, Proxies
 from paxiom.model_check.chaos.tracing import trace_of
 from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.model.model import UserError
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.spec.properties.histories import LinearizabilityResult, overlap
 
@@ -35,6 +37,7 @@ QUIET = 1.0, 3.0  # the range of the delay between two faults, in seconds
 DURATION = 0.5, 4.0  # the range of a fault's duration, in seconds
 POLL_SECONDS = 0.2  # seconds between two status polls
 START_TIMEOUT = 30.0  # seconds to wait for the first leader
+START_HINT = "Run the command again, which picks other ports, or use --deterministic"
 PRELUDE = "from paxiom.model_check.chaos.live.faulty_node import install; install(); "
 
 
@@ -90,11 +93,8 @@ class Chaos:
 
     async def run(self, seconds: float, operations: Iterator[Any]) -> ChaosResult:
         """Run clients and inject faults for ``seconds``; then heal, and let all calls finish."""
-        self.peers = await self.proxies.open()
         try:
-            for node in self.addresses:
-                self.processes.start(node, self.peers[node])
-            await self.wait_for_leader()
+            await self.start()
             self.start_time = self.last_response = time.monotonic()
             async with asyncio.TaskGroup() as tasks:
                 for number in range(CLIENTS):
@@ -117,12 +117,35 @@ class Chaos:
             self.cluster, recorder, replay_recordings(self.cluster, self.processes.data, times)
         )
 
+    async def start(self) -> None:
+        """Start the cluster. A failure raises UserError, since nothing has been tested yet."""
+        try:
+            self.peers = await self.proxies.open()
+            for node in self.addresses:
+                self.processes.start(node, self.peers[node])
+            async with asyncio.timeout(START_TIMEOUT):
+                while not all(map(self.is_listening, self.addresses)):  # noqa: ASYNC110 - no event
+                    await asyncio.sleep(POLL_SECONDS)
+                await self.wait_for_leader()
+        except OSError as error:  # includes TimeoutError
+            reason = str(error) or f"it has no leader after {START_TIMEOUT:g} s"
+            raise UserError(f"the cluster cannot start: {reason}. {START_HINT}") from None
+
+    def is_listening(self, node: NodeId) -> bool:
+        """Return whether a node has bound its port; raise OSError if it has exited.
+
+        Another process may answer at the port, but a node stores its addresses once it listens.
+        """
+        if (code := self.processes.running[node].poll()) is not None:
+            raise ChildProcessError(f"{node} has exited with code {code}; see its error above")
+        identity = None
+        with suppress(RefusedError):  # the node is creating the directory
+            identity = read_identity(self.processes.data / node)
+        return bool(identity and identity.addresses)
+
     async def wait_for_leader(self) -> None:
         """Wait until all nodes are up and there is a leader."""
-        async with (
-            asyncio.timeout(START_TIMEOUT),
-            connect(self.service, *self.addresses.values()) as service,
-        ):
+        async with connect(self.service, *self.addresses.values()) as service:
             while True:
                 with suppress(OSError):
                     statuses = await service.status()
@@ -260,8 +283,8 @@ def free_ports(count: int) -> list[int]:
     """
     ports = list[int]()
     for port in SystemRandom().sample(PORTS, len(PORTS)):
-        if len(ports) == count:
-            break
         with suppress(OSError), socket.create_server((HOST, port)):
             ports.append(port)
-    return ports
+        if len(ports) == count:
+            return ports
+    raise UserError(f"cannot listen on {count} ports of {HOST}: use --deterministic")

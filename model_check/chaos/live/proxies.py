@@ -17,6 +17,7 @@ class Proxy:
     def __init__(self, target: str) -> None:
         self.target = parse(target)
         self.is_cut, self.delay = False, 0.0
+        self.server: asyncio.Server | None = None
         self.writers = set[asyncio.StreamWriter]()
         self.tasks = set[asyncio.Task[None]]()
 
@@ -89,7 +90,8 @@ class Proxies:
     async def close(self) -> None:
         """Stop listening, and wait for all connections to close."""
         for proxy in self.between.values():
-            proxy.server.close()
+            if proxy.server:
+                proxy.server.close()
         await asyncio.sleep(0)  # let connections that were just accepted register their tasks
         for proxy in self.between.values():
             proxy.cut()

@@ -57,8 +57,8 @@ def chaos(
     full disks, power loss and clock skew.
 
     Exit codes: 0 PASSED; 1 the history is not linearizable, a node exited, or a simulated cluster
-    did not recover; 2 invalid command; 3 the test was too weak (there was no failover, or no calls
-    overlapped) or the history was too large to check.
+    did not recover; 2 invalid command, or the cluster cannot start; 3 the test was too weak (there
+    was no failover, or no calls overlapped) or the history was too large to check.
 
     :param seconds: Duration of fault injection.
     :param seed: Seed of the fault schedule and the workload.
