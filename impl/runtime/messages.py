@@ -8,7 +8,7 @@ from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime.encoding.codec import Schema
 from paxiom.impl.service import Response
 
-VERSION = 3  # of the wire format
+VERSION = 4  # of the wire format
 MAX_OPERATION, MAX_RESULT = 1 << 20, 1 << 23  # maximum encoded sizes, in bytes
 
 
@@ -39,7 +39,7 @@ class Refusal:
 
 @dataclass(frozen=True, slots=True)
 class Welcome:
-    """The response to a client's Hello: the service, its classes, and the address of each member.
+    """The response to a Hello that is admitted. A client also learns the classes and the members.
 
     ``operations`` are the wire names of the classes that occur in operations.
     """
@@ -163,7 +163,7 @@ class Status:
     busy: float  # the time spent handling events
     up: float  # uptime
     is_witness: bool = False
-    rolled_back: tuple[NodeId, ...] = ()  # other nodes that have lost synced data
+    rejections: tuple[tuple[NodeId, str], ...] = ()  # by peer: why either now rejects the other
     divergence: str = ""  # an unresolved mismatch between the digests of replicas
 
 

@@ -328,7 +328,10 @@ class Node:
 
     def status(self, group: int = 0) -> Status:
         """Return the node's status in a group."""
-        server = self.servers[group]
+        server, links = self.servers[group], self.links[group].links
+        rejections = {peer: link.rejection for peer, link in links.items() if link.rejection}
+        for peer in server.peers.rolled_back:
+            rejections[peer] = f"{peer} has lost data that it had synced. {REPLACE_HINT}"
         return Status(
             node=self.name,
             leader=server.leader,
@@ -338,13 +341,13 @@ class Node:
             completed_requests=server.completed_requests,
             elections_won=server.elections_won,
             leader_changes=server.leader_changes,
-            lost_messages=sum(link.lost for link in self.links[group].links.values()),
+            lost_messages=sum(link.lost for link in links.values()),
             syncs=sum(self.disk.syncs.counts),
             last_sync=self.disk.last_sync,
             busy=server.driver.busy,
             up=self.clock.now() - self.started,
             is_witness=self.name in self.cluster.witnesses,
-            rolled_back=tuple(sorted(server.peers.rolled_back)),
+            rejections=tuple(sorted(rejections.items())),
             divergence=server.digests.dispute,
         )
 

@@ -104,6 +104,7 @@ class Gateway:
                 MAX_PEER_FRAME,
                 partial(handler.from_node, hello.node),
             )
+            connection.send(self.cluster.codec.encode(Welcome(self.cluster.name, ())))
         else:
             connection.max_frame, connection.on_buffer_growth = MAX_CLIENT_FRAME, self.limit_memory
             is_admin = not self.uses_tls or common_name in self.nodes
@@ -111,28 +112,40 @@ class Gateway:
         admit()
 
     def rejection(self, hello: Hello, common_name: str | None) -> str | None:
-        """Return the reason to reject a connection, or None."""
+        """Return the reason to reject a connection, or None. ``cluster status`` shows it."""
         node, cluster = hello.node, str(self.cluster)
         if hello.version != VERSION:
-            return f"{self.node} uses version {VERSION} of the wire format, not {hello.version}"
+            return (
+                f"{self.node} uses version {VERSION} of the wire format, and {node or 'the client'}"
+                f" version {hello.version}: install the same version of paxiom on both"
+            )
         if hello.group not in range(len(self.handlers)):
-            return f"{cluster} has no group {hello.group}"
+            return f"{self.node} has no group {hello.group}: start all nodes with the same --groups"
         if node is None:
             limit = share_of_descriptors(2, MAX_CLIENTS)
             is_full = len(self.clients) >= limit
             return f"{self.node} has reached its limit of {limit} clients" if is_full else None
         if self.uses_tls and common_name != node:
-            return f"the certificate is for {common_name}, not for {node}"
+            return f"the certificate is for {common_name}, not for {node}: give {node} its own"
         if hello.cluster != cluster:
-            return f"{self.node} belongs to another cluster: {cluster}"
+            return (
+                f"{self.node} belongs to another cluster: {cluster}; {node} to {hello.cluster}. "
+                "Correct the addresses, or start both with the same service and options"
+            )
         if node not in self.nodes or node == self.node:
-            return f"{self.node} has no peer called {node}; use `paxiom cluster member add`"
+            return (
+                f"{self.node} has no peer called {node}: correct --peers, or use "
+                "`paxiom cluster member add`"
+            )
         if hello.code != self.cluster.code:
-            return f"{self.node} runs another version of {self.cluster.name}: upgrade all nodes"
+            return (
+                f"{self.node} runs another version of {self.cluster.name} than {node}: start all "
+                "nodes with the same code, and with --upgrade where it has changed"
+            )
         if not self.directory.is_same_incarnation(node, hello.incarnation):
             return (
                 f"{node} has lost its data directory, and with it its votes and log. Restore "
-                "the directory, or replace the node"
+                "the directory, or replace the node with `paxiom cluster member`"
             )
         return None
 

@@ -5,10 +5,11 @@ import logging
 import time
 from collections.abc import Callable, Hashable, Mapping
 from contextlib import suppress
+from functools import partial
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.encoding.codec import Codec
-from paxiom.impl.runtime.messages import Refusal
+from paxiom.impl.runtime.messages import Refusal, Welcome
 from paxiom.impl.runtime.network.addresses import Certificates, certified_name, parse
 from paxiom.impl.runtime.network.frames import MAX_UNSENT, Connection, dial
 from paxiom.impl.runtime.network.listener import HANDSHAKE
@@ -18,7 +19,7 @@ log = logging.getLogger("paxiom")
 
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # seconds between attempts to connect
 
-decode_refusal = Codec(Refusal).decoder(Refusal)
+decode_greeting = Codec(Refusal, Welcome).decoder(Refusal | Welcome)
 
 
 class Links:
@@ -85,6 +86,7 @@ class Link:
         self.connection: Connection | None = None
         self.peer_connected = asyncio.Event()  # set when the peer connects; ends the backoff
         self.lost = 0  # the number of dropped messages
+        self.rejection = ""  # why the peer rejected the latest Hello
 
     def send(self, payload: bytes) -> None:
         """Send a message, or drop it if the connection is down or congested.
@@ -121,13 +123,14 @@ class Link:
             async with asyncio.timeout(HANDSHAKE):
                 connection = await dial(parse(self.address), self.certificates)
         except OSError as error:
+            self.rejection = ""
             return error.strerror or str(error) or "timed out"
         if self.certificates and (name := certified_name(connection.transport)) != self.node:
             connection.close()
             return f"the certificate at that address is for {name}"
         closed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         connection.closed = lambda reason: None if closed.done() else closed.set_result(reason)
-        connection.receive = lambda payload: connection.close(decode_refusal(payload).reason)
+        connection.receive = partial(self.on_greeting, connection)
         connection.send(self.hello)
         self.connection = connection
         try:
@@ -135,3 +138,10 @@ class Link:
         finally:
             self.connection = None
             connection.close()
+
+    def on_greeting(self, connection: Connection, payload: bytes) -> None:
+        """Handle the response to the Hello, which is all that the peer ever sends."""
+        greeting = decode_greeting(payload)
+        self.rejection = greeting.reason if isinstance(greeting, Refusal) else ""
+        if self.rejection:
+            connection.close(self.rejection)

@@ -222,7 +222,10 @@ def test_a_node_restored_from_a_stale_backup_stops_and_shows_in_the_status(
             shutil.copytree(tmp_path / "backup", second.data, dirs_exist_ok=True)
             with pytest.raises(RolledBackError, match="missing records that n1 saw it sync"):
                 await asyncio.wait_for(Node(cluster, second).run(), 60)
-            assert peer.status().rolled_back == (N2,)
+            ((rejected, reason),) = peer.status().rejections
+            assert rejected == N2
+            assert reason.startswith("n2 has lost data")
+            assert "`paxiom cluster member`" in reason
         with pytest.raises(RefusedError, match="n2 has lost data"):
             Node(cluster, second)
 

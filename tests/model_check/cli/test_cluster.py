@@ -139,6 +139,7 @@ def test_a_user_defined_service(tmp_path: Path) -> None:
         assert first.out == "5\n"
         assert paxiom("cluster", "call", "Add(amount=2)").out == "7\n"
         assert "expected one of Add(amount)" in refused(paxiom("cluster", "call", "Sub(1)"))
+        assert "Give every field" in refused(paxiom("cluster", "call", "Add()"))
         (nodes,) = json.loads(paxiom("cluster", "status", "--json").out)
         assert set(nodes) == {"n1", "n2", "n3"}
         assert len({each["leader"] for each in nodes.values()}) == 1
@@ -177,7 +178,7 @@ def test_a_sharded_service(tmp_path: Path) -> None:
 def test_a_node_that_lags_or_is_unreachable_is_shown() -> None:
     n1, n2, n3 = node_ids(3)
     facts: dict[str, Any] = dict.fromkeys((each.name for each in fields(Status)), 0)
-    facts |= {"leader": n1, "last_sync": 0.0021, "up": 61.2, "rolled_back": ()}
+    facts |= {"leader": n1, "last_sync": 0.0021, "up": 61.2, "rejections": ()}
     found = {
         n1: Status(**{**facts, "node": n1, "applied": 9}),
         n2: Status(**{**facts, "node": n2, "applied": 7}),
@@ -194,7 +195,8 @@ def test_a_node_that_lags_or_is_unreachable_is_shown() -> None:
 def test_status_names_lost_data_and_divergence() -> None:
     n1, n2, n3 = node_ids(3)
     facts: dict[str, Any] = dict.fromkeys((each.name for each in fields(Status)), 0)
-    facts |= {"node": n1, "rolled_back": (n3, "removed"), "divergence": "it has diverged from n2"}
+    rejections = (n3, "n3 has lost data"), ("removed", "it is no member any more")
+    facts |= {"node": n1, "rejections": rejections, "divergence": "it has diverged from n2"}
     *_, diverged, lost = map(str, lines([{n1: Status(**facts), n2: None, n3: None}]))
     assert diverged == "n1: it has diverged from n2"
     assert lost.startswith("n3 has lost data")

@@ -67,7 +67,7 @@ def call(
 ) -> int:
     """Execute OPERATION on a running service and print the result.
 
-    OPERATION is written as in Python: "Put('x', '1')".
+    OPERATION is written as in Python: "Put('x', '1')". Give every field, even one with a default.
 
     Exit codes: 0 executed, 1 the service raised an exception, 2 invalid command or no node is
     reachable, 3 timed out: the operation may or may not have been executed.
@@ -152,5 +152,6 @@ def parse_operation(text: str, classes: Mapping[str, Any]) -> Any:
             for name, cls in classes.items()
             if is_dataclass(cls)
         ]
-        hint = f"; expected one of {', '.join(signatures)}" if signatures else ""
+        expected = f"{', '.join(signatures)}. Give every field, even one with a default"
+        hint = f"; expected one of {expected}" if signatures else ""
         raise UserError(f"{text!r} is not an operation of this service{hint}") from None

@@ -31,8 +31,8 @@ def status(*, as_json: AsJson = False, connection: Connection = Connection()) ->
     On a terminal, the table refreshes until Ctrl-C is pressed. With --json, the output has one
     object for each consensus group.
 
-    Exit codes: 0 all nodes respond, agree on the leader and have intact data; 1 one of these
-    conditions fails; 2 no node is reachable.
+    Exit codes: 0 all nodes respond, admit each other, agree on the leader and have intact data;
+    1 one of these conditions fails; 2 no node is reachable.
     """
     with connection.user_errors():
         statuses = asyncio.run(_poll(connection, watch=Console().is_terminal and not as_json))
@@ -63,23 +63,21 @@ def lines(statuses: Statuses) -> Iterator[Text]:
     for number, group in enumerate(statuses):
         for row in rows_of(group):
             rows.append((str(number), *row) if len(statuses) > 1 else row)
-            is_healthy.append(row[1] != UNREACHABLE and row[0] not in problems(group))
+            named = any(each.startswith((f"{row[0]} ", f"{row[0]}:")) for each in problems(group))
+            is_healthy.append(row[1] != UNREACHABLE and not named)
     yield from table(("group", *HEADINGS) if len(statuses) > 1 else HEADINGS, rows, is_healthy)
-    for line in dict.fromkeys(each for group in statuses for each in problems(group).values()):
+    for line in dict.fromkeys(each for group in statuses for each in problems(group)):
         yield Text(line, "red")
 
 
-def problems(group: Mapping[NodeId, Status | None]) -> dict[str, str]:
-    """Describe each member that has lost data or diverged."""
-    descriptions: dict[str, str] = {}
+def problems(group: Mapping[NodeId, Status | None]) -> list[str]:
+    """Describe each member that is rejected or has diverged."""
+    descriptions = []
     for node, status in group.items():
         if status and status.divergence:
-            descriptions[node] = f"{node}: {status.divergence}"
-        for other in group.keys() & set(status.rolled_back if status else ()):
-            descriptions[other] = (
-                f"{other} has lost data that it had synced: to replace it, run "
-                "`paxiom cluster member`"
-            )
+            descriptions.append(f"{node}: {status.divergence}")
+        if status:
+            descriptions += [reason for peer, reason in status.rejections if peer in group]
     return descriptions
 
 
