@@ -313,6 +313,7 @@ class Freezer:
 
     Attributes:
         classes: The classes of the instances that were frozen. The caller may empty it.
+        has_clamped: Whether a time was older than the horizon. The caller may reset it.
     """
 
     def __init__(
@@ -325,6 +326,7 @@ class Freezer:
     ) -> None:
         """``variables`` names, by id(), the objects that class and module variables refer to."""
         self.classes: set[type] = set()
+        self.has_clamped = False
         self._values, self._variables, self._horizon = tuple(values), variables, horizon
         self._dict: Any = Dict if dict_order else frozendict
         self._constants: dict[Hashable, Constant] = {}
@@ -437,6 +439,7 @@ class Freezer:
             if path[0] != "self":
                 _reject(path, "a time on this node's clock", "send or persist a duration instead")
             time = RelativeTime.of(value, self._horizon)
+            self.has_clamped |= time != RelativeTime.of(value, float("inf"))
             return self._intern(RelativeTime, [time.seconds, time.is_deadline], lambda _: time)
         if isinstance(value, Enum) or (
             isinstance(value, SCALARS + DATES) and not getattr(value, "__dict__", None)

@@ -253,7 +253,8 @@ class Objects(Adapter[Any]):
         dict_order: Whether the order of a dict is part of the state. If false, dicts are treated
             like sets: there are fewer states, and a node that depends on the order is rejected.
         horizon: The age in seconds at which a past time of the :class:`~paxiom.FakeClock` stops
-            ageing. Without it, a node that keeps an old time has infinitely many states.
+            ageing. Without it, a node that keeps an old time has infinitely many states. If any
+            time is clamped to this age, the verdict is at best PASSED.
 
     Raises:
         ModelError: If an argument is invalid. A search raises :class:`~paxiom.AdapterError` if a
@@ -308,7 +309,7 @@ class Objects(Adapter[Any]):
 
     def __getstate__(self) -> dict[str, Any]:
         """Leave out what was learned by running the nodes."""
-        learned = "_isolation", "_freezer", "_known", "_results"
+        learned = "_isolation", "_freezer", "_known", "_results", "_clamping", "_has_clamped"
         return {name: each for name, each in vars(self).items() if name not in learned}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
@@ -323,6 +324,8 @@ class Objects(Adapter[Any]):
         )
         self._known = KnownSteps[tuple[Event, Choices]]()
         self._results = dict[tuple[Any, Event], Results]()
+        self._clamping = set[tuple[Any, Event]]()  # the keys of the results with a clamped time
+        self._has_clamped = False
         self._freezer.constant(self.nodes, "nodes")  # its order would break symmetry
         for each in (*self._constants, *self._caches):
             self._freezer.constant(each)
@@ -377,6 +380,15 @@ class Objects(Adapter[Any]):
         wanted = (c for c, each in results.items() if each == step or isinstance(each, Raised))
         return next(wanted, next(iter(results)))
 
+    def pop_inexactness(self) -> str:
+        """Report whether a time was clamped to the horizon."""
+        has_clamped, self._has_clamped = self._has_clamped, False
+        reason = (
+            f"Stored times were clamped to horizon={self._horizon:g}, which can hide a longer "
+            "timeout. Raise horizon=, or remove it and bound the timers with timer_budgets=."
+        )
+        return reason if has_clamped else ""
+
     def audit(self, budget: int) -> int:
         """Repeat known steps on live nodes, and compare their effects and attributes."""
         count = 0
@@ -413,14 +425,18 @@ class Objects(Adapter[Any]):
 
     def _results_of(self, state: Any, event: Event) -> Results:
         if (results := self._results.get((state, event))) is None:
+            self._freezer.has_clamped = False
             with self._isolation.guarding(event.__str__):
                 results = self._explore(state, event, self._isolation.profiled)
                 self._isolation.check(event.__str__)  # a repetition may undo a change
                 self._require_determinism(state, event, results)
             self._results[state, event] = results
+            if self._freezer.has_clamped:
+                self._clamping.add((state, event))
             if event.handler != "timers" and state in self._known.results:
                 for choices, result in results.items():
                     self._known.add(state, (event, choices), result)
+        self._has_clamped = self._has_clamped or (state, event) in self._clamping
         return results
 
     def _require_determinism(self, state: Any, event: Event, first: Results) -> None:

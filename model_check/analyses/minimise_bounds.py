@@ -151,7 +151,7 @@ class Shrinker:
             if result.verdict is Verdict.INCONCLUSIVE
             else "a handler raises an exception"
         )
-        return Attempt(value, Verdict.INCOMPLETE, result.stopped or reason)
+        return Attempt(value, Verdict.INCOMPLETE, result.stopped or result.inexact or reason)
 
     def _model(self, values: Values) -> Model:
         """Return the model with only the violated property."""

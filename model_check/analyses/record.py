@@ -67,6 +67,7 @@ class SearchCounts(Struct, frozen=True, kw_only=True):
     components: int
     deadlocks: int
     audit_checks: int | None = None
+    inexact: str = ""
 
 
 class ResultRecord(SearchCounts, frozen=True, kw_only=True):
@@ -134,6 +135,7 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     """Return the strongest verdict on each property that this search justifies."""
     violated = result.violation.name if result.violation else None
     complete = result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.INCONCLUSIVE)
+    complete |= bool(result) and not isinstance(result, SweepResult)  # PASSED in place of HOLDS
     # Temporal properties are checked only after every state is visited, so a result for one of them
     # shows that the search completed. A model with GST is searched twice, and only the second
     # search (after GST) counts.
@@ -161,6 +163,7 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
             if outcome := temporal.get(name):
                 verdict = outcome.verdict.value.lower()
                 pending = None if outcome.verdict is Verdict.INCOMPLETE else outcome.pending
+        verdict = verdict.replace("holds", "passed") if result.inexact else verdict
         verdict = "violated" if name == violated else verdict
         records.append(PropertyRecord(name, description, kind.value, verdict, pending))
     return records

@@ -67,8 +67,8 @@ def check(
         on_progress: A callback for progress reports. The engine calls it a few times per second.
 
     Returns:
-        The result, which is truthy only if the verdict is HOLDS. A search that stops at a limit is
-        INCOMPLETE.
+        The result, which is truthy only if the verdict is HOLDS or PASSED. A search that stops at a
+        limit is INCOMPLETE.
 
     Raises:
         ModelError: If the model is invalid, for example because a handler is impure.

@@ -18,7 +18,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Persist, Send, Step
 from paxiom.model_check.explore.liveness.lasso import verdict_on
 from paxiom.model_check.explore.rerun import violation_at_end
-from paxiom.model_check.explore.result import RAISED, Result, Violation
+from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
 from paxiom.model_check.model.model import Delivery, Model, ModelError, Status
 from paxiom.model_check.semantics.adapter import (
     Adapter,
@@ -52,13 +52,24 @@ REMEDY = (
 
 
 def vetted(model: Model, result: Result, handler_calls: int) -> Result:
-    """Confirm the violation of a search, or audit a complete one; raise AdapterError on failure."""
+    """Confirm the violation of a search, or audit a complete one; raise AdapterError on failure.
+
+    If stored states were inexact, HOLDS becomes PASSED.
+    """
+    if inexact := pop_inexactness(model):
+        verdict = Verdict.PASSED if result.verdict is Verdict.HOLDS else result.verdict
+        result = replace(result, verdict=verdict, inexact=inexact)
     confirm(model, result.violation)
     if result.violation or result.stopped or not adapters(model):
         return result
     start, budget = time.monotonic(), max(MIN_AUDIT_BUDGET, handler_calls)
     checks = sum(each.audit(budget) for each in adapters(model))
     return replace(result, audit_checks=checks, seconds=result.seconds + time.monotonic() - start)
+
+
+def pop_inexactness(model: Model) -> str:
+    """Return why the stored states offered since the last call were inexact, if they were."""
+    return " ".join(sorted({each.pop_inexactness() for each in adapters(model)} - {""}))
 
 
 def confirm(model: Model, violation: Violation | None) -> None:

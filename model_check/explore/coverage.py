@@ -12,7 +12,7 @@ from typing import Any, Concatenate, ParamSpec, get_args, get_origin
 
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.explore.confirmation import vetted
+from paxiom.model_check.explore.confirmation import pop_inexactness, vetted
 from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import short, to_json
@@ -70,10 +70,12 @@ def with_coverage(
                 f"model {model.name!r}: an exhausted timer budget would look like a deadlock: "
                 "replace timer_budgets= with a Bound, or do not search for deadlocks"
             )
+        pop_inexactness(model)  # left by an earlier use of the same adapters
         coverage = _Coverage(model)
         with requiring_purity(model, coverage.record) as log:
             searched = model.with_discards() if finds_deadlocks else model
-            result = explore(replace(searched), *limits, **keywords)  # a copy has empty caches
+            after_gst = searched.after_gst and replace(searched.after_gst)  # copies have no caches
+            result = explore(replace(searched, after_gst=after_gst), *limits, **keywords)
             if result.stopped:  # an incomplete search proves nothing, so skip the purity check
                 log.calls.clear()
         for observe in model.observers if result else ():

@@ -22,7 +22,8 @@ class Verdict(Enum):
         HOLDS: Every property holds in every reachable state within the bounds. Only an exhaustive
             search returns this.
         PASSED: Random walks or a sweep found no violation. This proves nothing about the states
-            and configurations that they did not visit.
+            and configurations that they did not visit. It is also the best verdict of a search
+            whose stored states were inexact: see ``Result.inexact``.
         INCONCLUSIVE: A behaviour leaves the bounds while a temporal property is pending.
         UNREACHED: No property is violated, but some ``@reachable`` property holds in no state.
         VIOLATED: A property is violated, or a handler raised an exception.
@@ -119,7 +120,7 @@ class Display(Protocol):
 
 @dataclass(frozen=True, kw_only=True, repr=False)
 class Result:
-    """The result of a search. It is truthy only if the verdict is HOLDS.
+    """The result of a search. It is truthy if the search was complete, and nothing failed.
 
     A search that finds a violation completes its current level, so the counts are deterministic.
 
@@ -162,6 +163,8 @@ class Result:
         components: The number of distinct components of global states.
         audit_checks: The number of checks for hidden state in existing code, all of which passed.
             It is None unless the model has an adapter and every state was visited.
+        inexact: Why the stored states of existing code left something out, if they did. The verdict
+            is then PASSED in place of HOLDS.
         display: Renders the result for ``print`` and for notebooks.
 
     Example:
@@ -205,6 +208,7 @@ class Result:
     local_states: int = 0
     components: int = 0
     audit_checks: int | None = None
+    inexact: str = ""
     display: Display | None = field(default=None, compare=False)
 
     def __repr__(self) -> str:
@@ -219,5 +223,5 @@ class Result:
         return self.display.html(self) if self.display else None
 
     def __bool__(self) -> bool:
-        """Whether the verdict is HOLDS, so that ``assert check(model)`` checks the model."""
-        return self.verdict is Verdict.HOLDS
+        """Whether the search succeeded, so that ``assert check(model)`` checks the model."""
+        return self.verdict is (Verdict.PASSED if self.inexact else Verdict.HOLDS)

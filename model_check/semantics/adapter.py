@@ -133,6 +133,13 @@ class Adapter(Protocol[State, Hashable]):
         """
         return ()
 
+    def pop_inexactness(self) -> str:
+        """Say why the states offered since the last call leave something out, with a remedy.
+
+        Return "" if they are exact. A search over inexact states is at best PASSED.
+        """
+        return ""
+
     @abstractmethod
     def audit(self, budget: int) -> int:
         """Test that nodes with equal stored states behave alike, and return the number of checks.

@@ -68,7 +68,8 @@ def test_a_published_bug_is_fixed(release: str, name: str, bounds: str, tmp_path
     ran = check(LATEST, f"model.py --only '{name}' {bounds}", tmp_path)
 
     assert ran.code == 0, f"the bug of {release}: {ran.out}{ran.err}"
-    assert ran.out.startswith(f"HOLDS  PySyncObj {LATEST}")
+    assert ran.out.startswith(f"PASSED  PySyncObj {LATEST}: no violation within these bounds")
+    assert "clamped to horizon=0" in ran.out
     assert "no hidden state found" in ran.out
 
 

@@ -103,7 +103,7 @@ def properties_link(model: Model, result: Result) -> ChainLink:
         unreached = (name for name, reached in result.examples.items() if not reached)
         failure = f"Never reached: {', '.join(unreached)}."
     names = ", ".join(each.name for each in model.all_properties)
-    visited = "the states visited" if result.stopped else "every reachable state"
+    visited = "the states visited" if result.stopped or result.inexact else "every reachable state"
     return ChainLink(
         title="the model's own properties hold",
         claim=f"{model.protocol_name} satisfies {names}.",

@@ -35,9 +35,9 @@ class Tally:
         """Add the result of a trial."""
         self.models[point] = model
         self.reached.update(name for name, is_reached in result.examples.items() if is_reached)
-        if result.verdict in (Verdict.HOLDS, Verdict.UNREACHED, Verdict.INCONCLUSIVE):
+        if result or result.verdict in (Verdict.UNREACHED, Verdict.INCONCLUSIVE):
             self.complete.add(point)
-        if result.verdict in (Verdict.HOLDS, Verdict.UNREACHED):
+        if result or result.verdict is Verdict.UNREACHED:
             self.exhausted[point] = result
             self.sampled.pop(point, None)
         elif point not in self.exhausted:
@@ -88,6 +88,7 @@ class Tally:
             depth=max((each.depth for each in self._results), default=0),
             examples=examples,
             audit_checks=sum(audits) if audits else None,
+            inexact=max((each.inexact for each in self._results), default=""),
             warnings=tuple(self._warnings()),
             sweep=summary,
             instance=model,

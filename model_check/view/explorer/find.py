@@ -29,7 +29,5 @@ def find(session: Session, goal: str, start: Path) -> tuple[str, list[int] | Non
         return outcome, session.path_of(start, result.violation.trace.steps)
     if result.verdict is Verdict.INCONCLUSIVE:
         return "inconclusive: a behaviour leaves the bounds first", None
-    return (
-        f"not found: {result.stopped}" if result.stopped else "unreachable within the bounds",
-        None,
-    )
+    reason = result.stopped or result.inexact
+    return f"not found: {reason}" if reason else "unreachable within the bounds", None

@@ -79,6 +79,8 @@ def _search(search: ResultRecord) -> Iterator[Row]:
         yield Text("warning", "yellow"), warning
     if search.stopped:
         yield "stopped", search.stopped
+    if search.inexact:
+        yield "inexact", search.inexact
 
 
 def _proofs(spec: SpecProofs) -> Iterator[Row]:

@@ -110,15 +110,17 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
             searched = count(len(result.sweep.exhausted + result.sweep.sampled), "configuration")
             reason = f"no violation in {searched}, after {duration(result.seconds)}"
             descriptions = ["Nothing is claimed about the configurations that were not exhausted."]
-        case Verdict.PASSED:
-            assert result.simulation is not None
+        case Verdict.PASSED if result.simulation:
             walks = count(result.simulation.walks, "random walk")
             reason = f"no violation in {walks}; nothing is claimed about the states not visited"
+        case Verdict.PASSED:
+            reason = "no violation within these bounds, but the stored states are inexact"
         case _:
             reason = _claim(result)
     head = Text.assemble((result.verdict.value, STYLES[result.verdict]), "  ")
     yield from hang(head, plain(f"{result.model.name}: {reason}"), width)
-    for description in filter(None, descriptions):
+    inexact = "" if result.verdict is Verdict.VIOLATED else result.inexact
+    for description in filter(None, [*descriptions, inexact]):
         yield from hang("  ", Text(plain(description), "italic"), width)
     for warning in result.warnings:
         yield from hang(Text("warning: ", "yellow"), plain(warning), width)

@@ -1,0 +1,185 @@
+"""A search in which a stored time was clamped to the horizon is PASSED, and never HOLDS."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from typing import Annotated, Any
+
+import pytest
+
+from paxiom import (
+    Bound,
+    FakeClock,
+    Model,
+    Node,
+    NodeId,
+    Objects,
+    Subject,
+    Vary,
+    Verdict,
+    after_gst,
+    always,
+    check,
+    eventually,
+    node_ids,
+    reachable,
+)
+from paxiom.model_check.analyses.chain.chain import properties_link
+from paxiom.model_check.analyses.record import record_of
+from support.command import Run
+from support.explorers import Explore, both_explorers
+
+TICKS = 4
+
+
+class Watchdog(Node):
+    """Counts its first ticks, and barks after nine seconds, which is too late for the audit."""
+
+    def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
+        self.ticks, self.barks, self.times = 0, False, {"fed": [self.stamp()]}
+
+    def stamp(self) -> float:
+        return FakeClock.monotonic()
+
+    def timers(self) -> list[str]:
+        return ["tick"]
+
+    def fire(self, timer: str) -> None:
+        FakeClock.sleep(1)
+        self.ticks = min(self.ticks + 1, TICKS)
+        self.barks = FakeClock.monotonic() - self.times["fed"][0] > 9
+
+
+class Overdue(Watchdog):
+    """Measures the time since a deadline."""
+
+    def stamp(self) -> float:
+        return FakeClock.monotonic() + 0.5
+
+
+class Fed(Watchdog):
+    """Its timestamp is never over a second old."""
+
+    def fire(self, timer: str) -> None:
+        self.times["fed"] = [self.stamp()]
+        super().fire(timer)
+
+
+@always(Subject.NODE)
+def quiet(dog: tuple[int, bool]) -> bool:
+    return not dog[1]
+
+
+@reachable(Subject.NODE)
+def barks(dog: tuple[int, bool]) -> bool:
+    return dog[1]
+
+
+@eventually(Subject.NODES)
+def finishes(dogs: tuple[tuple[int, bool], ...]) -> bool:
+    return dogs[0][0] == TICKS
+
+
+def watchdog(horizon: Annotated[int, Vary(1, 2)] = 1, *, kind: type[Node] = Watchdog) -> Model:
+    return Model(
+        protocol=Objects(kind, node_ids(1), horizon=horizon),
+        properties=(quiet,),
+        observe=lambda dog: (dog.ticks, dog.barks),
+    )
+
+
+def verdicts(model: Model, explore: Explore) -> set[str]:
+    return {each.verdict for each in record_of(model, explore(model)).properties}
+
+
+@both_explorers
+@pytest.mark.parametrize("kind", [Watchdog, Overdue])
+def test_a_hidden_timeout_is_passed(explore: Explore, kind: type[Node]) -> None:
+    result = explore(watchdog(1, kind=kind))
+
+    assert explore(watchdog(10, kind=kind)).verdict is Verdict.VIOLATED
+    assert result.verdict is Verdict.PASSED
+    assert result
+    assert "horizon=1" in result.inexact
+
+
+@both_explorers
+def test_a_horizon_that_clamps_nothing_holds(explore: Explore) -> None:
+    assert explore(watchdog(1, kind=Fed)).verdict is Verdict.HOLDS
+    assert explore(watchdog(0, kind=Fed)).verdict is Verdict.PASSED
+
+
+@both_explorers
+def test_each_check_of_an_adapter_has_its_own_verdict(explore: Explore) -> None:
+    whole = watchdog(2)
+    # The second tick is pruned, and the third would clamp.
+    short = replace(whole, bounds=(Bound("one tick", lambda dog: dog.ticks <= 1),))
+
+    found = [explore(each).verdict.name for each in (whole, short, whole, short)]
+
+    assert found == ["PASSED", "HOLDS", "PASSED", "HOLDS"]
+
+
+@both_explorers
+def test_no_property_holds(explore: Explore) -> None:
+    model = watchdog()
+
+    assert verdicts(replace(model, properties=(quiet, finishes)), explore) == {"passed"}
+    assert verdicts(replace(model, properties=(quiet, barks)), explore) == {
+        "passed",
+        "never reached",
+    }
+    assert not explore(replace(model, properties=(barks,)))
+
+
+@both_explorers
+def test_clamping_after_gst_counts_in_every_check(explore: Explore) -> None:
+    model = watchdog(kind=Fed)
+    clamping = Objects(Fed, node_ids(1), horizon=0)
+    model = after_gst(model, finishes, election_timers=(), protocol=clamping)
+
+    assert [verdicts(model, explore), verdicts(model, explore)] == [{"passed"}] * 2
+
+
+def test_a_resumed_search_remembers_the_clamping(tmp_path: Path) -> None:
+    def renewed() -> Model:  # only the steps before the checkpoint clamp
+        return replace(watchdog(0, kind=Once), properties=())
+
+    class Once(Watchdog):
+        def timers(self) -> list[str]:
+            return ["tick"] if self.ticks < 20 else []
+
+        def fire(self, timer: str) -> None:
+            FakeClock.sleep(1 if self.ticks == 0 else 0)
+            self.ticks += 1
+
+    assert check(renewed(), workers=2, max_states=5, checkpoint=tmp_path).stopped
+    assert check(renewed(), workers=2, resume=tmp_path).verdict is Verdict.PASSED
+
+
+def test_a_chain_does_not_hold() -> None:
+    model = watchdog()
+
+    assert properties_link(model, check(model, reference=True)).verdict == "INCOMPLETE"
+
+
+@pytest.mark.thorough
+def test_a_sweep_counts_the_configurations_as_exhausted() -> None:
+    result: Any = check(watchdog, sweep=True, workers=1, reference=True)
+
+    assert result
+    assert (len(result.sweep.exhausted), len(result.sweep.sampled)) == (2, 0)
+    assert "horizon=" in result.inexact
+
+
+def test_the_command_gives_the_reason_and_the_remedy(paxiom: Run, tmp_path: Path) -> None:
+    command = "check", f"{__file__}:watchdog", "--reference", "--strict"
+    ran = paxiom(*command, "--junit", str(tmp_path / "junit.xml"))
+    record = json.loads(paxiom(*command, "--json").out)
+
+    assert ran.code == 0
+    assert ran.out.startswith("PASSED")
+    assert "holds" not in ran.out.lower()
+    assert "Raise horizon=" in " ".join(ran.out.split())
+    assert (record["verdict"], "horizon=1" in record["inexact"]) == ("PASSED", True)
+    assert "clamped to horizon=1" in (tmp_path / "junit.xml").read_text()
