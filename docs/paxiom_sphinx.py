@@ -75,6 +75,8 @@ def autodoc(module: str, name: str, value: object) -> str:
     """Return the directive that documents an exported name."""
     if isfunction(value):
         return f"autofunction:: {module}.{name}"
+    if name in ("TRUE", "FALSE"):
+        return f"py:data:: {module}.{name}\n\n   The formula that is always {name.lower()}."
     if not isclass(value):  # a type alias, which has no docstring
         return f"py:type:: {module}.{name}\n\n   {ALIASES[name]}"
     if is_dataclass(value) and value.__module__ == Model.__module__:  # methods are internal

@@ -12,6 +12,8 @@ from dataclasses import dataclass
 from inspect import signature
 from typing import Any, Generic, NoReturn, Self, TypeVar, TypeVarTuple, overload
 
+from paxiom.spec.logic.usage import Part
+
 Ts = TypeVarTuple("Ts")
 R = TypeVar("R", bound="Sort")
 
@@ -155,6 +157,8 @@ def mismatch(value: object, expected: str) -> LogicError:
             return LogicError(f"if_else(...) is not {expected}: only a Variable can be set to it")
         case Formula():
             return LogicError(f"a formula is not {expected}")
+        case bool() if expected == "a formula":
+            return LogicError(f"{value} is not a formula: use TRUE or FALSE from paxiom.logic")
         case _:
             return LogicError(f"{value!r} is not {expected}")
 
@@ -347,7 +351,7 @@ AnySymbol = Symbol | AnyFunction
 
 
 @dataclass(frozen=True, eq=False)
-class Update:
+class Update(Part):
     """The new value of a relation, or the new graph of a :class:`Variable`.
 
     Its tuples are the values of ``variables`` that satisfy ``body`` in the pre-state. For a
@@ -489,14 +493,24 @@ class Not(Formula):
 
 @dataclass(frozen=True, eq=False, slots=True)
 class And(Formula):
-    """Conjunction; true if empty."""
+    """Conjunction. The empty one is ``TRUE``.
+
+    Example:
+        >>> from paxiom.logic import TRUE, Relation
+        >>> update = Relation("done", ()).becomes(lambda: TRUE)
+    """
 
     parts: tuple[Formula, ...]
 
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Or(Formula):
-    """Disjunction; false if empty."""
+    """Disjunction. The empty one is ``FALSE``.
+
+    Example:
+        >>> from paxiom.logic import FALSE, Relation
+        >>> update = Relation("done", ()).becomes(lambda: FALSE)
+    """
 
     parts: tuple[Formula, ...]
 
@@ -531,6 +545,10 @@ class Exists(Formula):
 
     variables: Terms
     body: Formula
+
+
+TRUE: Formula = And(())
+FALSE: Formula = Or(())
 
 
 def conjunction(*parts: Formula) -> Formula:

@@ -4,7 +4,9 @@ from collections.abc import Callable, Iterable
 from inspect import unwrap
 from typing import Any, ClassVar, TypeVar
 
-from paxiom.spec.logic.formulas import LogicError
+from paxiom.spec.logic.formulas import Formula, LogicError
+from paxiom.spec.logic.usage import Part
+from paxiom.spec.property import Property
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 
@@ -46,7 +48,7 @@ def require_no_shadowing(spec: type) -> None:
     for each in spec.__mro__:
         surviving = [unwrap(value) for value in vars(each).values() if hasattr(value, ROLE)]
         for method in vars(each).get(BODY, ()):
-            if not any(method is other for other in surviving):
+            if not any(unwrap(method) is other for other in surviving):
                 raise LogicError(
                     f"{each.__name__}.{method.__name__} is marked @{getattr(method, ROLE)} and "
                     "then replaced, by another method of this name or by a decorator: rename one "
@@ -56,6 +58,11 @@ def require_no_shadowing(spec: type) -> None:
         roles = _roles(spec, name)
         if roles or name == "initial":
             _require_override(spec, name, roles)
+        elif isinstance(getattr(spec, name, None), Formula | Part | Property):
+            raise LogicError(
+                f"{spec.__name__}.{name} would be ignored: make it a method, with a decorator "
+                "from paxiom.logic"
+            )
 
 
 def _require_override(spec: type, name: str, roles: list[str]) -> None:

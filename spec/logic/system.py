@@ -17,10 +17,13 @@ The parameters of a decorated method are the free variables of its formula::
 ``Lock().system`` is the same spec as plain data.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from inspect import cleandoc, signature
+from inspect import cleandoc, isgenerator, signature
+from itertools import islice, product
 from typing import (
     Any,
     ClassVar,
@@ -33,6 +36,7 @@ from typing import (
 )
 
 from paxiom.spec.logic.formulas import (
+    FALSE,
     AnySymbol,
     Exists,
     ForAll,
@@ -60,16 +64,18 @@ from paxiom.spec.logic.formulas import (
 )
 from paxiom.spec.logic.rewriting import free_variables, rewritten, vocabulary
 from paxiom.spec.logic.roles import Method, SpecType, marked, methods, require_no_shadowing
+from paxiom.spec.logic.usage import Part, Usage, recorded_methods, recording
 from paxiom.spec.logic.wellformed import require_unique, require_well_formed
 
 INITIALLY = "initially"  # the name of the action that creates the initial states
+MAX_GUESSES = 1000  # combinations of sorts to try for parameters without annotations
 
 StateSymbol = Relation[Any] | Variable[Any]
 Input = Sort | Rigid[Any] | Function[Any]  # a parameter of an action, first-order or not
 
 
 @dataclass(frozen=True, eq=False)
-class Action:
+class Action(Part):
     """A guarded atomic transition; build one with ``when(...).then(...)``.
 
     Relations and variables without an update stay unchanged. The inputs, which are the
@@ -172,6 +178,7 @@ class System:
     # Maps the name of each axiom to the theorem that it follows from.
     theorems: Mapping[str, str] = field(default_factory=dict)
     variables: Mapping[str, Variable[Any]] = field(default_factory=dict)
+    warnings: tuple[str, ...] = ()  # about parts of the spec that have no effect
 
     @property
     def state(self) -> Mapping[str, StateSymbol]:
@@ -187,6 +194,12 @@ class System:
         """Whether ``name`` is a relation that ``initial`` defines as empty, as by default."""
         body = self.initial.updates[name].body
         return isinstance(body, Or) and not body.parts
+
+    @property
+    def initial_assumption(self) -> tuple[Formula, ...]:
+        """The closed formula that some parameters satisfy the guards of ``initial``, if any."""
+        parameters, guards = self.initial.parameters, self.initial.guards
+        return (Exists(parameters, conjunction(*guards)),) if parameters and guards else guards
 
     @property
     def initial_formulas(self) -> tuple[Formula, ...]:
@@ -332,6 +345,9 @@ def reachable(*steps: str) -> Callable[[Method], Method]:
     Returns:
         A decorator, which raises LogicError if the method already has a role.
 
+    Raises:
+        LogicError: If a step is not a string.
+
     Example:
         >>> from paxiom.logic import Relation, Spec, reachable
         >>> class Once(Spec):
@@ -342,6 +358,8 @@ def reachable(*steps: str) -> Callable[[Method], Method]:
         ...     def finishes(self):
         ...         return self.done()
     """
+    if not all(isinstance(each, str) for each in steps):
+        raise LogicError('@reachable takes the names of actions, as in @reachable("ask", "take")')
 
     def mark(method: Method) -> Method:
         setattr(method, STEPS, steps)
@@ -388,6 +406,12 @@ class Spec(metaclass=SpecType):
 
     unneeded: ClassVar[Mapping[str, Iterable[int]]] = {}  # guard positions, by action name
 
+    def __init_subclass__(cls, **kwargs: Any) -> None:
+        super().__init_subclass__(**kwargs)
+        for owner in cls.__mro__:  # a mixin need not be a spec
+            if owner is not Spec:
+                recorded_methods(owner)
+
     def __init__(self) -> None:
         for name, declared in get_type_hints(type(self)).items():
             if symbol := _symbol(name, declared):
@@ -412,6 +436,29 @@ class Spec(metaclass=SpecType):
     def system(self) -> System:
         """The spec as data; raises LogicError if the spec is not well formed."""
         require_no_shadowing(type(self))
+        for name in get_type_hints(type(self)):
+            if name not in dir(self):
+                raise LogicError(
+                    f"{type(self).__name__}.{name} is not a symbol: annotate it with a sort, or "
+                    "with Relation, Variable, Rigid or Function"
+                )
+        with recording() as usage:
+            system = self._system()
+        for part, method in usage.dropped():
+            what = f"an update of {part.relation}" if isinstance(part, Update) else "an action"
+            raise LogicError(
+                f"{method} builds {what} and drops it. Updates and then(...) change nothing in "
+                "place: return one when(...).then(...) with all guards and updates"
+            )
+        updated = {name for each in system.actions.values() for name in each.updates}
+        empty = (
+            f"{name} is always empty: neither initial() nor an action updates it"
+            for name in system.relations
+            if system.starts_empty(name) and name not in updated
+        )
+        return replace(system, warnings=(*self._check_uncalled(system, usage), *empty))
+
+    def _system(self) -> System:
         declared = vars(self).values()
         named = [each for each in declared if isinstance(each, Symbol)]
         functions = [
@@ -454,6 +501,29 @@ class Spec(metaclass=SpecType):
         self._check_unneeded(system)
         require_well_formed(system)
         return system
+
+    def _check_uncalled(self, system: System, usage: Usage) -> Iterator[str]:
+        """Reject a method that nothing calls if it builds updates; warn if it returns a formula."""
+        spec = copy(self)
+        vars(spec)["system"] = system  # a method may read it
+        trials = {
+            method: (name, *_trial(spec, method))
+            for owner in type(self).__mro__
+            if not owner.__module__.startswith("paxiom.")
+            for name, method in recorded_methods(owner).items()
+            if method not in usage.called
+        }
+        # What these methods call has a use, such as a helper of an overridden action.
+        helpers = {x for method, (_, _, trial) in trials.items() for x in trial.called - {method}}
+        for method, (name, result, trial) in trials.items():
+            if method in helpers or name.startswith("_") or getattr(type(self), name) is not method:
+                continue
+            problem = f"{system.name}.{name} is ignored, because it has no role and is not called"
+            otherwise = "If it is a spare helper, start its name with _"
+            if isinstance(result, Formula):
+                yield f"{problem}: mark it @safety, @invariant or @axiom. {otherwise}"
+            elif isinstance(result, Part) or trial.unread:
+                raise LogicError(f"{problem}: mark it @action, or name it initial. {otherwise}")
 
     def _inputs(self, name: str, action: str = "") -> dict[str, Input]:
         """Return a variable for each parameter of a method; an ``action`` may also take symbols."""
@@ -545,7 +615,7 @@ class Spec(metaclass=SpecType):
             )
         declared = vars(self).values()
         empty = {
-            each.name: Update(each.name, fresh_variables(each.sorts), Or(()))
+            each.name: Update(each.name, fresh_variables(each.sorts), FALSE)
             for each in declared
             if isinstance(each, Relation) and each.name not in given.updates
         }
@@ -581,6 +651,20 @@ class Spec(metaclass=SpecType):
             symbols=tuple(symbols),
             unneeded=frozenset(self.unneeded.get(action.name, ())),
         )
+
+
+def _trial(spec: Spec, method: Callable[..., object]) -> tuple[object, Usage]:
+    """Call a method with variables, if it accepts any; return the result and what it used."""
+    with suppress(Exception):  # nothing called the method, so its errors do not matter
+        hints, (_, *parameters) = get_type_hints(method), signature(method).parameters.values()
+        names = [each.name for each in parameters if each.default is each.empty]
+        declared = (_symbol(name, hints.get(name)) for name in names)
+        candidates = ([each] if each else fresh_variables(spec.system.sorts) for each in declared)
+        for arguments in islice(product(*candidates), MAX_GUESSES):
+            with suppress(Exception), recording() as usage:
+                result = method(spec, **dict(zip(names, arguments, strict=True)))
+                return next(result) if isgenerator(result) else result, usage
+    return None, Usage()
 
 
 def _symbol(name: str, declared: Any) -> AnySymbol | Sort | None:

@@ -53,7 +53,11 @@ def require_well_formed(system: "System") -> None:
         _require_rigid(f"{system.name}: the axiom '{name}'", axiom, state, remedy)
     for name, update in system.initial.updates.items():
         where = f"{system.name}: the initial value of {name}"
-        _require_rigid(where, update.body, state, "use rigid symbols and parameters only")
+        remedy = (
+            "use rigid symbols and parameters only. In place of add, remove or set, give the whole "
+            "value, as in becomes(lambda n: n == self.first), or with TRUE or FALSE as the formula"
+        )
+        _require_rigid(where, update.body, state, remedy)
     for decorator, methods in {"safety": system.safety, "action": system.actions}.items():
         if not methods:
             raise LogicError(f"{system.name} has nothing to prove: mark a method with @{decorator}")

@@ -9,6 +9,8 @@ from .spec.logic.formulas import (
     Rigid as Rigid,
     Function as Function,
     Formula as Formula,
+    TRUE as TRUE,
+    FALSE as FALSE,
     forall as forall,
     exists as exists,
     implies as implies,

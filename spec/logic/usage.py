@@ -1,0 +1,84 @@
+"""What is built, read and called while a spec becomes a system, so that no part is ignored."""
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from functools import cache, wraps
+from inspect import isfunction
+from typing import TYPE_CHECKING, Any
+
+
+@dataclass
+class Usage:
+    """The record of building one system."""
+
+    running: list[str] = field(default_factory=list)  # the methods that have not yet returned
+    called: set[object] = field(default_factory=set)
+    unread: "dict[Part, str]" = field(default_factory=dict)  # with the method that built each
+    inherited: list[list["Part"]] = field(default_factory=list)  # updates from super() calls
+
+    def dropped(self) -> "list[tuple[Part, str]]":
+        """List the parts that nothing read. An override may pick among its base's updates."""
+        picked_from = [each for each in self.inherited if not set(each) <= self.unread.keys()]
+        allowed = set[Part]().union(*picked_from)
+        return [(part, method) for part, method in self.unread.items() if part not in allowed]
+
+
+_current = ContextVar[Usage | None]("usage", default=None)
+
+
+@contextmanager
+def recording() -> Iterator[Usage]:
+    """Record the usage inside the block."""
+    usage = Usage()
+    token = _current.set(usage)
+    try:
+        yield usage
+    finally:
+        _current.reset(token)
+
+
+class Part:
+    """An update or an action. It has no effect unless something reads one of its fields."""
+
+    def __post_init__(self) -> None:
+        if (usage := _current.get()) and usage.running:
+            usage.unread[self] = usage.running[-1]
+
+    if not TYPE_CHECKING:  # a type checker would accept every attribute
+
+        def __getattribute__(self, name: str) -> Any:
+            if (usage := _current.get()) and not name.startswith("_"):
+                usage.unread.pop(self, None)
+            return super().__getattribute__(name)
+
+
+@cache
+def recorded_methods(owner: type) -> dict[str, Callable[..., Any]]:
+    """Wrap the methods of a class in place, so that their calls are recorded, and return them."""
+    methods = {
+        name: _recorded(each, owner, name)
+        for name, each in vars(owner).items()
+        if isfunction(each) and not name.startswith("__")
+    }
+    for name, method in methods.items():
+        setattr(owner, name, method)
+    return methods
+
+
+def _recorded(method: Callable[..., Any], owner: type, name: str) -> Callable[..., Any]:
+    @wraps(method)
+    def call(spec: object, /, *args: Any, **kwargs: Any) -> Any:
+        usage = _current.get() or Usage()
+        usage.called.add(call)
+        usage.running.append(f"{owner.__name__}.{name}")
+        try:
+            result = method(spec, *args, **kwargs)
+        finally:
+            usage.running.pop()
+        if isinstance(result, tuple | list) and getattr(type(spec), name, None) is not call:
+            usage.inherited.append([each for each in result if isinstance(each, Part)])
+        return result
+
+    return call
