@@ -4,12 +4,14 @@ There are two conditions. First, the formula must be the theorem's conclusion, w
 on the size of the model. Second, the model's interpretation of the symbols must satisfy the
 theorem's hypotheses. This second condition is checked only in the model's finite scope. The axiom
 then holds at every size at which the hypotheses hold.
+
+The guards of ``initial`` are assumptions too, unless they can be met wherever the axioms hold.
 """
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache, partial
-from itertools import product
+from itertools import islice, product
 from typing import Any, NamedTuple
 
 import z3
@@ -28,23 +30,58 @@ from paxiom.proofs.quorum.counting import (
 from paxiom.proofs.quorum.solving import satisfiability, total
 from paxiom.proofs.solving import SatResult, satisfiable
 from paxiom.spec.logic.formulas import (
+    FALSE,
     LE,
+    TRUE,
     And,
+    Equal,
     Exists,
     ForAll,
     Formula,
+    Function,
     Holds,
     Implies,
     Not,
     Ordered,
     Sort,
     Terms,
+    Update,
+    assigned,
     conjunction,
+    disjunction,
+    fresh_variables,
     implies,
 )
-from paxiom.spec.logic.rewriting import free_variables
+from paxiom.spec.logic.rewriting import free_variables, rewritten, vocabulary
 from paxiom.spec.logic.structure import Row, Scope
-from paxiom.spec.logic.system import total_order
+from paxiom.spec.logic.system import System, closed, total_order
+
+MAX_WITNESSES = 3**5  # combinations of values to try for the relations that ``initial`` chooses
+
+# --- initial states -----------------------------------------------------------------------------
+
+
+def has_initial_state(system: System) -> bool:
+    """Whether Z3 proves that every model of the axioms has an initial state.
+
+    First-order logic cannot say that a relation or function exists. So a function must be constant,
+    and a relation empty, full or a single tuple.
+    """
+    guard, chosen = conjunction(*system.initial.guards), list(system.initial.parameters)
+    used, witnesses = set(vocabulary(guard)), list[list[Update]]()
+    for symbol in (x for x in system.initial.symbols if (x.name, x.columns) in used):
+        arguments, row = fresh_variables(symbol.sorts), fresh_variables(symbol.columns)
+        chosen += row
+        if isinstance(symbol, Function):
+            witnesses.append([assigned(symbol, arguments, row[-1])])
+        else:
+            bodies = FALSE, TRUE, conjunction(*map(Equal, arguments, row))
+            witnesses.append([Update(symbol.name, arguments, each) for each in bodies])
+    cases = islice(product(*witnesses), MAX_WITNESSES)
+    met = disjunction(*(rewritten(guard, updates={x.relation: x for x in case}) for case in cases))
+    formulas = (*system.axioms.values(), closed(tuple(chosen), ~met))
+    return satisfiable(system, formulas).answer is SatResult.UNSAT
+
 
 # --- orders -------------------------------------------------------------------------------------
 

@@ -1,7 +1,8 @@
 """Vacuity checks, which guard against proofs that succeed only from inconsistent assumptions.
 
 The axioms must be consistent with the initial state and with the inductive formulas. Each action
-must be able to change the state, and each safety property must be falsifiable.
+must be able to change the state, and each safety property must be falsifiable. Every check assumes
+the guards of ``initial``, because an instance in which they cannot hold has no behaviour.
 
 An action could pass these checks and still be enabled in no reachable state, so a spec also has
 scenarios. A scenario consists of a sequence of actions and a goal. The solver finds parameters with
@@ -18,7 +19,7 @@ from paxiom.proofs.counterexample import assignment, changes, scope_of, scope_ro
 from paxiom.proofs.finite import possible, smallest
 from paxiom.proofs.obligations import guards
 from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, in_parallel, satisfiable
-from paxiom.spec.logic.formulas import Formula, Relation, Sort, Terms, Variable, conjunction
+from paxiom.spec.logic.formulas import Formula, Relation, Sort, Terms, Variable, conjunction, exists
 from paxiom.spec.logic.rewriting import rewritten
 from paxiom.spec.logic.structure import Inputs, Scope, State
 from paxiom.spec.logic.system import Action, Scenario, System, definition, immutable_copy
@@ -27,6 +28,7 @@ from paxiom.spec.logic.system import Action, Scenario, System, definition, immut
 INITIAL_STATE = "axioms and initial state"
 INVARIANTS = "axioms and invariants"
 CHANGES = "{} changes something"
+QUICK = SolverLimits(resources=200_000)  # for a question that can only lead to a warning
 
 
 @dataclass(frozen=True, eq=False)
@@ -64,6 +66,7 @@ class Check:
     name: str
     answer: SatResult
     trace: ScenarioTrace | None = None  # set if a scenario reaches its goal
+    reason: str = ""  # the likely cause of an answer other than "sat"
 
 
 def checks(
@@ -71,11 +74,18 @@ def checks(
 ) -> Iterator[Check]:
     """Run the vacuity checks on the axioms, safety properties, actions and scenarios."""
     axioms = tuple(system.axioms.values())
+    initial = possible(
+        system, (*axioms, *system.initial_formulas), system.initial.parameters, limits
+    )
+    if initial is SatResult.UNKNOWN:
+        reason = (
+            "the axioms and initial() may have no finite model, so the other checks were skipped"
+        )
+        yield Check(INITIAL_STATE, initial, reason=reason)
+        return
+    yield Check(INITIAL_STATE, initial)
     inductive = (*axioms, *system.inductive.values())
-    queries: list[tuple[str, tuple[Formula, ...], Terms]] = [
-        (INITIAL_STATE, (*axioms, *system.initial_formulas), system.initial.parameters),
-        (INVARIANTS, inductive, ()),
-    ]
+    queries: list[tuple[str, tuple[Formula, ...], Terms]] = [(INVARIANTS, inductive, ())]
     for name, formula in system.safety.items():
         queries.append((f"a state that violates '{name}'", (*axioms, ~formula), ()))
     for action in system.actions.values():
@@ -92,15 +102,28 @@ def checks(
         name, formulas, parameters = each
         if name in witnessed:
             return Check(name, SatResult.SAT)
-        return Check(name, possible(system, formulas, parameters, limits))
+        answer = possible(system, (*formulas, *system.initial_assumption), parameters, limits)
+        is_excluded = answer is SatResult.UNSAT and system.initial.guards
+        if is_excluded and possible(system, formulas, parameters, limits) is SatResult.SAT:
+            return Check(name, answer, reason="the guards of initial() exclude it, so correct them")
+        return Check(name, answer)
 
     yield from in_parallel(check_query, queries, workers)
     yield from scenarios
 
 
+def singleton_warnings(system: System) -> Iterator[str]:
+    """Warn of each sort that cannot have two elements."""
+    assumed = (*system.axioms.values(), *system.initial_assumption)
+    cause = "the axioms and the guards of initial()" if system.initial.guards else "the axioms"
+    for sort in system.sorts:
+        two = exists(sort, sort, lambda x, y: x != y)
+        if satisfiable(system, (*assumed, two), limits=QUICK).answer is SatResult.UNSAT:
+            yield f"{cause} do not allow two elements of {sort.__name__}"
+
+
 def _witnessed(trace: ScenarioTrace) -> Iterator[str]:
-    """Yield the checks for which a confirmed trace contains a model. Its scope obeys the axioms."""
-    yield INITIAL_STATE
+    """Yield the checks for which a confirmed trace contains a model. It obeys the assumptions."""
     scope, state = trace.scope, trace.initial
     invariants = [scope.compiled(each) for each in scope.system.inductive.values()]
     for name, row in trace.steps:

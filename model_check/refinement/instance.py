@@ -1,14 +1,14 @@
 """A finite instance of a spec, defined by the size of each sort.
 
 The rigid relations and functions get the simplest interpretation: the quorums are all sets of a
-given size, a constant is the first element of its sort, and a function cycles through the elements
-of its result sort. Any other instance can be given as JSON, as in the traces that inference finds.
+given size, constants differ as far as the sizes and axioms allow, and a function cycles through the
+elements of its result sort. Any other instance can be given as JSON, as in the traces of inference.
 """
 
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import replace
-from itertools import combinations, product, repeat
+from itertools import chain, combinations, islice, permutations, product, repeat
 from math import comb, prod
 from operator import contains
 from typing import Annotated, Any
@@ -18,13 +18,21 @@ import msgspec
 from paxiom.impl.names import MAX_LABELS
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import ModelError, require_counts
-from paxiom.spec.logic.formulas import LE, AnySymbol, LogicError, Ordered, Rigid, Sort
-from paxiom.spec.logic.structure import Choices, Row, Rows, Scope, TooManyInputsError
+from paxiom.spec.logic.formulas import LE, AnySymbol, Ordered, Rigid, Sort
+from paxiom.spec.logic.structure import (
+    Choices,
+    FalseAxiomError,
+    Row,
+    Rows,
+    Scope,
+    TooManyInputsError,
+)
 from paxiom.spec.logic.system import System
 from paxiom.spec.logic.text import element
 
 # The number of sets is limited because quorum intersection is checked for every pair of them.
 MAX_SETS = 5_000
+MAX_ASSIGNMENTS = 1_000  # assignments of elements to constants that are tried against the axioms
 
 Elements = Mapping[type[Sort], tuple[Hashable, ...]]
 
@@ -67,6 +75,13 @@ def instance(system: System, **numbers: int | None) -> Scope:
         maximum = sizes[relation.sorts[0]]
         count = _number(system, parameters, name, maximum, default=maximum)
         rigid[name] = frozenset((at,) for at in range(count))
+    undetermined = [name for name in system.rigid if name not in rigid and not name.endswith(LE)]
+    if undetermined:
+        raise ModelError(
+            f"{system.name}: sizes do not determine where {undetermined[0]} holds. Give "
+            "--interpretation, or construct a "
+            "Scope and pass it to paxiom.model_check.refinement.spec_model.spec_model(scope)"
+        )
     functions = {
         name: {
             row: sum(row) % sizes[each.result]
@@ -74,7 +89,28 @@ def instance(system: System, **numbers: int | None) -> Scope:
         }
         for name, each in system.functions.items()
     }
-    return _scope(system, sizes, rigid, functions)
+    choices = (_assignments(_constants(system, sort), size) for sort, size in sizes.items())
+    errors: list[FalseAxiomError] = []
+    for assignment in islice(product(*choices), MAX_ASSIGNMENTS):
+        functions |= {name: {(): at} for each in assignment for name, at in each.items()}
+        try:
+            return Scope(system, sizes, rigid, functions)
+        except FalseAxiomError as error:
+            errors.append(error)
+    raise ModelError(f"{errors[0]}: use other sizes, or give --interpretation")
+
+
+def _constants(system: System, sort: type[Sort]) -> list[str]:
+    return [name for name, each in system.functions.items() if each.columns == (sort,)]
+
+
+def _assignments(constants: list[str], size: int) -> list[dict[str, int]]:
+    """List ways to give elements to constants, starting with those that use the most elements."""
+    rows = chain(
+        permutations(range(size), len(constants)), product(range(size), repeat=len(constants))
+    )
+    ranked = sorted(dict.fromkeys(islice(rows, MAX_ASSIGNMENTS)), key=lambda row: -len(set(row)))
+    return [dict(zip(constants, row, strict=True)) for row in ranked]
 
 
 def _number(
@@ -89,25 +125,6 @@ def _number(
     number = default if number is None else number
     require_counts(system.name, 1, maximum, **{name: number})
     return number
-
-
-def _scope(
-    system: System,
-    sizes: Mapping[type[Sort], int],
-    rigid: Mapping[str, Rows],
-    functions: Mapping[str, Mapping[Row, int]],
-) -> Scope:
-    undetermined = [name for name in system.rigid if name not in rigid and not name.endswith(LE)]
-    if undetermined:
-        raise ModelError(
-            f"{system.name}: sizes do not determine where {undetermined[0]} holds. Give "
-            "--interpretation, or construct a "
-            "Scope and pass it to paxiom.model_check.refinement.spec_model.spec_model(scope)"
-        )
-    try:
-        return Scope(system, sizes, rigid, functions)
-    except LogicError as error:
-        raise ModelError(str(error)) from None
 
 
 def require_enumerable(scope: Scope) -> None:
@@ -139,7 +156,9 @@ def instance_parameters(system: System) -> dict[str, int | None]:
     sets = set_sorts(system)
     member_sorts = {member.sorts[0] for member in sets.values()}
     sizes: dict[str, int | None] = {
-        _name(sort): None if sort in sets else 3 if sort in member_sorts else 2
+        _name(sort): None
+        if sort in sets
+        else max(3 if sort in member_sorts else 2, len(_constants(system, sort)))
         for sort in system.sorts
     }
     return sizes | dict.fromkeys(_unary_relations(system))
@@ -216,7 +235,10 @@ def interpreted(system: System, text: str) -> Scope:
         if not _fits(rows, symbols[name], sizes):
             raise ModelError(f"{where} of {name} does not fit its sorts")
     graphs = {name: {row[:-1]: row[-1] for row in given.tuples[name]} for name in system.functions}
-    scope = _scope(system, sizes, {name: frozenset(given.tuples[name]) for name in rigid}, graphs)
+    try:
+        scope = Scope(system, sizes, {x: frozenset(given.tuples[x]) for x in rigid}, graphs)
+    except FalseAxiomError as error:
+        raise ModelError(str(error)) from None
     actions = {each.name: each for each in (system.initial, *system.actions.values())}
     choices: dict[str, Choices] = {}
     for name, listed in given.choices.items():
@@ -245,12 +267,14 @@ def _fits(rows: list[Row], symbol: AnySymbol, sizes: Mapping[type[Sort], int]) -
 def elements_of(scope: Scope) -> Elements:
     """Return the names of the elements of each sort.
 
-    Sets are named by their members, unless two sets have the same members.
+    Elements are named by their constants, and sets by their members, unless two names would agree.
     """
-    elements: dict[type[Sort], tuple[Hashable, ...]] = {
-        sort: tuple(element(sort, number) for number in range(size))
-        for sort, size in scope.sizes.items()
-    }
+    elements: dict[type[Sort], tuple[Hashable, ...]] = {}
+    for sort, size in scope.sizes.items():
+        numbered = tuple(element(sort, number) for number in range(size))
+        constants = {scope.functions[x][()]: x for x in reversed(_constants(scope.system, sort))}
+        named = tuple(constants.get(number, each) for number, each in enumerate(numbered))
+        elements[sort] = named if len(set(named)) == size else numbered
     for sort, member in set_sorts(scope.system).items():
         members, rows = elements[member.sorts[0]], scope.rigid[member.name]
         numbers = range(scope.sizes[sort])
@@ -280,8 +304,9 @@ def describe_instance(scope: Scope, elements: Elements) -> Iterator[str]:
     for name, values in scope.functions.items():
         function = scope.system.functions[name]
         results = [
-            (f"{format_row(function.sorts, row)} -> " if row else "")
-            + format_row((function.result,), (value,))
+            f"{format_row(function.sorts, row)} -> {format_row((function.result,), (value,))}"
+            if row
+            else element(function.result, value)  # its name would be the constant itself
             for row, value in sorted(values.items())
         ]
         yield f"{name}: {', '.join(results)}"

@@ -85,7 +85,7 @@ def _model(protocol: "SpecProtocol", name: str) -> Model:
             ),
         ),
         observe=lambda state: state,
-        assumptions=tuple(describe_instance(scope, protocol.elements)),
+        assumptions=(*describe_instance(scope, protocol.elements), *system.warnings),
         expected_actions=tuple(f"fire {each}" for each in system.actions),
     )
 

@@ -110,7 +110,7 @@ def test_the_vacuity_checks(seed: int) -> None:
     }
     for name in ACTIONS:
         expected[f"{name} changes something"] = any(
-            state != after and spec.is_safe(scope, state)
+            state != after and spec.is_safe(scope, state) and spec.initial_states(scope)
             for scope, state, after in steps(seed, name)
         )
 

@@ -2,7 +2,7 @@
 
 1. The code refines a spec: by model checking, within bounds.
 2. The spec is safe: by SMT solvers, for any number of nodes.
-3. The spec's quorum axioms hold: by cardinality theorems, for any number of nodes.
+3. The spec's axioms hold: by cardinality theorems, whose hypotheses are checked at a few sizes.
 4. The spec refines consensus or a replicated log: by SMT solvers, for any number of nodes. This
    link is included only for an unmodified built-in spec that has such a refinement mapping.
 5. The model's own properties hold: by a second search, within bounds.
@@ -11,7 +11,7 @@ Each link states its claim and its assumptions. The chain holds if every link do
 """
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from paxiom.model_check.analyses.chain.quorums import prove_one
@@ -31,7 +31,7 @@ from paxiom.model_check.explore.result import Verdict as SearchVerdict
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.facts import OUTPUT_HINT
 from paxiom.model_check.refinement.refinement import must_be_non_empty, non_empty_name, required
-from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
+from paxiom.proofs.axioms import has_initial_state, order_mismatch, quorum_mismatch
 from paxiom.proofs.prove import Options
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.spec.abstract import SPECS
@@ -56,6 +56,9 @@ FROM_PROOF: Final = {
     ProofVerdict.UNKNOWN: ChainVerdict.INCOMPLETE,
     ProofVerdict.INTERRUPTED: ChainVerdict.INTERRUPTED,
 }
+
+# For each size of a model, such as "4 nodes": its instance of the spec, or why it was not checked.
+Sizes = Mapping[str, Scope | str]
 
 
 def chain_of(name: str, system: System, links: list[ChainLink]) -> ChainRecord:
@@ -150,23 +153,27 @@ def _refinement(
 # --- 2 to 4: proofs of the spec, its axioms and refinement ---------------------------------------
 
 
-def proved_links(scope: Scope, options: Options, progress: CounterFactory) -> Iterator[ChainLink]:
+def proved_links(
+    system: System, sizes: Sizes, options: Options, progress: CounterFactory
+) -> Iterator[ChainLink]:
     """Prove links 2 to 4 in order, stopping if one is interrupted."""
-    system = scope.system
+    assumed = (
+        "axioms and the guards of initial()" if system.initial.guards else "axioms of the spec"
+    )
     proofs = prove_spec(system.name, system, options, progress)
     safety = "; ".join(f"{name}: {text(formula)}" for name, formula in system.safety.items())
     yield ChainLink(
         title="the spec is safe",
         claim=f"In every state that {system.name} reaches, {safety}",
         scope=_unbounded_scope(system),
-        assumed=["the axioms of the spec (link 3)", INDUCTION, SOLVERS],
+        assumed=[f"the {assumed} (link 3)", INDUCTION, SOLVERS],
         verdict=FROM_PROOF.get(proofs.verdict, ChainVerdict.FAILED),
         seconds=proofs.seconds,
         proofs=proofs,
     )
     if not proofs.complete:
         return
-    link = _axioms_link(scope, progress, cross_check=options.cross_check)
+    link = _axioms_link(system, sizes, progress, cross_check=options.cross_check)
     yield link
     abstraction = _abstraction_of(system)
     if abstraction and link.verdict is not ChainVerdict.INTERRUPTED:
@@ -177,24 +184,31 @@ def _unbounded_scope(system: System) -> str:
     return f"domains of any size for the sorts {', '.join(sort.__name__ for sort in system.sorts)}"
 
 
-def _axioms_link(scope: Scope, progress: CounterFactory, *, cross_check: bool) -> ChainLink:
+def _axioms_link(
+    system: System, sizes: Sizes, progress: CounterFactory, *, cross_check: bool
+) -> ChainLink:
     """Check that each axiom is an instance of its theorem, and prove that theorem."""
-    system = scope.system
+    scopes = {size: each for size, each in sizes.items() if isinstance(each, Scope)}
+    skipped = (
+        f"not with {size}, because {why}" for size, why in sizes.items() if size not in scopes
+    )
     start, count = time.perf_counter(), progress("quorums", "axioms")
     axioms: list[Axiom] = []
     completion = ChainVerdict.HOLDS
     try:
         for name in system.axioms:
-            axioms.append(_axiom(scope, name, cross_check=cross_check))
+            axioms.append(_axiom(system, scopes, name, cross_check=cross_check))
             count(len(axioms))
+        axioms += _guards(system)
     except KeyboardInterrupt:
         completion = ChainVerdict.INTERRUPTED
     return ChainLink(
         title="the axioms of the spec hold",
-        claim=f"The axioms of {system.name} hold for the quorums of the code.",
-        scope="any number of nodes",
+        claim=f"The axioms of {system.name} hold for the quorums that the model gives Refinement.",
+        scope="; ".join([f"checked with {', '.join(scopes)}", *skipped]),
         assumed=[
-            "the theorems' hypotheses, checked at the model's size, also hold at other sizes",
+            "at other sizes than in link 1, the code uses these quorums",
+            "the theorems' hypotheses also hold at the sizes that were not checked",
             SOLVERS,
         ],
         verdict=worst([completion, *(each.verdict for each in axioms)]),
@@ -203,12 +217,41 @@ def _axioms_link(scope: Scope, progress: CounterFactory, *, cross_check: bool) -
     )
 
 
-def _axiom(scope: Scope, name: str, *, cross_check: bool) -> Axiom:
-    formula, reason = scope.system.axioms[name], scope.system.theorems[name]
-    if reason == ORDER:
-        unproved = order_mismatch(formula, scope)
-    elif reason in THEOREMS:
-        unproved = quorum_mismatch(formula, THEOREMS[reason], scope)
+def _guards(system: System) -> Iterator[Axiom]:
+    """Yield the guards of ``initial``, which all hold only if they exclude no instance."""
+    holds = not system.initial.guards or has_initial_state(system)
+    unproved = (
+        "initial() may have no state in some model of the axioms; state what it assumes as an "
+        "@axiom(because=...), and give initial values by updates"
+    )
+    for index, guard in enumerate(system.initial.guards):
+        yield Axiom(
+            name=f"guard {index} of initial()",
+            formula=text(guard),
+            because="Z3 proves that every instance has an initial state" if holds else "",
+            theorem=None,
+            unproved=None if holds else unproved,
+            verdict=ChainVerdict.HOLDS if holds else ChainVerdict.ASSUMED,
+        )
+
+
+def _mismatch(scopes: Mapping[str, Scope], name: str, reason: str) -> str | None:
+    """Explain the first size at which the axiom ``name`` does not follow from ``reason``."""
+    for size, scope in scopes.items():
+        formula = scope.system.axioms[name]
+        if reason == ORDER:
+            problem = order_mismatch(formula, scope)
+        else:
+            problem = quorum_mismatch(formula, THEOREMS[reason], scope)
+        if problem:
+            return f"with {size}, {problem}"
+    return None
+
+
+def _axiom(system: System, scopes: Mapping[str, Scope], name: str, *, cross_check: bool) -> Axiom:
+    formula, reason = system.axioms[name], system.theorems[name]
+    if reason == ORDER or reason in THEOREMS:
+        unproved = _mismatch(scopes, name, reason)
     else:
         problem = f"no theorem is called {reason!r}" if reason else "it names no theorem"
         unproved = (

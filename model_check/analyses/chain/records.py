@@ -76,6 +76,7 @@ class VacuityRecord(Struct, frozen=True, kw_only=True):
     name: str
     possible: bool | None  # None if the solver returned unknown
     trace: list[str]
+    reason: str = ""  # the likely cause of a failure
 
 
 class OmissionRecord(Struct, frozen=True, kw_only=True):
@@ -103,6 +104,9 @@ class SpecProofs(Struct, frozen=True, kw_only=True):
     proofs: list[ProofRecord]
     checks: list[VacuityRecord] = []
     audit: list[OmissionRecord] = []
+    actions: list[str] = []
+    guards: list[str] = []  # of initial(); like the axioms, they are assumed
+    warnings: list[str] = []
 
 
 class LemmaRecord(Struct, frozen=True, kw_only=True):
@@ -238,6 +242,6 @@ class ChainRecord(Struct, frozen=True, kw_only=True):
 
     @property
     def warnings(self) -> list[str]:
-        """The warnings of all searches, without duplicates."""
-        searches = (link.search for link in self.links if link.search is not None)
-        return list(dict.fromkeys(text for search in searches for text in search.warnings))
+        """The warnings of all searches and proofs, without duplicates."""
+        results = filter(None, (link.search or link.proofs for link in self.links))
+        return list(dict.fromkeys(text for each in results for text in each.warnings))

@@ -22,6 +22,7 @@ from paxiom.proofs.prove import Options, prove, prove_all
 from paxiom.proofs.solving import LIMITS, SatResult, in_parallel
 from paxiom.spec.logic.abstraction import Abstraction
 from paxiom.spec.logic.system import System
+from paxiom.spec.logic.text import text
 
 Item = TypeVar("Item")
 
@@ -51,6 +52,7 @@ def prove_spec(
     proofs: list[ProofRecord] = []
     checks: list[VacuityRecord] = []
     omissions: list[OmissionRecord] = []
+    warnings: list[str] = []
     start, workers = time.perf_counter(), options.workers
     if abstraction:
         goals = tuple(abstraction_obligations(system, abstraction))
@@ -61,6 +63,7 @@ def prove_spec(
     try:
         _collect(map(_proof_record, attempts), proofs, progress(name, "obligations"))
         if not abstraction:
+            warnings += (*system.warnings, *vacuity.singleton_warnings(system))
             results = vacuity.checks(system, LIMITS, workers)
             _collect(map(_vacuity_record, results), checks, progress(name, "checks"))
         if audit and all(each.holds for each in proofs):
@@ -80,6 +83,9 @@ def prove_spec(
         proofs=proofs,
         checks=checks,
         audit=omissions,
+        actions=list(system.actions),
+        guards=list(map(text, system.initial.guards)),
+        warnings=warnings,
     )
 
 
@@ -100,7 +106,9 @@ def _verdict(
     outcomes = {each.verdict for each in proofs} | {each.cross_check for each in proofs}
     possible = {each.possible for each in checks}
     unexpected = {each.needed for each in omissions if not each.as_declared}
-    if ProofVerdict.REFUTED in outcomes:
+    # If initial() is to blame, the counterexamples may lie in instances that have no behaviour.
+    blames_initial = any(each.possible is False and each.reason for each in checks)
+    if ProofVerdict.REFUTED in outcomes and not blames_initial:
         return ProofVerdict.REFUTED
     if False in possible:
         return ProofVerdict.VACUOUS
@@ -129,7 +137,9 @@ def _proof_record(proof: proving.Proof) -> ProofRecord:
 
 def _vacuity_record(check: vacuity.Check) -> VacuityRecord:
     trace = list(check.trace.lines()) if check.trace else []
-    return VacuityRecord(name=check.name, possible=IS_SATISFIABLE[check.answer], trace=trace)
+    return VacuityRecord(
+        name=check.name, possible=IS_SATISFIABLE[check.answer], trace=trace, reason=check.reason
+    )
 
 
 def _omission_record(omission: auditing.Omission) -> OmissionRecord:

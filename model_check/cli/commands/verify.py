@@ -1,11 +1,13 @@
 """The command ``paxiom verify``."""
 
 from collections.abc import Sequence
+from itertools import product
 from typing import Annotated
 
 from cyclopts import Parameter
 
 from paxiom.model_check.analyses.chain.chain import (
+    Sizes,
     chain_of,
     missing_properties,
     no_instance_link,
@@ -25,15 +27,19 @@ from paxiom.model_check.cli.options import (
 from paxiom.model_check.cli.output import save_trace, search, show_result, view_of
 from paxiom.model_check.cli.reports import ReportOptions, Strict
 from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.options import parse_options
+from paxiom.model_check.refinement.instance import set_sorts
 from paxiom.model_check.refinement.refinement import NoInstanceError
 from paxiom.model_check.targets.models import Target, built_in
 from paxiom.model_check.targets.search import SearchOptions, find, make
 from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports.suites import suite_of_chain
 from paxiom.model_check.view.text.chain import chain_lines
+from paxiom.model_check.view.text.layout import count
 from paxiom.model_check.view.text.progress import counting
 from paxiom.proofs.cross_check import Cvc5MissingError, require_cvc5
 from paxiom.proofs.prove import Options
+from paxiom.spec.logic.structure import Scope
 
 REFINEMENT_FLAG = "--refinement"  # the model option that enables refinement checking
 
@@ -51,9 +57,10 @@ def verify(
     """Check that the code of MODEL refines a spec, and prove the spec for any number of nodes.
 
     The result is a chain of checks and proofs. Link 1 checks the refinement within the bounds of
-    MODEL. The next links hold for any number of nodes: link 2 proves the spec's invariants, and
-    link 3 proves its quorum axioms. Where applicable, link 4 proves that the spec refines consensus
-    or a replicated log. The last link checks MODEL's own properties.
+    MODEL. Link 2 proves the spec's invariants for any number of nodes. Link 3 proves its axioms for
+    the quorums of MODEL, also at the next two values of --nodes. Where applicable, link 4 proves
+    that the spec refines consensus or a replicated log. The last link checks MODEL's own
+    properties, within its bounds.
 
     MODEL must have the option --refinement, or be built with paxiom.logic.refined.
 
@@ -94,27 +101,63 @@ def _chain(
 ) -> ChainRecord:
     """Verify every link, even after a failure; on Ctrl-C, return the links finished so far."""
     target = find(name)
+    refining = [*args, *([REFINEMENT_FLAG] if _supports_refinement(target) else [])]
     try:
-        model = make(target, [*args, *([REFINEMENT_FLAG] if _supports_refinement(target) else [])])
+        model = make(target, refining)
     except NoInstanceError as error:
-        scope, unrefined = error.scope, None
-        links = [no_instance_link(name, scope.system, str(error))]
+        system, sizes, unrefined = error.scope.system, _sizes(target, refining, error.scope), None
+        links = [no_instance_link(name, system, str(error))]
     else:
         if model._refines is None:
             raise UserError(_no_refinement_message(name))
-        scope, system = model._refines, model._refines.system
+        system, sizes = model._refines.system, _sizes(target, refining, model._refines)
         unrefined = make(target, [arg for arg in args if arg != REFINEMENT_FLAG]).unrefined()
         if missing := missing_properties(model, system):
             raise UserError(f"{name} refines {system.name}, but lacks the property {missing[0]}")
         links = [refinement_link(model, search(model, options, quiet=quiet, target=target))]
     if links[0].verdict is not ChainVerdict.INTERRUPTED:
         with counting(quiet=quiet) as watch:
-            links += proved_links(scope, proof_options, watch)
+            links += proved_links(system, sizes, proof_options, watch)
     if unrefined and unrefined.properties and links[-1].verdict is not ChainVerdict.INTERRUPTED:
         links.append(
             properties_link(unrefined, search(unrefined, options, quiet=quiet, target=target))
         )
-    return chain_of(name, scope.system, links)
+    return chain_of(name, system, links)
+
+
+def _sizes(target: Target, args: Sequence[str], scope: Scope) -> Sizes:
+    """Return the model's own instance ``scope``, and those with the next two numbers of nodes."""
+    given = parse_options(target.name, target.options(), args)
+    nodes = next((given.get(x, x.default) for x in target.options() if x.name == "nodes"), None)
+    if not isinstance(nodes, int):
+        return {"the model's own nodes": scope, "more": "it has no option --nodes"}
+
+    members = [each.name for each in set_sorts(scope.system).values()]
+    numbers = {x: value for x, value in given.items() if type(value) is int and x.name != "nodes"}
+
+    def instance(*changes: str) -> Scope | str:
+        try:
+            other = make(target, [*args, *changes])._refines
+        except NoInstanceError as error:
+            other = error.scope
+        except UserError as error:
+            return f"the model rejects that ({error})"
+        is_same_spec = other and other.system.theorems == scope.system.theorems
+        return other if other and is_same_spec else "the model then refines another spec, or none"
+
+    def larger(size: int) -> Scope | str:
+        found = instance(f"--nodes={size}")
+        for (option, value), change in product(numbers.items(), (-1, 1)):
+            varied = instance(f"--nodes={size}", f"{option}={value + change}")
+            if (
+                isinstance(found, Scope)
+                and isinstance(varied, Scope)
+                and any(found.rigid.get(each) != varied.rigid.get(each) for each in members)
+            ):
+                return f"{option} fixes the quorums"
+        return found
+
+    return {count(nodes, "node"): scope} | {f"{x} nodes": larger(x) for x in (nodes + 1, nodes + 2)}
 
 
 def _supports_refinement(target: Target) -> bool:

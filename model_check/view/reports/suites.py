@@ -162,6 +162,7 @@ def suite_of_spec(spec: SpecProofs) -> Suite:
         summary=f"{spec.proved} of {count(spec.obligations, 'obligation')} proved",
         cases=(*_spec_cases(spec), *(() if spec.complete else (REMAINING_CASES,))),
         metadata={name: str(getattr(spec, name)) for name in ("verdict", "obligations", "proved")},
+        warnings=tuple(spec.warnings),
         seconds=spec.seconds,
     )
 
@@ -214,6 +215,7 @@ def suite_of_inference(inference: InferenceRecord) -> Suite:
         summary="; ".join([case.description, *([proofs.summary] if proofs else [])]),
         cases=(case, *(proofs.cases if proofs else ())),
         metadata={**(proofs.metadata if proofs else {}), **metadata},
+        warnings=proofs.warnings if proofs else (),
         seconds=inference.seconds + (proofs.seconds if proofs else 0),
     )
 

@@ -32,7 +32,11 @@ SUMMARIES = {
 def chain_lines(chain: ChainRecord, width: int, view: View = DEFAULT) -> Iterator[Text]:
     """Render the verdict, then each link with its evidence."""
     head = Text.assemble(_styled(chain.verdict), "  ")
-    yield from hang(head, f"{plain(chain.name)}: {SUMMARIES[chain.verdict]}", width)
+    summary = SUMMARIES[chain.verdict]
+    if chain.verdict is ChainVerdict.HOLDS and (search := chain.links[0].search):
+        bounds = ", ".join([count(len(search.model.nodes), "node"), *search.model.bounds])
+        summary += f"; for the code, only within the bounds of link 1: {bounds}"
+    yield from hang(head, plain(f"{chain.name}: {summary}"), width)
     for number, link in enumerate(chain.links, 1):
         yield Text()
         yield Text.assemble((f"{number}  {link.title}", HEAD), "  ", _styled(link.verdict))
@@ -88,6 +92,7 @@ def _proofs(spec: SpecProofs) -> Iterator[Row]:
     by_cvc5 = f", {agreed} by cvc5" if spec.cross_check else "; cvc5 was not used"
     yield "proved", f"{spec.proved} of {count(spec.obligations, 'obligation')} by Z3{by_cvc5}"
     if spec.checks:
+        yield "actions", ", ".join(spec.actions)
         in_epr = sum(not each.cycle for each in spec.proofs)
         yield "decidable", f"{in_epr} of {count(spec.obligations, 'obligation')} in EPR"
         possible = sum(each.possible is True for each in spec.checks)

@@ -59,7 +59,7 @@ def finding_lines(record: InferenceRecord, width: int, view: View = DEFAULT) -> 
     elif record.lemmas:
         found = f"Inferred {count(len(record.lemmas), 'lemma')} in {duration(record.seconds)}."
         is_proved = record.verdict is ProofVerdict.PROVED
-        advice = " To keep the proof, paste this into the spec:" if is_proved else ""
+        advice = " To keep the proof, paste this into the spec." if is_proved else ""
         yield from _lemmas(found + advice, record, width)
     else:
         yield Text("The spec is already inductive, so it needs no lemma.")

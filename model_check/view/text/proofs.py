@@ -18,7 +18,7 @@ from paxiom.spec.logic.system import INITIALLY
 
 PROVED = Text.assemble(("PROVED", "bold green"), "  ")
 ASSUMED = (
-    "Assumed: the axioms; induction over steps, which is done outside the solver; the solver and "
+    "Assumed: the axioms; {}induction over steps, which is done outside the solver; the solver and "
     "our SMT encoding."
 )
 ASSUMED_OF_QUORUMS = "Assumed: the solver and our SMT encoding."
@@ -49,13 +49,17 @@ def specs_lines(specs: Sequence[SpecProofs], width: int) -> Iterator[Text]:
     heads = ("spec", "obligations", "proved", "time", "EPR", "cvc5", "checks", "slowest")
     cells = [*map(_cells, specs), *([_total(specs)] if len(specs) > 1 else [])]
     yield from table(heads, cells, [*(each.verdict is ProofVerdict.PROVED for each in specs), True])
+    yield Text()
+    for spec in specs:
+        yield from hang("", plain(f"Actions of {spec.name}: {', '.join(spec.actions)}"), width)
     for spec in specs:
         yield from spec_details(spec, width)
     yield Text()
     if all(spec.verdict is ProofVerdict.PROVED for spec in specs):
         names = ", ".join(plain(spec.name) for spec in specs)
         yield from hang(PROVED, f"{names}: every proof obligation holds", width)
-    yield from hang("", Text(ASSUMED, DIM), width)
+    guards = "".join(f"the guard of initial() {each}; " for spec in specs for each in spec.guards)
+    yield from hang("", Text(ASSUMED.format(guards), DIM), width)
 
 
 def _cells(spec: SpecProofs) -> tuple[str, ...]:
@@ -124,6 +128,10 @@ def _details(spec: SpecProofs, width: int) -> Iterator[Text]:
             )
         elif not check.possible:
             yield from row("vacuous", f"impossible: {check.name}", width)
+        if check.reason:
+            yield from row("", check.reason, width)
+    for warning in spec.warnings:
+        yield from row(Text("warning", "yellow"), warning, width)
     if spec.audit:
         needed = sum(each.needed is True for each in spec.audit)
         text = f"{needed} of {len(spec.audit)} assumptions are needed: omitting one breaks a proof"

@@ -255,8 +255,8 @@ def test_a_violation_is_shown_with_its_instance(paxiom: Run, fix: Fix) -> None:
 
     assert ran.code == 1
     assert shown.startswith(f'UNSAFE {LENDING}: a trace violates "only guests"')
-    assert "Node: node0, node1 trusts: (node1, node0) owner: node1" in shown
-    assert steps_in(ran.out)[1:] == ["give(node1)", "lend(node1, node0)", "enter(node0)"]
+    assert "Node: node0, owner trusts: (owner, node0) owner: node1" in shown
+    assert steps_in(ran.out)[1:] == ["give(owner)", "lend(owner, node0)", "enter(node0)"]
     assert junit_cases() == {"inference": ["failure"]}
 
 
@@ -268,7 +268,7 @@ def test_a_saved_trace_replays_in_its_own_instance(paxiom: Run, fix: Fix) -> Non
 
     assert json.loads(ran.out)["trace"] == json.loads(Path("t.json").read_text())
     assert "only guests" in Path("t.html").read_text()
-    assert "lend(node1, node0)" in paxiom("trace", "show", "t.json").out
+    assert "lend(owner, node0)" in paxiom("trace", "show", "t.json").out
     assert paxiom(*replay).code == 1
     assert "4 steps" in paxiom("trace", "shrink", *replay[2:], "--reference").out
     assert "fixes the instance: omit --node" in refused(paxiom(*replay, "--node", "3"))
@@ -283,8 +283,8 @@ def test_the_real_search_gives_a_minimal_trace_with_a_chosen_relation(paxiom: Ru
     ran = paxiom("prove", "door.py:Leaky", "--infer", "--trace", "t.json")
 
     assert ran.code == 1
-    assert "Node: node0\n" in ran.out
-    assert steps_in(ran.out) == ["copy({node0})", "enter(node0)"]
+    assert "Node: owner\n" in ran.out
+    assert steps_in(ran.out) == ["copy({owner})", "enter(owner)"]
     assert paxiom("trace", "replay", "t.json", "spec:door.py:Leaky").code == 1
 
 

@@ -93,7 +93,11 @@ def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert ran.err == ""
-    assert ran.out.startswith("HOLDS  paxos: every link of the chain holds\n")
+    assert out.startswith(
+        "HOLDS paxos: every link of the chain holds; for the code, only within the bounds of "
+        "link 1: 2 nodes, ballots <= 1 1 the code"
+    )
+    assert "scope checked with 2 nodes, 3 nodes, 4 nodes" in out
     for title in (
         "1 the code refines the spec HOLDS",
         "2 the spec is safe HOLDS",

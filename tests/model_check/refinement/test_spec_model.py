@@ -118,7 +118,7 @@ def test_by_default_functions_cycle_and_quorums_are_majorities() -> None:
     model = spec_model(instance(SPECS["view-change"]().system, view=4))
 
     assert (
-        "primary: view0 -> node0, view1 -> node1, view2 -> node2, view3 -> node0"
+        "primary: first -> node0, view1 -> node1, view2 -> node2, view3 -> node0"
         in model.assumptions
     )
     assert "first: view0" in model.assumptions

@@ -1,5 +1,6 @@
 """Code refines a spec that has variables, several initial states and function parameters."""
 
+import json
 from typing import Any
 
 import pytest
@@ -155,5 +156,8 @@ def test_too_many_inputs_are_rejected_before_the_search() -> None:
 
 
 @pytest.mark.thorough
-def test_the_chain_holds(paxiom: Run) -> None:
-    assert "every link of the chain holds" in paxiom("verify", levels.__file__, "--reference").out
+def test_the_chain_assumes_only_that_there_is_a_level_below_the_top(paxiom: Run) -> None:
+    links = json.loads(paxiom("verify", levels.__file__, "--reference", "--json").out)["links"]
+
+    assert [each["verdict"] for each in links] == ["HOLDS", "HOLDS", "ASSUMED"]
+    assert [x["name"] for x in links[2]["axioms"] if x["unproved"]] == ["guard 0 of initial()"]
