@@ -9,7 +9,7 @@ from paxiom.model_check.explore.coverage import declared
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model, ModelError, kind_name
 from paxiom.model_check.semantics.budgets import initial_budgets
-from paxiom.model_check.semantics.environment import Fire, local_events
+from paxiom.model_check.semantics.environment import ClockTimer, Fire, local_events
 from paxiom.model_check.semantics.global_state import GlobalState, reconnected
 from paxiom.model_check.semantics.partial_synchrony import periodic_messages
 from paxiom.model_check.semantics.trace import Trace, replay_steps
@@ -108,7 +108,8 @@ def _unknown_name(model: Model, states: Iterable[GlobalState]) -> str | None:
     assert model.synchrony
     timers, messages = set[str](), {name for p in model.protocols for name in declared(type(p))}
     for node, local in {each for s in states for each in zip(model.nodes, s.locals, strict=True)}:
-        for timer in (each.timer for each in local_events(model, local) if isinstance(each, Fire)):
+        set_here = {each.timer for each in local_events(model, local) if isinstance(each, Fire)}
+        for timer in set_here - {ClockTimer.TICK}:
             timers.update(map(kind_name, type(timer) if isinstance(timer, Enum) else [timer]))
         for alternatives in periodic_messages(model, node, local):
             messages.update(kind_name(each.message) for sent in alternatives for each in sent)

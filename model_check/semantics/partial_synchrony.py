@@ -20,6 +20,7 @@ from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.model import Model, ModelError, kind_name
 from paxiom.model_check.semantics.budgets import Budgets, TimedOut
 from paxiom.model_check.semantics.environment import (
+    ClockTimer,
     Envelope,
     Event,
     Fire,
@@ -72,8 +73,9 @@ def record_election_timeout(model: Model, budgets: Budgets, node: NodeId) -> Bud
 
 def is_election_timeout(model: Model, event: Event) -> bool:
     """Whether ``event`` fires one of the model's election timers."""
-    names = model.election_timers
-    return bool(names) and isinstance(event, Fire) and kind_name(event.timer) in names
+    if not (model.election_timers and isinstance(event, Fire)):
+        return False
+    return event.timer is not ClockTimer.TICK and kind_name(event.timer) in model.election_timers
 
 
 def _can_time_out(model: Model, node: NodeId, local: LocalState) -> bool:

@@ -74,7 +74,7 @@ def stable(protocol: Pair, *heartbeats: Any, network: Network = Network(), **mor
     requests = Requests(nodes=(N1,), commands=("put",))
     budgets = {"beat": 0, "election": 0}
     model = model_of(protocol, timer_budgets=budgets, requests=requests, network=network)
-    arguments = {"election_timers": ("election",), "heartbeats": heartbeats} | more
+    arguments: dict[str, Any] = {"election_timers": ("election",), "heartbeats": heartbeats} | more
     return after_gst(model, UNDISTURBED, **arguments)
 
 
@@ -147,3 +147,19 @@ def test_a_name_may_first_occur_beyond_the_violation() -> None:
             return [Step("leader")] if state == "booting" else super().fire(state, timer)
 
     assert verdict(stable(Late(), "ping")) == "VIOLATED"
+
+
+def test_the_clock_is_not_an_election_timer() -> None:
+    class Clocked(Pair):
+        def tick(self, state: str) -> Step[str]:
+            return Step("candidate")
+
+    def clocked(election: str) -> Model:
+        budgets = {"beat": 0, election: 0}
+        model = model_of(Clocked(election=election), skew=1, timer_budgets=budgets)
+        ticks = temporal(Kind.EVENTUALLY, "candidate".__eq__)
+        return after_gst(model, ticks, election_timers=("tick",), heartbeats=("ping",))
+
+    assert verdict(clocked("tick")) == "HOLDS"
+    with pytest.raises(ModelError, match="'tick', which no node sets"):
+        verdict(clocked("election"))
