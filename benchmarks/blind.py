@@ -22,6 +22,7 @@ from typing import NamedTuple
 from held_out import HELD_OUT
 
 from paxiom import Model, ModelError, Violation, check, protocols
+from paxiom.model_check.explore.clock import counting_cpu
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.sweep.sweep import Sweep
@@ -59,7 +60,8 @@ Finding = tuple[Violation, str] | None  # a violation, and the options of its co
 
 def by_default(function: Function, seconds: float) -> Finding:
     """Check the model at its default bounds."""
-    violation = check(function(), workers=1, max_seconds=seconds).violation
+    with counting_cpu():  # as the other methods do
+        violation = check(function(), workers=1, max_seconds=seconds).violation
     return (violation, "") if violation else None
 
 
@@ -104,7 +106,6 @@ def is_false_alarm(mutant: Bug, violation: Violation, configuration: str) -> boo
 def measure(task: tuple[str, str, float]) -> Measurement:
     """Try one method on one mutant, in a process of its own."""
     number, method, limit = task
-    time.monotonic = time.process_time  # so that the limits do not depend on the machine's load
     prepare(features=(LARGE_GROUPS, TEMPORAL))
     start = time.process_time()
     try:

@@ -1,9 +1,8 @@
 """The result of a search as a record: the JSON of ``paxiom check``, and the source of reports."""
 
-from collections.abc import Iterator
-
 from msgspec import Struct, convert, field, structs
 
+from paxiom.model_check.explore.gaps import gaps_in
 from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.explore.sweep.result import SweepResult, SweepSummary
@@ -169,16 +168,6 @@ def _properties(model: Model, result: Result) -> list[PropertyRecord]:
     return records
 
 
-def _vacuity_warnings(result: Result) -> Iterator[str]:
-    """Warn about temporal properties that hold vacuously."""
-    if result.liveness:
-        for name, each in result.liveness.properties.items():
-            if not each.pending:
-                yield f"{name!r} was pending in no state: it holds vacuously"
-        if not result.liveness.has_fair_behaviour:
-            yield "every fair behaviour leaves the bounds, so none was checked: raise the bounds"
-
-
 class ModelCheckWarning(UserWarning):
     """A model or a test passes, but the result is weaker than it appears."""
 
@@ -190,32 +179,8 @@ def warnings(model: Model, result: Result) -> list[str]:
     if result.verdict is Verdict.INCOMPLETE:
         return list(result.warnings)
     messages = [] if __debug__ else ["Python skips the model's assertions: run it without -O"]
-    if all(prop.kind is Kind.REACHABLE for prop in model.all_properties):
-        messages.append("there is no property to check: only exceptions in handlers were checked")
-    if isinstance(result, SweepResult):
-        return [*messages, *result.warnings]
-    kinds = {part for action in result.actions for part in action.split(", ")}
-    messages += [
-        f"{fault.plural.replace('_', ' ')} are allowed, but none ever happened"
-        for fault in model.faults.limits
-        if fault.label not in kinds
-    ]
-    if model.faults.allow_recovery and "recover" not in kinds:
-        messages.append("no node ever restarted after a crash")
-    if model.network.lossy and not any(kind.startswith("lose ") for kind in kinds):
-        messages.append("the network may lose messages, but none was ever lost")
-    messages += [
-        f"expected action never taken: {name}"
-        for name in model.expected_actions
-        if name not in kinds
-    ]
-    if not result.pruned:  # otherwise, a bound may have pruned the uninterrupted step
-        messages += [
-            f"{action.split(', ')[0]} was always interrupted by a fault"
-            for action in sorted(result.actions)
-            if ", " in action and action.split(", ")[0] not in result.actions
-        ]
-    messages += _vacuity_warnings(result)
+    if not isinstance(result, SweepResult):  # a sweep has combined the gaps of its trials
+        messages += [gap.text for gap in gaps_in(model, result) if gap.is_open]
     messages += result.warnings
     if not (result.transitions or result.actions or messages):
         reason = f": all were pruned ({', '.join(result.pruned)})" if result.pruned else ""

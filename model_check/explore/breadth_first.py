@@ -1,12 +1,12 @@
 """Breadth-first search on global states, in plain Python."""
 
-import time
 from collections import Counter, deque
 from collections.abc import Iterable
 
 import psutil
 
 from paxiom.model_check.explore import result
+from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.liveness.check import check_liveness
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
@@ -41,14 +41,14 @@ class BreadthFirstSearch:
         # and the violating step from that state, if there is one.
         self.violations: list[tuple[int, GlobalState, Transition | None]] = []
         self.deadlocks: list[GlobalState] = []  # states without a successor
-        self.start_time, self.stopped = time.monotonic(), ""
+        self.start_time, self.stopped = now(), ""
         self.max_seconds: float | None = None
         self.max_memory: int | None = None
         self._polls = self._last_measured = 0
 
     def _exceeded_limit(self) -> str:
         """Return the limit on time or memory that has been reached, if any."""
-        if self.max_seconds and time.monotonic() - self.start_time > self.max_seconds:
+        if self.max_seconds and now() - self.start_time > self.max_seconds:
             return f"reached {self.max_seconds:g} seconds"
         work = len(self.parents) + self._polls
         if self.max_memory and work >= self._last_measured + MEASURE_EVERY:
@@ -185,5 +185,5 @@ class BreadthFirstSearch:
             deadlocks=len(deadlocks),
             deadlock=self.trace_to(deadlocks[0]) if deadlocks and deadlock else None,
             max_multiplicity=self.max_multiplicity(),
-            seconds=time.monotonic() - self.start_time,
+            seconds=now() - self.start_time,
         )

@@ -45,8 +45,8 @@ def check(
     Args:
         model: The model to check. For a sweep, a model function whose parameters have ranges: see
             :class:`~paxiom.Vary`.
-        sweep: Spend ``max_seconds`` (by default 60) on many configurations of the model function,
-            with exhaustive searches and random walks, in ``workers`` processes. The result is a
+        sweep: Spend ``max_seconds`` (by default 60) of CPU time in each of ``workers`` processes on
+            exhaustive searches and random walks of many configurations. The result is a
             :class:`~paxiom.SweepResult`, whose best verdict is PASSED.
         symmetry: Use symmetry reduction, if the model declares a symmetry.
         reduce: Use state-space reduction where it is sound: partial-order reduction and, once the

@@ -6,7 +6,6 @@ and which receive each other's own messages and records. A crash between two eff
 node and its remaining effects. Nodes of ordinary protocols are pure, and need no confirmation.
 """
 
-import time
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Sequence
 from contextlib import closing
@@ -16,6 +15,7 @@ from typing import Any, NoReturn
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Persist, Send, Step
+from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.liveness.lasso import verdict_on
 from paxiom.model_check.explore.rerun import violation_at_end
 from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
@@ -62,9 +62,9 @@ def vetted(model: Model, result: Result, handler_calls: int) -> Result:
     confirm(model, result.violation)
     if result.violation or result.stopped or not adapters(model):
         return result
-    start, budget = time.monotonic(), max(MIN_AUDIT_BUDGET, handler_calls)
+    start, budget = now(), max(MIN_AUDIT_BUDGET, handler_calls)
     checks = sum(each.audit(budget) for each in adapters(model))
-    return replace(result, audit_checks=checks, seconds=result.seconds + time.monotonic() - start)
+    return replace(result, audit_checks=checks, seconds=result.seconds + now() - start)
 
 
 def pop_inexactness(model: Model) -> str:

@@ -10,13 +10,24 @@ from dataclasses import replace
 from functools import wraps
 from typing import Any, Concatenate, ParamSpec, get_args, get_origin
 
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.confirmation import pop_inexactness, vetted
+from paxiom.model_check.explore.gaps import Gap
 from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import short, to_json
-from paxiom.model_check.model.model import INTERFACES, Model, ModelError, Received, kind_name
+from paxiom.model_check.model.model import (
+    FAULTS,
+    INTERFACES,
+    Model,
+    ModelError,
+    Received,
+    Status,
+    kind_name,
+)
+from paxiom.model_check.model.options import spelling
 from paxiom.model_check.model.source import (
     FUNCTION_ATTRIBUTES,
     Override,
@@ -40,6 +51,7 @@ NO_EFFECT = {
     "fire": "timer {} never changes anything: does fire() return a new state or an effect?",
     "request": "request {} never changes anything; does request() return a Step?",
 }
+ENABLED_BY = {"request": "requests=", "tick": "skew=", "disconnected": "--resets"}
 HANDLERS = (
     *NO_EFFECT,
     "start",
@@ -52,6 +64,7 @@ HANDLERS = (
     "byzantine_receive",
 )
 RECENT_STATES = 1000  # how many recent local states are examined for unbounded growth
+RECENT_CALLS = 1000  # how many calls of an incomplete search are replayed to compare the rules
 
 
 def with_coverage(
@@ -82,19 +95,28 @@ def with_coverage(
             if coverage.observed_none[identity(observe)] == {True}:
                 reject_empty_observations(model, observe)
         warnings = list(too_many_byzantine(model))
+        gaps = [Gap(each, is_open=True) for each in warnings]
         if result.verdict is not Verdict.VIOLATED:
-            warnings += coverage.unknown_timers()
-        if result.verdict is Verdict.INCOMPLETE and (
-            result.liveness is None or result.states_after_gst
-        ):
-            warnings += growth_warnings(model, result, coverage.latest)
-        elif result.verdict is not Verdict.VIOLATED:
-            warnings += (*coverage.unchecked(result), *coverage.unused(result))
+            timers = [*coverage.unknown_timers()]
+            others = [*coverage.unchecked(result), *coverage.unused(result)]
+            gaps += timers + others
+            warnings += _open(timers)
+            is_partial = result.verdict is Verdict.INCOMPLETE and (
+                result.liveness is None or result.states_after_gst
+            )
+            warnings += (
+                growth_warnings(model, result, coverage.latest) if is_partial else _open(others)
+            )
+        result = replace(result, gaps={gap.text: gap.is_open for gap in gaps})
         deadlocks = 0 if model.timer_budgets else result.deadlocks
         result = replace(result, warnings=tuple(warnings), deadlocks=deadlocks)
         return vetted(model, result, coverage.handled)
 
     return wrapper
+
+
+def _open(gaps: list[Gap]) -> list[str]:
+    return [gap.text + gap.advice for gap in gaps if gap.is_open]
 
 
 def too_many_byzantine(model: Model) -> Iterator[str]:
@@ -160,12 +182,12 @@ class _Coverage:
             self.model.monitor.watches(Received(node, *inputs)) for node in self.model.nodes
         )
 
-    def _compare_rules(self) -> None:
+    def _compare_rules(self, calls: list[tuple[int, str, Invocation]]) -> None:
         """Replay the handler calls until each override has differed from the rule it overrides."""
         protocols = [
             map_layers(each, self._with_comparisons) for each in self.model.protocols if self.rules
         ]
-        for role, name, call in self.calls:
+        for role, name, call in calls:
             if all(self.rules.values()):
                 return
             call._replace(function=getattr(protocols[role], name))()
@@ -200,52 +222,73 @@ class _Coverage:
 
         return type(override)(compare) if attribute else compare
 
-    def unknown_timers(self) -> Iterator[str]:
-        """Yield a warning for each timer budget whose timer was never set."""
+    def unknown_timers(self) -> Iterator[Gap]:
+        """Yield a gap for each timer budget, which is open if its timer was never set."""
         timers = sorted(kind for handler, kind in self.events if handler == "fire")
         known = f"the timers are {', '.join(timers)}" if timers else "no timer was set"
-        for name in sorted(self.model.timer_budgets.keys() - timers):
-            yield f"timer_budgets= names the unknown timer {name!r}, so it bounds nothing: {known}"
+        for name in sorted(self.model.timer_budgets):
+            text = f"timer_budgets= names the unknown timer {name!r}, so it bounds nothing"
+            yield Gap(text, name not in timers, f": {known}")
 
-    def unchecked(self, result: Result) -> Iterator[str]:
-        """Yield a warning for each property that was never evaluated."""
+    def unchecked(self, result: Result) -> Iterator[Gap]:
+        """Yield a gap for each property, which is open if it was never evaluated."""
         for prop in self.model.properties if result.transitions or result.actions else ():
-            if prop.kind is not Kind.REACHABLE and identity(prop.predicate) not in self.called:
+            if prop.kind is not Kind.REACHABLE:
                 is_per_message = prop.subject is Subject.MESSAGE
                 needed = "a message in flight between" if is_per_message else "enough"
-                yield f"{prop.name!r} was never evaluated: no state has {needed} nodes that are up"
+                text = f"{prop.name!r} was never evaluated: no state has {needed} nodes that are up"
+                yield Gap(text, identity(prop.predicate) not in self.called)
 
-    def unused(self, result: Result) -> Iterator[str]:
-        """Yield a warning, with a remedy, for each part of the protocol that had no effect."""
+    def unused(self, result: Result) -> Iterator[Gap]:
+        """Yield a gap for each part of the protocol, which is open if the part had no effect."""
         if isinstance(self.model.protocol, TransitionSystem):  # most calls were not recorded
-            never = (name for name in self.model.protocol.actions if name not in result.actions)
-            yield from (f"action {name} is never taken: check its guard" for name in never)
+            for name in self.model.protocol.actions:
+                text = f"action {name} is never taken: check its guard"
+                yield Gap(text, name not in result.actions)
             return
         for (handler, kind), had_effect in sorted(self.events.items()):
-            if not had_effect:
-                yield NO_EFFECT[handler].format(kind)
+            yield Gap(NO_EFFECT[handler].format(kind), not had_effect)
         called = {handler for handler, _ in self.events}
-        if "fire" not in called and _defines(self.model, "fire"):
-            yield "fire() is never called: timers() returns no timer in any state"
-        can_receive = _defines(self.model, "receive") and len(self.model.nodes) > 1
-        if "receive" not in called and can_receive:
-            yield "receive() is never called: no node sends anything"
+        if _defines(self.model, "fire"):
+            text = "fire() is never called: timers() returns no timer in any state"
+            yield Gap(text, "fire" not in called)
+        if _defines(self.model, "receive") and len(self.model.nodes) > 1:
+            yield Gap("receive() is never called: no node sends anything", "receive" not in called)
         unused_handlers = _unused_handlers(self.model)
         sent = {kind for handler, kind in self.events if handler == "receive"}
         messages = {
             kind: type(each) for each in self.model.protocols for kind in declared(type(each))
         }
-        for kind in [] if unused_handlers or self.model.expected_actions else messages:
-            if kind not in sent:
-                yield f"never sent: {kind}, which {messages[kind].__name__} declares as a message"
-        bounds = f" ({', '.join(result.pruned)})" if result.pruned else ""
-        self._compare_rules()
+        for kind, protocol in messages.items():
+            if kind in sent or not (unused_handlers or self.model.expected_actions):
+                text = f"never sent: {kind}, which {protocol.__name__} declares as a message"
+                yield Gap(text, kind not in sent)
+        is_partial = result.stopped and result.liveness is None
+        self._compare_rules(self.calls[-RECENT_CALLS:] if is_partial else self.calls)
+        advice = _advice(self.model, result)
         for rule, differed in self.rules.items():
             name, original = f"{rule.owner.__name__}.{rule.name}", rule.original.__name__
-            if differed is False:
-                yield f"{name} never differed from {original}.{rule.name}: raise the bounds{bounds}"
-            elif differed is None and rule.name not in (*unused_handlers, "fairness"):
-                yield f"{name} was never called: raise the bounds{bounds}"
+            if differed is not None:
+                yield Gap(
+                    f"{name} never differed from {original}.{rule.name}", not differed, advice
+                )
+            if rule.name not in (*unused_handlers, "fairness"):
+                yield Gap(f"{name} was never called", differed is None, advice)
+
+
+def _advice(model: Model, result: Result) -> str:
+    """Return the ways to reach more of the protocol: only bounds that pruned, and what is off."""
+    is_possible = {
+        Status.DOWN: _defines(model, "recover"),
+        Status.STOPPED: True,
+        Status.BYZANTINE: any(isinstance(each, ByzantineProtocol) for each in model.protocols),
+    }
+    faults = (at for at in FAULTS if at not in model.faults.limits and is_possible[at.status])
+    off = [f"--{spelling(each.plural)}" for each in faults]
+    off += [ENABLED_BY[each] for each in _unused_handlers(model) if each in ENABLED_BY]
+    ways = [f"raise the bounds ({', '.join(result.pruned)})"] if result.pruned else []
+    ways += [f"turn on what is off ({', '.join(off)})"] if off else []
+    return f": {', or '.join([*ways, 'try --sweep'])}"
 
 
 def _unused_handlers(model: Model) -> list[str]:

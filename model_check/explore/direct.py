@@ -11,7 +11,6 @@ call raises or returns something unusual, and each state of a trace. So a counte
 in full, whereas HOLDS assumes that the model is also pure in the states that were not audited.
 """
 
-import time
 from collections import Counter, deque
 from collections.abc import Callable, Iterable
 from dataclasses import replace
@@ -24,6 +23,7 @@ import psutil
 from paxiom.impl.protocol import Fairness
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
 from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION, BreadthFirstSearch
+from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.liveness.check import Labels, check_labels, combine_results
 from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, fair_sccs
@@ -72,7 +72,7 @@ def explore(
     """Visit every reachable state of a transition system, until a level has a violation."""
     max_memory = max_memory or int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
 
-    start_time = time.monotonic()
+    start_time = now()
 
     def run(*, ordered: bool) -> Result:
         search = DirectSearch(model, on_progress, ordered=ordered)

@@ -165,6 +165,7 @@ class Result:
             It is None unless the model has an adapter and every state was visited.
         inexact: Why the stored states of existing code left something out, if they did. The verdict
             is then PASSED in place of HOLDS.
+        gaps: For each coverage warning that could apply, whether it does. A sweep combines these.
         display: Renders the result for ``print`` and for notebooks.
 
     Example:
@@ -209,6 +210,7 @@ class Result:
     components: int = 0
     audit_checks: int | None = None
     inexact: str = ""
+    gaps: dict[str, bool] = field(default_factory=dict, compare=False)
     display: Display | None = field(default=None, compare=False)
 
     def __repr__(self) -> str:

@@ -56,6 +56,14 @@ class ModelError(UserError):
     """
 
 
+class NoInstanceError(ModelError):
+    """The model violates an axiom of the spec, such as quorum intersection."""
+
+    def __init__(self, message: str, scope: Scope) -> None:
+        super().__init__(message)
+        self.scope = scope
+
+
 def require_counts(owner: str, minimum: int, maximum: int = MAX_COUNT, **counts: object) -> None:
     """Raise ModelError if a count is out of range. None is always accepted."""
     for name, count in counts.items():

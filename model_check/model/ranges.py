@@ -2,15 +2,16 @@
 
 import inspect
 import shlex
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, fields
 from functools import partial
 from itertools import product
-from math import prod
+from math import inf, prod
 from typing import Any, get_args
 
-from paxiom.model_check.model.model import Model, ModelError, UserError
+from paxiom.model_check.model.model import Model, ModelError, NoInstanceError, UserError
 from paxiom.model_check.model.options import (
     REQUIRED,
     Option,
@@ -30,6 +31,7 @@ ModelFunction = Callable[..., Model]
 Point = tuple[int, ...]  # a configuration: for each axis, the index of its value
 Setting = Mapping[Option, object]
 REFINEMENT = "refinement"  # name of the parameter that turns on a model's refinement check
+NODES = "nodes"  # name of the parameter that sets the number of nodes
 HOW_TO_DECLARE = """Declare a range on a parameter of the model function:
 
     from typing import Annotated
@@ -130,6 +132,16 @@ class Axis:
         return list(range(index))
 
     @property
+    def default(self) -> object:
+        """The default of the option, on an axis of one option."""
+        return next(iter(self.settings[0])).default
+
+    @property
+    def floor(self) -> float:
+        """The lowest value to shrink to: fewer nodes than the default make a degenerate cluster."""
+        return self.default if self.name == NODES and isinstance(self.default, int) else -inf
+
+    @property
     def numbers(self) -> list[int]:
         """The values if they are all integers, and otherwise an empty list."""
         values: list[Any] = [value for setting in self.settings for value in setting.values()]
@@ -175,6 +187,7 @@ class Space:
                 raise UserError(f"{option.parameter} has no default and no range. {HOW_TO_DECLARE}")
         self.rejected: dict[Point, str] = {}  # why each invalid configuration was rejected
         self.excluded: set[Point] = set()  # those among them that a constraint rejected
+        self.false_axioms: set[Point] = set()  # those among them that violate an axiom of a spec
 
     @property
     def shape(self) -> tuple[int, ...]:
@@ -185,6 +198,11 @@ class Space:
     def size(self) -> int:
         """The number of configurations, including the invalid ones."""
         return prod(self.shape)
+
+    @property
+    def values(self) -> list[tuple[int, int]]:
+        """Every value of every range, as the position of its axis and its index."""
+        return [(at, index) for at, size in enumerate(self.shape) for index in range(size)]
 
     @property
     def origin(self) -> Point:
@@ -238,6 +256,8 @@ class Space:
             model: object = instantiate(self.function, self.setting(point))
         except (ModelError, ValueError) as error:
             self.rejected[point] = str(error)
+            if isinstance(error, NoInstanceError):
+                self.false_axioms.add(point)
             return None
         except Exception as error:
             problem = f"the model function raised {error!r}"
@@ -256,6 +276,17 @@ class Space:
         model = self.model(point)
         assert model is not None
         return model
+
+    def by_size(self) -> Iterator[Point]:
+        """Yield all configurations, breadth-first from the origin."""
+        queue, seen = deque([self.origin]), {self.origin}
+        while queue:
+            yield (point := queue.popleft())
+            for position, size in enumerate(self.shape):
+                successor = with_index(point, position, point[position] + 1)
+                if successor[position] < size and successor not in seen:
+                    seen.add(successor)
+                    queue.append(successor)
 
     def includes(self, larger: Point, smaller: Point) -> bool:
         """Whether ``larger`` equals ``smaller``, except for higher values on ordered axes."""

@@ -27,7 +27,7 @@ from textwrap import shorten
 from types import MappingProxyType
 from typing import Any, TypeVar
 
-from paxiom.model_check.model.model import Model, ModelError, Monitor
+from paxiom.model_check.model.model import Model, ModelError, Monitor, NoInstanceError
 from paxiom.model_check.refinement.facts import (
     COVERED,
     UNKNOWN,
@@ -84,14 +84,6 @@ class SpecStep:
 
     action: str
     row: Inputs
-
-
-class NoInstanceError(ModelError):
-    """The model violates an axiom of the spec, such as quorum intersection."""
-
-    def __init__(self, message: str, scope: Scope) -> None:
-        super().__init__(message)
-        self.scope = scope
 
 
 class Refinement:
@@ -202,7 +194,7 @@ class Refinement:
             for key, value in table.items()
         }
 
-    def _no_instance(self, error: FalseAxiomError) -> "NoInstanceError":
+    def _no_instance(self, error: FalseAxiomError) -> NoInstanceError:
         """Return an error that explains why an axiom is false in this instance."""
         system = error.scope.system
         causes = Reasons(error.scope, ()).of(system.axioms[error.axiom], {})

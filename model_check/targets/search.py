@@ -113,8 +113,8 @@ class CheckOptions(SearchOptions):
     """Options of a search that can be saved and resumed."""
 
     sweep: Annotated[bool, SEARCH] = False
-    """Spend --max-seconds (default: 60) on many configurations of MODEL, within its declared
-    ranges. Options that you give stay fixed."""
+    """Spend --max-seconds (default: 60) of CPU time per worker on many configurations of MODEL,
+    within its declared ranges. Options that you give stay fixed."""
     deadlock: Annotated[bool, SEARCH] = False
     """Show a shortest trace to a deadlock: a state with no enabled step."""
     checkpoint: Annotated[Directory | None, CHECKPOINTS] = None

@@ -53,7 +53,7 @@ def counter(top, *properties, protocol=Count, **more):
 Top = Annotated[int, Vary(1, 2, 3)]
 
 def model(top: Top = 1, spare: Annotated[bool, Vary(False, True)] = False, limit: int = 99):
-    return counter(top, below(limit))
+    return counter(top, below(limit), assumptions=("a spare",) * spare)
 """
 
 

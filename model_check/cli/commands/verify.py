@@ -26,10 +26,9 @@ from paxiom.model_check.cli.options import (
 )
 from paxiom.model_check.cli.output import save_trace, search, show_result, view_of
 from paxiom.model_check.cli.reports import ReportOptions, Strict
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.model import NoInstanceError, UserError
 from paxiom.model_check.model.options import parse_options
 from paxiom.model_check.refinement.instance import set_sorts
-from paxiom.model_check.refinement.refinement import NoInstanceError
 from paxiom.model_check.targets.models import Target, built_in
 from paxiom.model_check.targets.search import SearchOptions, find, make
 from paxiom.model_check.view.page.page import page_of

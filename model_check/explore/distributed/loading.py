@@ -87,7 +87,9 @@ def _not_installed() -> Iterator[ModuleType]:
     """Yield the modules that were imported from outside the installed packages."""
     installed = tuple(map(os.path.realpath, sysconfig.get_paths().values()))
     for name, module in [*sys.modules.items()]:
-        file = os.path.realpath(getattr(module, "__file__", None) or installed[0])
+        file = getattr(module, "__file__", None) or installed[0]
         is_ours = name.split(".")[0] in ("paxiom", "__main__", "__mp_main__")
-        if not (is_ours or file.startswith(installed)) and module.__name__ == name:
+        if is_ours or "site-packages" in str(file):  # pip --user installs outside those paths
+            continue
+        if not os.path.realpath(file).startswith(installed) and module.__name__ == name:
             yield module

@@ -2,7 +2,6 @@
 
 import signal
 import threading
-import time
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, nullcontext
@@ -15,6 +14,7 @@ import psutil
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION
+from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
@@ -83,14 +83,14 @@ def explore(
     with infrequent_gc(), directories as (reader, writer):
         needs_full_graph = model.temporal_properties or model.after_gst
         group = Symmetry.of(model) if symmetry and not needs_full_graph else None
-        start_time = time.monotonic()
+        start_time = now()
         needed = {LARGE_GROUPS: not is_small(group), TEMPORAL: model.temporal_properties}
         features = [feature for feature, is_needed in needed.items() if is_needed]
         prepare(
             lambda: on_progress(SearchProgress("compiling")) if on_progress else None,
             features=features,
         )
-        compile_seconds = time.monotonic() - start_time
+        compile_seconds = now() - start_time
         reason = _unreduced_reason(model, deadlock=deadlock) if reduce else ""
         reduced = reduce and not reason
         effective_group = group if group and group.order > 1 else None

@@ -1,11 +1,11 @@
 """Resource limits and progress reports of a search."""
 
-import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 import psutil
 
+from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import INTERRUPTED
@@ -33,7 +33,7 @@ class Watchdog:
     ) -> None:
         """Start the clock."""
         self.search, self.limits, self.on_progress = search, limits, on_progress
-        self.start_time = time.monotonic()
+        self.start_time = now()
         self.interrupted, self.phase = False, "exploring"
         self._last_poll = 0.0
         self._process = psutil.Process()
@@ -41,7 +41,7 @@ class Watchdog:
     @property
     def seconds(self) -> float:
         """The elapsed time."""
-        return time.monotonic() - self.start_time
+        return now() - self.start_time
 
     def __call__(self, covering: SearchProgress | None = None) -> str | None:
         """Report progress if it is due, and return the reason to stop, if there is one.

@@ -89,10 +89,12 @@ def _highest_usual(axis: Axis) -> int:
     """Return the index of the last value that many bugs are expected to need.
 
     That is the first value, except for a long range of a bound, such as 1 to 4 terms. A range that
-    starts at 0 counts something optional, such as crashes.
+    starts at 0 counts something optional, such as crashes. A higher default is usual too: the
+    model's author chose it to expose bugs.
     """
     is_long_bound = axis.is_ordered and len(axis.numbers) > 2 and axis.numbers[0] > 0  # noqa: PLR2004
-    return int(is_long_bound)
+    has_default = axis.is_ordered and axis.default in axis.numbers
+    return max(int(is_long_bound), axis.numbers.index(axis.default) if has_default else 0)
 
 
 class Planner:
@@ -146,7 +148,8 @@ class Planner:
         size = (INTERACTIONS, len(last))
         is_ordered = np.array([axis.is_ordered for axis in self.space.axes])
         usual = np.array([_highest_usual(axis) for axis in self.space.axes])
-        rates = np.where(is_ordered, 3, 1) * (last + 1e-9)  # a longer range matters more often
+        is_number = np.array([bool(axis.numbers) for axis in self.space.axes])
+        rates = np.where(is_number, 3, 1) * (last + 1e-9)  # a longer range matters more often
         ranks = (rng.exponential(size=size) / rates).argsort().argsort()
         is_unusual = ranks < rng.choice(len(UNUSUAL), (INTERACTIONS, 1), p=UNUSUAL)
         higher = usual + 1 + (rng.geometric(DECAY, size) - 1) % np.maximum(last - usual, 1)

@@ -40,7 +40,9 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
     Attributes:
         ranges: For each parameter or field that varied, its values.
         exhausted: The configurations in which every reachable state was checked.
+        inconclusive: The configurations whose verdict is INCONCLUSIVE.
         sampled: The configurations explored only by random walks or by an incomplete search.
+        untried: For each range, the values that no trial had, or had only without an effect.
         not_reached: The number of configurations without a trial. Some of them may be invalid.
         smallest_not_reached: A few of the smallest configurations that no searched one subsumes.
         invalid: Each error with which the model function rejected a configuration, and the
@@ -54,7 +56,9 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
 
     ranges: dict[str, list[str]]
     exhausted: list[Searched]
+    inconclusive: list[Searched]
     sampled: list[Searched]
+    untried: dict[str, list[str]]
     not_reached: int
     smallest_not_reached: list[str]
     invalid: dict[str, str]

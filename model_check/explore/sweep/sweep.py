@@ -8,13 +8,15 @@ import signal
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Future, wait
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
-from math import inf
+from itertools import islice
+from math import ceil, inf
 
+from paxiom.model_check.explore.clock import counting_cpu, now
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.engine.compiling import prepare
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
@@ -38,6 +40,8 @@ from paxiom.model_check.model.ranges import Point, Space, with_index
 
 DEFAULT_SECONDS = 60.0
 SERIAL_SECONDS = 1.0  # a sweep that ends within this time starts no processes
+FIRST_PASS_SHARE = 0.5  # the largest fraction of the time that is spent on trying each value once
+MAX_CANDIDATES = 100  # how many small configurations the first pass examines for one value
 WALK_SHARE = 0.35  # the fraction of the time that is spent on random walks
 SIMULATION_EVERY = 5  # every fifth random-walk trial is a uniform simulation
 MIN_SECONDS = 1.0  # the shortest time limit of a trial; limits grow with the time already spent
@@ -65,8 +69,8 @@ class Sweep:
     Args:
         space: The configurations.
         search: ``paxiom.check`` with the options of each exhaustive search.
-        max_seconds: The time budget; by default 60 seconds. It excludes shrinking, and compilation
-            other than by a worker process.
+        max_seconds: The CPU time of each worker; by default 60 seconds. It excludes shrinking and
+            compilation.
         max_memory: A limit on the resident memory of all processes on a machine, in bytes.
         on_progress: Called with a progress report a few times per second.
         repeat: If given, search exactly these configurations exhaustively. The time budget is then
@@ -87,25 +91,36 @@ class Sweep:
         self.budget = max_seconds or (DEFAULT_SECONDS if repeat is None else inf)
         self.max_memory, self.on_progress = max_memory, on_progress or (lambda _: None)
         self.planner, self.tally = Planner(space), Tally(space)
-        self.start, self.workers = time.monotonic(), 1
+        self.start, self.workers = time.process_time(), 1
         self.stopped: str | None = None
         self.violating: tuple[Point, Violation] | None = None
         self.last_search: Result | None = None  # the last search of the violating configuration
         self._limits: dict[Point, float] = {}  # the time limit of each configuration's last search
         self._spent = Counter[bool]()  # milliseconds spent on walks (True) and searches (False)
         self._seed = 0
+        self._started: dict[Hashable, Point] = {}  # the configurations with a trial, by Twins.key
+        self._first_values = sorted(  # the values that the first pass has yet to try
+            space.values, key=lambda value: self.planner.seconds(with_index(space.origin, *value))
+        )
 
     @property
     def seconds(self) -> float:
-        """The elapsed time."""
-        return time.monotonic() - self.start
+        """The CPU time spent on trials and their planning, for the worker that is served next."""
+        return time.process_time() - self.start
+
+    @seconds.setter
+    def seconds(self, seconds: float) -> None:
+        self.start = time.process_time() - seconds
 
     def run(self, *, workers: int | None = None, ray: str | None = None) -> SweepResult:
         """Search for a violation, shrink it, and return the result."""
         with _immediate_interrupts():
             self.find(workers=workers, ray=ray)
             if self.violating:
-                with suppress(KeyboardInterrupt):  # report the partly shrunk violation
+                with (
+                    suppress(KeyboardInterrupt),
+                    counting_cpu(),
+                ):  # report the partly shrunk violation
                     self._shrink()
         return self._result()
 
@@ -113,11 +128,11 @@ class Sweep:
         """Run trials until one finds a violation, no trials are left, or the sweep must stop."""
         try:
             prepare(lambda: self.on_progress(SearchProgress("compiling")))
-            self.start, count = time.monotonic(), worker_count(workers, self.max_memory)
+            self.seconds, count = 0, worker_count(workers, self.max_memory)
             here = Workers(1, self.max_memory, self._run_here)
             if ray is not None:
                 with ray_workers(self.runner, ray, self.max_memory) as pool:
-                    self.start = time.monotonic()
+                    self.seconds = 0
                     self._drive(pool)
             elif not self._drive(here, until=SERIAL_SECONDS if count > 1 else inf):
                 with local_workers(self.runner, count, self.max_memory) as pool:
@@ -130,15 +145,25 @@ class Sweep:
     def _drive(self, workers: Workers, until: float = inf) -> bool:
         """Keep ``workers`` busy; return whether the sweep ended within ``until`` seconds."""
         self.workers, running = workers.count, dict[Future[TrialOutcome | None], Trial]()
+        idle = [self.seconds] * workers.count  # the time that each idle worker has spent
+        began: dict[Trial, float] = {}  # the time that its worker had spent before each trial
         while not (self.violating or self.stopped) and self.seconds < until:
-            while len(running) < workers.count and (trial := self._next(workers.max_memory)):
+            while idle:
+                self.seconds = min(idle)
+                if not (trial := self._next(workers.max_memory)):
+                    break
+                idle.remove(min(idle))
+                began[trial] = self.seconds
                 running[workers.submit(trial)] = trial
             if not running:
                 return True
             self._report()
             for future in wait(running, POLL_SECONDS, FIRST_COMPLETED).done:
                 trial = running.pop(future)
-                self._record(trial, future.result() or self._outcome(trial))
+                outcome = future.result() or self._outcome(trial)
+                self.seconds = began[trial] + outcome.seconds
+                self._record(trial, outcome)
+                idle.append(self.seconds)
         return bool(self.violating or self.stopped)
 
     def _run_here(self, trial: Trial) -> Future[TrialOutcome | None]:
@@ -149,9 +174,7 @@ class Sweep:
     def _outcome(self, trial: Trial) -> TrialOutcome:
         """Run a trial in this process. Add its configuration to any ModelError."""
         with self.space.naming_errors(trial.point):
-            outcome = self.runner.outcome(trial, self._report)
-        self.start += outcome.result.compile_seconds  # some kernels are compiled on first use
-        return outcome
+            return self.runner.outcome(trial, self._report)
 
     def _report(self, trial: SearchProgress | None = None) -> None:
         if trial and trial.phase == "compiling":
@@ -171,13 +194,34 @@ class Sweep:
         are_walks_behind = self._spent[True] < WALK_SHARE * self._spent.total()
         if are_walks_behind and self.seconds > 1.5 * MIN_SECONDS:  # tiny spaces need no walks
             kinds.reverse()
-        trial = next(kinds[0], None) or next(kinds[1], None)
+        trial = self._first_pass(max_memory) or next(kinds[0], None) or next(kinds[1], None)
         if trial:
+            self._started[self.tally.twins.key(trial.point)] = trial.point
             self.planner.started(trial.point, is_walk=trial.method is not Method.SEARCH)
         return trial
 
+    @property
+    def _longest(self) -> float:
+        """The highest time limit of a search."""
+        return 3 * MIN_SECONDS + self.seconds / 8
+
+    def _first_pass(self, max_memory: int | None) -> Trial | None:
+        """Return a short search of the smallest configuration with a value that no trial had."""
+        has_value = self.tally.twins.has_value
+        trials = 1 + sum(size - 1 for size in self.space.shape)
+        share = FIRST_PASS_SHARE * self.budget / ceil(trials / self.workers)
+        while self._first_values:
+            value = self._first_values.pop(0)
+            if has_value(self._started.values(), *value):
+                continue
+            smallest = islice(self.space.by_size(), MAX_CANDIDATES)
+            for point in self._valid(with_index(each, *value) for each in smallest):
+                if has_value([point], *value):
+                    return self._search(point, min(share, self._longest), max_memory)
+        return None
+
     def _searches(self, max_memory: int | None) -> Iterator[Trial]:
-        longest = 3 * MIN_SECONDS + self.seconds / 8
+        longest = self._longest
         for point in self._valid(self.planner.searches(longest)):
             seconds = min(max(6 * self.planner.seconds(point), longest / 2), longest)
             if trial := self._search(point, seconds, max_memory):
@@ -203,14 +247,18 @@ class Sweep:
         limit = max(min(seconds, self.budget - self.seconds), 0.01)
         return None if limit == inf else limit
 
-    def _valid(self, points: Iterator[Point] | Sequence[Point]) -> Iterator[Point]:
+    def _valid(self, points: Iterable[Point]) -> Iterator[Point]:
         """Yield the valid configurations that are not yet exhausted, until the time is up."""
         for point in points:
             if self.seconds >= self.budget:
                 return
             is_known = point in self.tally.complete or point in self.space.rejected
-            if not is_known and self.space.model(point):
+            if is_known or point in self.tally.skipped or not self.space.model(point):
+                continue
+            if self._started.get(self.tally.twins.key(point), point) == point:
                 yield point
+            else:
+                self.tally.skipped.add(point)
 
     # --- outcomes ---------------------------------------------------------------------------------
 
@@ -244,12 +292,15 @@ class Sweep:
         assert self.violating is not None
         allowance = SHRINK_SHARE * min(self.budget, 10 * DEFAULT_SECONDS)
         self._report()
+        found = self.violating[0]
         while self._step_down(self._replays):
             pass
-        deadline = self.seconds + allowance / 2
+        if not self._step_up(self.violating[0], allowance / 4) and found != self.violating[0]:
+            self._step_up(found, allowance / 4)  # more nodes may need the higher bounds
+        deadline = now() + allowance / 2
 
         def search_finds(point: Point) -> bool:
-            seconds = min(allowance / 8, deadline - self.seconds)
+            seconds = min(allowance / 8, deadline - now())
             return seconds > 0 and point not in self.tally.complete and self._finds(point, seconds)
 
         while self._step_down(lambda point: self._replays(point) or search_finds(point)):
@@ -257,6 +308,16 @@ class Sweep:
         point, violation = self.violating
         if self.last_search is None and not self._finds(point, allowance / 2):
             self.violating = point, shrink_violation(self.space.valid_model(point), violation)
+
+    def _step_up(self, point: Point, seconds: float) -> bool:
+        """If ``point`` has fewer nodes than the default, look for a violation with the default."""
+        for position, axis in enumerate(self.space.axes):
+            enough = [number for number in axis.numbers if number >= axis.floor]
+            if enough and axis.numbers[point[position]] < axis.floor:
+                larger = with_index(point, position, axis.numbers.index(min(enough)))
+                if larger not in self.tally.complete and self.space.model(larger):
+                    return self._replays(larger) or self._finds(larger, seconds)
+        return False
 
     def _step_down(self, is_violating: Callable[[Point], bool]) -> bool:
         """Lower each axis while preserving the violation; return whether any was lowered."""
@@ -266,7 +327,8 @@ class Sweep:
             point = self.violating[0]
             for index in axis.smaller(point[position]):
                 smaller = with_index(point, position, index)
-                if self.space.model(smaller) and is_violating(smaller):
+                is_degenerate = axis.numbers and axis.numbers[index] < axis.floor
+                if not is_degenerate and self.space.model(smaller) and is_violating(smaller):
                     break
         return self.violating[0] != before
 

@@ -1,15 +1,16 @@
 """Accumulates the outcomes of a sweep's trials, and derives its verdict."""
 
 import json
-from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import fields, replace
 from hashlib import sha256
 from itertools import islice
 
+from paxiom.model_check.explore.gaps import gaps_in
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
 from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary
+from paxiom.model_check.explore.sweep.twins import Twins
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.model.ranges import Point, Space, with_index
@@ -28,20 +29,28 @@ class Tally:
         self.models: dict[Point, Model] = {}  # in the order of their first trials
         self.exhausted: dict[Point, Result] = {}
         self.sampled: dict[Point, Result] = {}  # the result with the most states, per configuration
+        self.inconclusive: dict[Point, Result] = {}
         self.complete: set[Point] = set()  # exhausted or INCONCLUSIVE, so no more trials are needed
+        self.twins = Twins(space)
+        self.skipped: set[Point] = set()  # the twins of configurations that had a trial
         self.reached: set[str] = set()  # the ``reachable`` properties that some trial satisfied
+        self.gaps: dict[str, bool] = {}  # open if a complete search had it, and no trial closed it
 
     def record(self, point: Point, model: Model, result: Result) -> None:
         """Add the result of a trial."""
         self.models[point] = model
         self.reached.update(name for name, is_reached in result.examples.items() if is_reached)
-        if result or result.verdict in (Verdict.UNREACHED, Verdict.INCONCLUSIVE):
+        is_complete = bool(result) or result.verdict in (Verdict.UNREACHED, Verdict.INCONCLUSIVE)
+        if is_complete:
             self.complete.add(point)
-        if result or result.verdict is Verdict.UNREACHED:
-            self.exhausted[point] = result
             self.sampled.pop(point, None)
-        elif point not in self.exhausted:
+            is_decided = result.verdict is not Verdict.INCONCLUSIVE
+            (self.exhausted if is_decided else self.inconclusive)[point] = result
+        elif point not in self.complete:
             self.sampled[point] = max(self.sampled.get(point, result), result, key=_states)
+        for text, is_open, *_ in (*gaps_in(model, result), *result.gaps.items()):
+            if is_complete or not is_open:
+                self.gaps[text] = is_open and self.gaps.get(text, True)
 
     def progress(self, phase: str) -> SearchProgress:
         """Return a progress report."""
@@ -71,7 +80,7 @@ class Tally:
             for name, each in self.properties.items()
             if each.kind is Kind.REACHABLE
         }
-        is_finished = not summary.not_reached and not self.sampled
+        is_finished = not (summary.not_reached or self.sampled or self.inconclusive)
         if not (stopped or is_finished or is_repeat):
             stopped = next(self._omissions(examples), None)
         verdict = (
@@ -121,10 +130,10 @@ class Tally:
 
     @property
     def _results(self) -> list[Result]:
-        return [*self.exhausted.values(), *self.sampled.values()]
+        return [*self.exhausted.values(), *self.inconclusive.values(), *self.sampled.values()]
 
     def _any_model(self) -> Model:
-        for point in islice(self._by_size(), MAX_VISITED):
+        for point in islice(self.space.by_size(), MAX_VISITED):
             if model := self.space.model(point):
                 return model
         point, reason = next(iter(self.space.rejected.items()))
@@ -144,8 +153,8 @@ class Tally:
 
     def _warnings(self) -> Iterator[str]:
         """Warn about values that are never valid, and about code that no search exercised."""
-        space, tried = self.space, [*self.exhausted, *self.sampled]
-        smallest = [*islice(self._by_size(), MAX_VISITED)]
+        space, tried = self.space, [*self.models, *self.skipped]
+        smallest = [*islice(self.space.by_size(), MAX_VISITED)]
         for position, axis in enumerate(space.axes):
             for index in set(range(len(axis.settings))) - {at[position] for at in tried}:
                 points = [with_index(at, position, index) for at in smallest]
@@ -153,26 +162,43 @@ class Tally:
                     continue  # a constraint is meant to rule values out
                 value = f"{axis.name} {axis.labels[index]}"
                 yield f"no valid configuration has {value}: {space.rejected[points[0]]}"
-        warnings = [each.warnings for each in self.exhausted.values()]
-        if warnings and not self.sampled and len(tried) + len(space.rejected) == space.size:
-            yield from (each for each in warnings[0] if all(each in others for others in warnings))
+        if point := min(space.false_axioms, key=lambda at: (sum(at), at), default=None):
+            yield f"{space.describe(point)}: {space.rejected[point]}"
+        if self.inconclusive:
+            where = space.describe(min(self.inconclusive))
+            yield f"INCONCLUSIVE {where}: a temporal property is pending at the bounds"
+        yield from (text for text, is_open in self.gaps.items() if is_open)
 
     def _summary(
         self, violating: Point | None = None, *, is_reproduced: bool = False
     ) -> SweepSummary:
         space = self.space
-        tried = {*self.exhausted, *self.sampled, *([violating] if violating else [])}
+        tried = {*self.models, *self.skipped, *([violating] if violating else [])}
         smallest = [*islice(self._smallest_not_reached(tried), MAX_LISTED)]
+        untried = self._untried(tried)
         return SweepSummary(
             ranges={axis.name: axis.labels for axis in space.axes},
             exhausted=self._searched(self.exhausted),
+            inconclusive=self._searched(self.inconclusive),
             sampled=self._searched(self.sampled),
+            untried=untried,
             not_reached=space.size - len(tried | space.rejected.keys()),
             smallest_not_reached=[*map(space.flags, smallest)],
             invalid=self._invalid(),
             violating=space.flags(violating) if violating else None,
             is_reproduced=is_reproduced,
         )
+
+    def _untried(self, tried: set[Point]) -> dict[str, list[str]]:
+        """Return the values that had no trial, or had no effect there but might elsewhere."""
+        space, untried = self.space, dict[str, list[str]]()
+        is_finished = len(tried | space.rejected.keys()) == space.size
+        for position, index in space.values:
+            points = sorted(at for at in tried if at[position] == index)
+            if not (points and (is_finished or self.twins.has_value(points, position, index))):
+                axis = space.axes[position]
+                untried.setdefault(axis.name, []).append(axis.labels[index])
+        return untried
 
     def _invalid(self) -> dict[str, str]:
         """Map each error with which the model function rejected configurations to the smallest."""
@@ -201,7 +227,7 @@ class Tally:
     def _smallest_not_reached(self, tried: set[Point]) -> Iterator[Point]:
         listed: list[Point] = []
         includes = self.space.includes
-        for point in islice(self._by_size(), MAX_VISITED):
+        for point in islice(self.space.by_size(), MAX_VISITED):
             is_new = not any(includes(each, point) for each in tried)
             if (
                 is_new
@@ -210,17 +236,6 @@ class Tally:
             ):
                 listed.append(point)
                 yield point
-
-    def _by_size(self) -> Iterator[Point]:
-        """Yield all configurations, breadth-first from the origin."""
-        queue, seen = deque([self.space.origin]), {self.space.origin}
-        while queue:
-            yield (point := queue.popleft())
-            for position, size in enumerate(self.space.shape):
-                successor = with_index(point, position, point[position] + 1)
-                if successor[position] < size and successor not in seen:
-                    seen.add(successor)
-                    queue.append(successor)
 
 
 def _property_names(model: Model) -> tuple[str, ...]:

@@ -6,6 +6,7 @@ import signal
 import sys
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager, redirect_stdout, suppress
@@ -20,6 +21,7 @@ from types import SimpleNamespace
 import psutil
 
 from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION
+from paxiom.model_check.explore.clock import counting_cpu, now
 from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import, require_ray
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
@@ -62,7 +64,7 @@ class TrialOutcome:
 
     Attributes:
         result: The result, without its traces.
-        seconds: The duration, excluding compilation.
+        seconds: The CPU time, excluding compilation.
         violated: The name of the violated property, if any.
         schedule: The steps of the counterexample.
         start: The steps of ``start`` that give its initial state.
@@ -105,12 +107,13 @@ class Runner:
 
     def outcome(self, trial: Trial, on_progress: ProgressCallback | None = None) -> TrialOutcome:
         """Run a trial, and return its outcome."""
-        start = time.monotonic()
-        result = self.result(trial, on_progress)
+        with counting_cpu():
+            result = self.result(trial, on_progress)
+            seconds = now() - result.compile_seconds
         liveness = result.liveness and replace(result.liveness, exit=None)
         return TrialOutcome(
             replace(result, violation=None, liveness=liveness),
-            time.monotonic() - start - result.compile_seconds,
+            seconds,
             result.violation.name if result.violation else None,
             steps_of(result.violation.trace) if result.violation else [],
             start_of(self.space.valid_model(trial.point), result.violation.trace)
@@ -121,17 +124,19 @@ class Runner:
 
 def _swarm(model: Model, trial: Trial, on_progress: ProgressCallback | None) -> Result:
     """Take weighted random walks until one violates a property or a limit is reached."""
-    deadline, process = time.monotonic() + (trial.max_seconds or inf), psutil.Process()
+    deadline, process = now() + (trial.max_seconds or inf), psutil.Process()
     rng = Random(trial.seed)  # noqa: S311 - not for cryptography
     fingerprints, reached, lengths = set[int](), set[str](), list[int]()
+    actions = Counter[str]()
     with requiring_purity(model):
         while True:
             walk = Schedule(model, Random(rng.random()), WALK_STEPS)  # noqa: S311
             fingerprints.update(hash(step.target) for step in walk.steps)
             reached |= walk.reached
+            actions.update(step.outcome.action for step in walk.steps)
             lengths.append(len(walk.steps))
             is_full = trial.max_memory and process.memory_info().rss > trial.max_memory
-            if walk.violation or is_full or time.monotonic() > deadline:
+            if walk.violation or is_full or now() > deadline:
                 break
             if on_progress:
                 on_progress(SearchProgress("walking"))
@@ -144,6 +149,7 @@ def _swarm(model: Model, trial: Trial, on_progress: ProgressCallback | None) -> 
         transitions=sum(lengths),
         depth=max(lengths),
         examples=dict.fromkeys(reached, True),
+        actions=dict(actions),
     )
 
 

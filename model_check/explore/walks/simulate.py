@@ -5,7 +5,6 @@ number of workers, unless a time limit or Ctrl-C ends the simulation early.
 """
 
 import os
-import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
@@ -13,6 +12,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 import psutil
 
+from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.engine.compiling import prepare
 from paxiom.model_check.explore.engine.explorer import interruptible
@@ -127,9 +127,9 @@ def simulate(
         seconds=max_seconds,
         memory=max_memory,
     )
-    start_time = time.monotonic()
+    start_time = now()
     prepare(lambda: on_progress(SearchProgress("compiling")) if on_progress else None)
-    compile_seconds = time.monotonic() - start_time
+    compile_seconds = now() - start_time
     with requiring_purity(model):
         simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, on_progress)
         with interruptible(simulator), simulator.pool:
@@ -155,7 +155,7 @@ class Simulator:
             workers,
             on_progress,
         )
-        self.start_time, self._last_report_seconds = time.monotonic(), 0.0
+        self.start_time, self._last_report_seconds = now(), 0.0
         self.interrupted = False
         self._resident = 0  # bytes, at the last progress report
         self.pool = ThreadPoolExecutor(workers)
@@ -171,7 +171,7 @@ class Simulator:
     @property
     def seconds(self) -> float:
         """The seconds elapsed since the simulation started."""
-        return time.monotonic() - self.start_time
+        return now() - self.start_time
 
     def run(self) -> None:
         """Run batches of walks until all are done, a walk finds a violation, or a limit is hit."""

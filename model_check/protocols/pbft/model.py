@@ -66,6 +66,12 @@ def is_stale(replica: Replica, message: Message) -> bool:
             return message.view < replica.view or (message.view == replica.view and is_obsolete)
 
 
+def uses_byzantine_node(model: Model) -> bool:
+    """Whether the model names a Byzantine replica only if there may be one."""
+    assert isinstance(model.protocol, Pbft)
+    return model.faults.byzantine > 0 or model.protocol.byzantine_node is None
+
+
 def pbft(
     *,
     protocol: type[Pbft] = Pbft,
@@ -77,7 +83,7 @@ def pbft(
     interval: Annotated[int, Vary(100, 1, 2)] = 100,
     network: Network = Network(delivery=Delivery.DUPLICATING),
     faults: ByzantineFaults = Faults(byzantine=1),
-    byzantine_node: Annotated[int | None, Vary(None, 1, 2)] = None,
+    byzantine_node: Annotated[int | None, Vary(None, 1, 2, where=uses_byzantine_node)] = None,
     liveness: bool = False,
     refinement: bool = False,
 ) -> Model:

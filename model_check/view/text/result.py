@@ -107,7 +107,8 @@ def verdict_lines(result: ResultRecord, width: int) -> Iterator[Text]:
                 )
             reason = f"{stopped}; {claim}"
         case Verdict.PASSED if result.sweep:
-            searched = count(len(result.sweep.exhausted + result.sweep.sampled), "configuration")
+            tried = result.sweep.exhausted + result.sweep.inconclusive + result.sweep.sampled
+            searched = count(len(tried), "configuration")
             reason = f"no violation in {searched}, after {duration(result.seconds)}"
             descriptions = ["Nothing is claimed about the configurations that were not exhausted."]
         case Verdict.PASSED if result.simulation:

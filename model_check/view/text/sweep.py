@@ -27,7 +27,9 @@ def range_lines(ranges: Mapping[str, list[str]], width: int) -> list[Text]:
 
 def sections(sweep: SweepSummary, limit: int | None = None) -> Iterator[tuple[str, list[Row]]]:
     """Yield a title and at most ``limit`` rows for each kind of configuration."""
-    for kind, searched in (("Exhausted", sweep.exhausted), ("Only sampled", sweep.sampled)):
+    inconclusive = {"Inconclusive": sweep.inconclusive} if sweep.inconclusive else {}
+    kinds = {"Exhausted": sweep.exhausted, **inconclusive, "Only sampled": sweep.sampled}
+    for kind, searched in kinds.items():
         maximal = [each for each in searched if each.maximal]
         shown = maximal[:limit]
         which = "" if shown == maximal else f", the largest {len(shown)} shown"
@@ -39,6 +41,11 @@ def sections(sweep: SweepSummary, limit: int | None = None) -> Iterator[tuple[st
         f"{title} (some may be invalid; the smallest shown)" if smallest else title,
         [("", options or DEFAULTS) for options in smallest],
     )
+    if untried := sweep.untried:
+        yield (
+            f"Not tried: {count(sum(map(len, untried.values())), 'value')}",
+            [("", f"--{plain(name)} {', '.join(each)}") for name, each in untried.items()],
+        )
     if errors := [*sweep.invalid.items()]:
         yield (
             f"Invalid: the model function raised {count(len(errors), 'distinct error')}",
@@ -53,7 +60,7 @@ def _rows(searched: Sequence[Searched]) -> list[Row]:
 def totals(sweep: SweepSummary) -> str:
     """Return a phrase with the numbers of exhausted and sampled configurations."""
     exhausted, sampled = len(sweep.exhausted), len(sweep.sampled)
-    total = count(exhausted + sampled, "configuration")
+    total = count(exhausted + len(sweep.inconclusive) + sampled, "configuration")
     return f"{total} ({exhausted:,} exhausted, {sampled:,} sampled)"
 
 

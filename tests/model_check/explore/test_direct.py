@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Annotated, Any
 
 import pytest
@@ -366,7 +365,7 @@ def test_a_stopped_search_warns_of_growth_without_booting(monkeypatch: pytest.Mo
 
 def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
     def check_late(*arguments: Any) -> Any:
-        monkeypatch.setattr(breadth_first, "time", SimpleNamespace(monotonic=lambda: math.inf))
+        monkeypatch.setattr(breadth_first, "now", lambda: math.inf)
         return check_labels(*arguments)
 
     monkeypatch.setattr(direct, "check_labels", check_late)

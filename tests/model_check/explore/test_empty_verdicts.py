@@ -15,7 +15,7 @@ from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.impl.raft import Peer, Raft, Server
 from paxiom.model_check.analyses.record import warnings
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import Bound, Delivery, Model, Network, Requests
+from paxiom.model_check.model.model import Bound, Delivery, Faults, Model, Network, Requests
 from paxiom.spec.property import Subject, always
 from support.command import Run, write
 from support.explorers import Explore, both_explorers
@@ -259,6 +259,35 @@ def test_a_rule_that_is_never_called(explore: Explore) -> None:
     (warning,) = told(explore, modelled(Tuned()))
 
     assert warning.startswith("Tuned.unheard was never called")
+    assert "bounds" not in warning  # nothing was pruned
+    assert "--crash-stops" in warning
+    assert "--crashes" not in warning  # the protocol cannot recover
+    assert "--sweep" in warning
+
+
+class Forgetful(Raft):
+    """Overrides a rule that only a lost disk reaches."""
+
+    def after_disk_loss(self, node: NodeId) -> Any:
+        return super().after_disk_loss(node)
+
+
+@both_explorers
+def test_the_advice_names_the_faults_that_are_off(explore: Explore) -> None:
+    model = raft(protocol=Forgetful, nodes=2, terms=1, requests=0, faults=Faults(crashes=1))
+
+    (warning,) = told(explore, model)
+
+    assert "--disk-losses" in warning
+    assert "--crashes" not in warning
+
+
+@both_explorers
+def test_a_message_with_a_comma_is_not_an_interrupted_action(explore: Explore) -> None:
+    greeter = Greeter("put x, 1", "put x, 1")
+
+    assert told(explore, modelled(greeter, expected_actions=("receive put x, 1",))) == []
+    assert told(explore, modelled(greeter, expected_actions=("receive put x",)))
 
 
 # --- deadlocks ---------------------------------------------------------------------------------

@@ -379,9 +379,9 @@ def test_compilation_during_a_trial_is_not_charged_to_the_budget(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     clock = SimpleNamespace(now=0.0)
-    clock.monotonic = lambda: clock.now
+    clock.monotonic = clock.process_time = lambda: clock.now
     monkeypatch.setattr("paxiom.model_check.explore.sweep.sweep.time", clock)
-    monkeypatch.setattr("paxiom.model_check.explore.sweep.trials.time", clock)
+    monkeypatch.setattr("paxiom.model_check.explore.clock.time", clock)
 
     def search(model: Model, **options: Any) -> Result:
         clock.now += 101

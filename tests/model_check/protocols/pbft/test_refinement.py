@@ -9,10 +9,9 @@ from paxiom.impl.byzantine.pbft import Pbft, Replica
 from paxiom.impl.protocol import Reply, Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.model import Faults, NoInstanceError
 from paxiom.model_check.protocols.pbft.bugs import bugs
 from paxiom.model_check.protocols.pbft.model import pbft
-from paxiom.model_check.refinement.refinement import NoInstanceError
 from support.agreement import no_violation
 from support.traces import explanation_of
 

@@ -1,0 +1,42 @@
+"""Gaps in coverage: parts of a model that a search did not exercise."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.model.model import Model
+from paxiom.spec.property import Kind
+
+
+class Gap(NamedTuple):
+    """A warning that could apply to a model. If the gap is not open, the search disproved it.
+
+    ``text`` is the same in every configuration, so that a sweep can combine its trials.
+    """
+
+    text: str
+    is_open: bool
+    advice: str = ""
+
+
+def gaps_in(model: Model, result: Result) -> Iterator[Gap]:
+    """Yield the gaps that the actions and the temporal properties of a result show."""
+    is_empty = all(prop.kind is Kind.REACHABLE for prop in model.all_properties)
+    yield Gap("there is no property to check: only exceptions in handlers were checked", is_empty)
+    actions = result.actions
+    for fault in model.faults.limits:
+        happened = fault.label in actions or any(at.endswith(f", {fault.label}") for at in actions)
+        kind = fault.plural.replace("_", " ")
+        yield Gap(f"{kind} are allowed, but none ever happened", not happened)
+    if model.faults.allow_recovery:
+        yield Gap("no node ever restarted after a crash", "recover" not in actions)
+    if model.network.lossy:
+        is_lost = any(each.startswith("lose ") for each in actions)
+        yield Gap("the network may lose messages, but none was ever lost", not is_lost)
+    for name in (*model.expected_actions, *actions):  # another configuration may expect one
+        yield Gap(f"expected action never taken: {name}", name not in actions)
+    if liveness := result.liveness:
+        for name, each in liveness.properties.items():
+            yield Gap(f"{name!r} was pending in no state: it holds vacuously", not each.pending)
+        text = "every fair behaviour leaves the bounds, so none was checked: raise the bounds"
+        yield Gap(text, not liveness.has_fair_behaviour)
