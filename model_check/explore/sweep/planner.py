@@ -92,9 +92,9 @@ def _highest_usual(axis: Axis) -> int:
     starts at 0 counts something optional, such as crashes. A higher default is usual too: the
     model's author chose it to expose bugs.
     """
-    is_long_bound = axis.is_ordered and len(axis.numbers) > 2 and axis.numbers[0] > 0  # noqa: PLR2004
-    has_default = axis.is_ordered and axis.default in axis.numbers
-    return max(int(is_long_bound), axis.numbers.index(axis.default) if has_default else 0)
+    is_long_bound = len(axis.numbers) > 2 and axis.numbers[0] > 0  # noqa: PLR2004
+    default = [at for at, each in enumerate(axis.numbers) if each == axis.default]
+    return max([int(is_long_bound), *default]) if axis.is_ordered else 0
 
 
 class Planner:

@@ -48,7 +48,8 @@ class Tally:
             (self.exhausted if is_decided else self.inconclusive)[point] = result
         elif point not in self.complete:
             self.sampled[point] = max(self.sampled.get(point, result), result, key=_states)
-        for text, is_open, *_ in (*gaps_in(model, result), *result.gaps.items()):
+        gaps = {gap.text: gap.is_open for gap in gaps_in(model, result)} | result.gaps
+        for text, is_open in gaps.items():
             if is_complete or not is_open:
                 self.gaps[text] = is_open and self.gaps.get(text, True)
 
@@ -86,6 +87,9 @@ class Tally:
         verdict = (
             Verdict.UNREACHED if is_finished and not all(examples.values()) else Verdict.PASSED
         )
+        gaps = [text for text, is_open in self.gaps.items() if is_open]
+        if is_repeat and not is_finished:  # the original sweep's other trials may have closed them
+            gaps.clear()
         audits = [each.audit_checks for each in self._results if each.audit_checks is not None]
         return SweepResult(
             model=model.name,
@@ -98,7 +102,7 @@ class Tally:
             examples=examples,
             audit_checks=sum(audits) if audits else None,
             inexact=max((each.inexact for each in self._results), default=""),
-            warnings=tuple(self._warnings()),
+            warnings=(*self._warnings(), *gaps),
             sweep=summary,
             instance=model,
             checked=tuple(self.properties.values()),
@@ -152,7 +156,7 @@ class Tally:
                 yield f"no trial decided the temporal property {name!r}"
 
     def _warnings(self) -> Iterator[str]:
-        """Warn about values that are never valid, and about code that no search exercised."""
+        """Warn about values that are never valid, false axioms and INCONCLUSIVE searches."""
         space, tried = self.space, [*self.models, *self.skipped]
         smallest = [*islice(self.space.by_size(), MAX_VISITED)]
         for position, axis in enumerate(space.axes):
@@ -167,7 +171,6 @@ class Tally:
         if self.inconclusive:
             where = space.describe(min(self.inconclusive))
             yield f"INCONCLUSIVE {where}: a temporal property is pending at the bounds"
-        yield from (text for text, is_open in self.gaps.items() if is_open)
 
     def _summary(
         self, violating: Point | None = None, *, is_reproduced: bool = False

@@ -22,6 +22,7 @@ import psutil
 
 from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION
 from paxiom.model_check.explore.clock import counting_cpu, now
+from paxiom.model_check.explore.coverage import NO_EFFECT
 from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import, require_ray
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
@@ -127,13 +128,14 @@ def _swarm(model: Model, trial: Trial, on_progress: ProgressCallback | None) -> 
     deadline, process = now() + (trial.max_seconds or inf), psutil.Process()
     rng = Random(trial.seed)  # noqa: S311 - not for cryptography
     fingerprints, reached, lengths = set[int](), set[str](), list[int]()
-    actions = Counter[str]()
+    actions, closed = Counter[str](), set[str]()
     with requiring_purity(model):
         while True:
             walk = Schedule(model, Random(rng.random()), WALK_STEPS)  # noqa: S311
             fingerprints.update(hash(step.target) for step in walk.steps)
             reached |= walk.reached
             actions.update(step.outcome.action for step in walk.steps)
+            closed.update(_closed_gaps(walk))
             lengths.append(len(walk.steps))
             is_full = trial.max_memory and process.memory_info().rss > trial.max_memory
             if walk.violation or is_full or now() > deadline:
@@ -150,7 +152,19 @@ def _swarm(model: Model, trial: Trial, on_progress: ProgressCallback | None) -> 
         depth=max(lengths),
         examples=dict.fromkeys(reached, True),
         actions=dict(actions),
+        gaps=dict.fromkeys(closed, False),
     )
+
+
+def _closed_gaps(walk: Schedule) -> Iterator[str]:
+    """Yield the warning that each message or timer with an effect disproves."""
+    state = walk.initial
+    for step in walk.steps:
+        handler, _, kind = step.outcome.action.partition(" ")
+        is_changed = step.outcome.local != state.locals[walk.model.nodes.index(step.node)]
+        if handler in NO_EFFECT and (is_changed or step.outcome.executed_effects):
+            yield NO_EFFECT[handler].format(kind)
+        state = step.target or state
 
 
 @dataclass(frozen=True, slots=True)

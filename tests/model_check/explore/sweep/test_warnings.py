@@ -25,6 +25,10 @@ ZERO = (Bound("count < 1", lambda count: count < 1),)
 class Late(Count):
     def timers(self, count): return ("late" if count > 1 else "tick",) if count < self.top else ()
 
+class Idle(Count):
+    def timers(self, count): return ("tick", "skip") if count < self.top else ()
+    def fire(self, count, timer): return Step(count + (timer == "tick" or count > 0))
+
 class Rule(Count):
     def jump(self): return 1
     def fire(self, count, timer): return Step(count + (self.jump() if count > 1 else 1))
@@ -77,6 +81,8 @@ def test_a_configuration_to_which_a_warning_cannot_apply_does_not_hide_it(warnin
         *(("protocol=Late, expected_actions=('fire late',)", method) for method in Method),
         ("protocol=Late, timer_budgets={'late': 9}", Method.SEARCH),
         ("protocol=Variant", Method.SEARCH),
+        ("protocol=Idle", Method.SEARCH),
+        ("protocol=Idle", Method.SWARM),
     ],
 )
 def test_an_incomplete_trial_disproves_a_warning(arguments: str, method: Method) -> None:
