@@ -117,10 +117,8 @@ class Sweep:
         with _immediate_interrupts():
             self.find(workers=workers, ray=ray)
             if self.violating:
-                with (
-                    suppress(KeyboardInterrupt),
-                    counting_cpu(),
-                ):  # report the partly shrunk violation
+                # After Ctrl-C, report the partly shrunk violation.
+                with suppress(KeyboardInterrupt), counting_cpu():
                     self._shrink()
         return self._result()
 
