@@ -30,8 +30,10 @@ class BreadthFirstSearch:
 
     explorer = "reference"
 
-    def __init__(self, model: Model, starts: Iterable[GlobalState]) -> None:
-        self.model, self.states = model, States(model)
+    def __init__(
+        self, model: Model, starts: Iterable[GlobalState], *, reduce: bool = False
+    ) -> None:
+        self.model, self.states = model, States(model, reduce=reduce)
         self.starts = starts
         self.parents: dict[GlobalState, tuple[GlobalState, Transition] | None] = {}
         self.frontier, self.next_level = deque[GlobalState](), deque[GlobalState]()

@@ -118,7 +118,7 @@ def check(
             raise UserError(f"{model.name} uses the reference explorer, which does not run on Ray")
         if on_progress:
             on_progress(SearchProgress("reference"))
-        return reference_explorer.explore(model, **options)
+        return reference_explorer.explore(model, reduce=reduce and not reference, **options)
     needs_engine = checkpoint or resume or ray is not None
     is_symmetric = symmetry and model.symmetry and not model.temporal_properties
     if isinstance(model.protocol, TransitionSystem) and not (needs_engine or is_symmetric):

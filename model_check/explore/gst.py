@@ -32,6 +32,8 @@ def search_after_gst(
     max_states: int | None,
     max_seconds: float | None,
     max_memory: int | None = None,
+    *,
+    reduce: bool,
 ) -> Result:
     """Run the search after GST from ``gst_states``, and merge the results of the two searches.
 
@@ -45,7 +47,7 @@ def search_after_gst(
             f"model {model.name!r}: the budgets of faults, losses and requests continue at GST: in "
             "after_gst(), give each the limit that it has before GST, or leave it out"
         )
-    search = BreadthFirstSearch(model.after_gst, gst_states)
+    search = BreadthFirstSearch(model.after_gst, gst_states, reduce=reduce)
     search.start_time -= before.seconds
     search.visit_all(max_states, max_seconds, max_memory)
     if not (search.parents or search.stopped):

@@ -20,10 +20,12 @@ def explore(
     max_seconds: float | None = None,
     max_memory: int | None = None,
     deadlock: bool = False,
+    reduce: bool = False,
 ) -> Result:
     """Visit every reachable state of ``model`` level by level, until a level has a violation.
 
-    The search begins in ``start``, or by default in all initial states.
+    The search begins in ``start``, or by default in all initial states. ``reduce`` applies only
+    after GST.
     """
     search = BreadthFirstSearch(model, [start] if start else initial_states(model))
     search.visit_all(max_states, max_seconds, max_memory)
@@ -42,4 +44,5 @@ def explore(
         max_states,
         max_seconds,
         max_memory,
+        reduce=reduce,
     )

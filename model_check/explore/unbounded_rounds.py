@@ -17,6 +17,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import Any
 
+from paxiom.model_check.explore.ample import ample_set, has_ample_sets
 from paxiom.model_check.explore.round_probes import Probes
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.semantics.environment import canonical
@@ -35,10 +36,14 @@ Images = tuple[tuple[int, int], ...]  # pairs (old round, new round), sorted by 
 
 
 class States:
-    """The state space of a model; with unbounded rounds, states are normalized."""
+    """The state space of a model; with unbounded rounds, states are normalized.
 
-    def __init__(self, model: Model) -> None:
+    ``reduce`` allows the partial-order reduction of :mod:`.ample`.
+    """
+
+    def __init__(self, model: Model, *, reduce: bool = False) -> None:
         self.model, self.rounds = model, model.rounds
+        self._is_reduced = reduce and has_ample_sets(model)
         self.starts: dict[GlobalState, GlobalState] = {}  # representative -> original
         self._probes = model.rounds and Probes(model, model.rounds)
         self._normalized: dict[GlobalState, GlobalState] = {}
@@ -79,7 +84,11 @@ class States:
         self._probes.check(state, tuple(self.successors(state)), self._lowest(state))
 
     def successors(self, state: GlobalState) -> Iterator[Transition]:
-        """Yield every step that is enabled in ``state``; the successors are not normalized."""
+        """Yield the steps to explore from ``state``; the successors are not normalized."""
+        steps = self._enabled(state)
+        return iter(ample_set(self.model, state, steps)) if self._is_reduced else steps
+
+    def _enabled(self, state: GlobalState) -> Iterator[Transition]:
         if self.rounds is None:
             return successors(self.model, state)
         # Cache the steps, because the search, the probes and the liveness check all need them.

@@ -937,11 +937,12 @@ def after_gst(
         election_timers: The timers that heartbeats reset, by their names in action coverage. An
             enum member or a class stands for its name. Nodes fire these timers in turn.
         heartbeats: The messages that reset them, named in the same way. A node fires no election
-            timer while a fair timer of another node is certain to send it a heartbeat that it
-            handles. Required if timers send messages between the nodes of one role; may be ``()``.
+            timer while another node is certain to send it a heartbeat that it handles: on a fair
+            timer, or on a request without a limit. Required if timers send messages between the
+            nodes of one role; may be ``()``.
         empty_at_gst: Assume that no message is in flight at GST, which leaves far fewer states.
             On a lossless FIFO network, GST then waits for empty channels. Any other network loses
-            the messages in flight at GST, and from then on those to a node that is down.
+            the messages in flight at GST.
         changes: Overrides fields of the model after GST, which by default has no bounds and no
             partition. May also set ``backlog``, which defaults to the network's capacity. Once
             ``backlog`` copies of a message are in flight, a step that leaves its node unchanged
@@ -963,10 +964,9 @@ def after_gst(
         True
 
     """
-    keeps_ignored = getattr(changes.get("network"), "keeps_ignored", model.network.keeps_ignored)
     is_duplicating = model.network.delivery is Delivery.DUPLICATING
     undeliverable = Undeliverable.MERGED if is_duplicating else Undeliverable.KEPT
-    if (empty_at_gst and not keeps_ignored) or changes.get("rounds", model.rounds):
+    if changes.get("rounds", model.rounds):
         undeliverable = Undeliverable.DISCARDED
     if not model.has_monitor:
         model = replace(model, monitor=changes.get("monitor", model.monitor))

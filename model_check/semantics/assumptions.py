@@ -162,7 +162,7 @@ def _after_gst(model: Model) -> Iterator[str]:
         assert after.synchrony
         timers = f"election timers ({', '.join(after.election_timers)})"
         if heartbeats := ", ".join(after.synchrony.heartbeats or ()):
-            yield f"{timers} fire only at nodes to which no timer sends heartbeats ({heartbeats})"
+            yield f"{timers} fire only at nodes that receive no heartbeats ({heartbeats})"
         else:
             yield f"no heartbeats suppress the {timers}"
         backoff = after.rounds and after.rounds.backoff

@@ -7,9 +7,10 @@ Partial Synchrony" (JACM 35(2), 1988).
 
 All election timeouts have the same length, so no election timer fires twice before every other
 enabled election timer has fired. A node's election timer is also suppressed while the node receives
-heartbeats: that is, while a fair timer of another node is certain to send it a message that the
-model names as a heartbeat, and that this node would handle. With ``backoff``, timeouts grow with
-the round, so the timers of nodes in earlier rounds fire first.
+heartbeats: that is, while another node is certain to send it a message that the model names as a
+heartbeat, and that this node would handle. Only a fair timer and a client without a limit on its
+requests are certain. With ``backoff``, timeouts grow with the round, so the timers of nodes in
+earlier rounds fire first.
 """
 
 from collections.abc import Iterator, Mapping
@@ -20,6 +21,7 @@ from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.model import Model, ModelError, kind_name
 from paxiom.model_check.semantics.budgets import Budgets, TimedOut
 from paxiom.model_check.semantics.environment import (
+    ClientRequest,
     ClockTimer,
     Envelope,
     Event,
@@ -84,7 +86,7 @@ def _can_time_out(model: Model, node: NodeId, local: LocalState) -> bool:
 
 
 def _receives_heartbeats(model: Model, nodes: Nodes, node: NodeId) -> bool:
-    """Whether a timer of another node is certain to send ``node`` a heartbeat that it handles."""
+    """Whether another node is certain to send ``node`` a heartbeat that it handles."""
     assert model.synchrony
     heartbeats = model.synchrony.heartbeats
 
@@ -111,9 +113,18 @@ def _receives_heartbeats(model: Model, nodes: Nodes, node: NodeId) -> bool:
 def periodic_messages(
     model: Model, node: NodeId, local: LocalState
 ) -> Iterator[tuple[tuple[Envelope, ...], ...]]:
-    """For each fair timer other than an election timer, yield what each alternative sends."""
+    """For each event that may cause heartbeats, yield what each of its alternatives sends."""
     for event in local_events(model, local):
-        if isinstance(event, Fire) and not is_election_timeout(model, event):
-            steps = [each for each in cached_outcomes(model, node, local, event) if not each.fault]
-            if steps and timer_fairness(model, node, event.timer) is not Fairness.NONE:
-                yield tuple(each.sent for each in steps)
+        steps = [each for each in cached_outcomes(model, node, local, event) if not each.fault]
+        if steps and _is_periodic(model, node, event):
+            yield tuple(each.sent for each in steps)
+
+
+def _is_periodic(model: Model, node: NodeId, event: Event) -> bool:
+    """Whether an event is a fair timer other than an election timer, or a retrying client's."""
+    if isinstance(event, ClientRequest):
+        has_heartbeats = model.synchrony and model.synchrony.heartbeats
+        return bool(has_heartbeats) and model.requests_at[node].per_node is None
+    if not isinstance(event, Fire) or is_election_timeout(model, event):
+        return False
+    return timer_fairness(model, node, event.timer) is not Fairness.NONE

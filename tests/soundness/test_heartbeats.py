@@ -90,8 +90,12 @@ def test_a_message_that_is_not_named_is_no_heartbeat() -> None:
     assert verdict(stable(Pair())) == "VIOLATED"
 
 
-def test_a_request_sends_no_heartbeat() -> None:
-    assert verdict(stable(Pair(beats=()), heartbeats=None)) == "VIOLATED"
+def test_a_request_sends_a_heartbeat_only_if_it_is_named_and_its_client_retries() -> None:
+    mute, retrying = Pair(beats=()), Requests(nodes=(N1,), commands=("put",), per_node=None)
+
+    assert verdict(stable(mute, heartbeats=None)) == "VIOLATED"
+    assert verdict(stable(mute, heartbeats=None, requests=retrying)) == "VIOLATED"
+    assert verdict(stable(mute, "append", requests=retrying)) == "HOLDS"
 
 
 def test_every_alternative_must_send_a_heartbeat() -> None:

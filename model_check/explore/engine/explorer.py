@@ -140,10 +140,12 @@ def explore(
             result = handover.result(replace(result, deadlocks=count, deadlock=trace))
             if not model.after_gst or result.violation or result.stopped:
                 return result
-            return _check_after_gst(search, result, limits)
+            return _check_after_gst(search, result, limits, reduce=reduce)
 
 
-def _check_after_gst(search: Search, result: Result, limits: SearchLimits) -> Result:
+def _check_after_gst(
+    search: Search, result: Result, limits: SearchLimits, *, reduce: bool
+) -> Result:
     """Check the properties that must hold after GST. GST may occur in any reachable state."""
     state_numbers: dict[GlobalState, int] = {}
 
@@ -157,7 +159,14 @@ def _check_after_gst(search: Search, result: Result, limits: SearchLimits) -> Re
         return trace_of(search, ViolationSite(0, state_numbers[state]))
 
     return search_after_gst(
-        result, search.model, starts(), path_to, limits.states, limits.seconds, limits.memory
+        result,
+        search.model,
+        starts(),
+        path_to,
+        limits.states,
+        limits.seconds,
+        limits.memory,
+        reduce=reduce,
     )
 
 

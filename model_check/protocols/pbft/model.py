@@ -81,7 +81,7 @@ def pbft(
     requests: OneOrTwo = 2,
     quorum: int | None = None,
     interval: Annotated[int, Vary(100, 1, 2)] = 100,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
+    network: Network = Network(delivery=Delivery.DUPLICATING, keeps_ignored=True),
     faults: ByzantineFaults = Faults(byzantine=1),
     byzantine_node: Annotated[int | None, Vary(None, 1, 2, where=uses_byzantine_node)] = None,
     liveness: bool = False,
@@ -100,7 +100,8 @@ def pbft(
         requests: Number of clients. Each sends one request to all replicas.
         quorum: Size of a certificate (default: 2f+1 of 3f+1).
         interval: Number of slots between checkpoints.
-        network: Delivery guarantees, message loss and capacity.
+        network: Delivery guarantees, message loss and capacity. A replica buffers no early message,
+            so by default the network keeps it.
         faults: Maximum number of faults of each kind.
         byzantine_node: The only replica that may be Byzantine, numbered from 1 (default: any).
             A refinement check needs a fixed replica; it defaults to the primary of the last view,
@@ -177,6 +178,7 @@ def pbft(
             model,
             some_result_is_accepted,
             election_timers=(Timer.SUSPECT,),
+            heartbeats=(PrePrepare,),  # a retrying client reaches the primary before a timeout
             requests=Requests(nodes=names, commands=commands, per_node=None),
             rounds=UnboundedRounds(
                 current=lambda replica: replica.view,

@@ -145,7 +145,7 @@ def test_both_explorers_continue_from_the_same_states_at_gst(
     """Symmetry is off, because it would omit some of these states."""
     model = replace(make(**bounds), symmetry=())
 
-    assert _summary(engine.explore(model)) == _summary(reference.explore(model))
+    assert _summary(engine.explore(model)) == _summary(reference.explore(model, reduce=True))
 
 
 @pytest.mark.slow

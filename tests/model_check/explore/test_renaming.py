@@ -18,7 +18,7 @@ from paxiom.impl.protocol import Send
 from paxiom.model_check.explore.renaming import Renaming, key
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import Emitted, ModelError, Received, Status
-from paxiom.model_check.semantics.budgets import Budgets, Loss
+from paxiom.model_check.semantics.budgets import Budgets, Loss, Submission
 from paxiom.model_check.semantics.environment import Deliver, Envelope, LocalState
 from paxiom.spec.properties.consensus import ConsensusHistory, Decision
 from support.fault_free import paxos
@@ -92,8 +92,8 @@ Pair = namedtuple("Pair", "left right")  # noqa: PYI024 - as users may write it
             Envelope(N2, N2, Accepted(Vote(Ballot(1, N3), B))),
         ),
         (
-            Budgets(frozenset({(Loss(), 1), (N1, 2), (N2, 1)})),
-            Budgets(frozenset({(Loss(), 1), (N2, 2), (N1, 1)})),
+            Budgets(frozenset({(Loss(), 1), (Submission(N1), 2), (Submission(N2), 1)})),
+            Budgets(frozenset({(Loss(), 1), (Submission(N2), 2), (Submission(N1), 1)})),
         ),
         (
             ConsensusHistory(frozenset({A}), frozenset({Decision(N1, A)})),

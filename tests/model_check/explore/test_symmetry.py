@@ -13,7 +13,7 @@ from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.symmetry import Symmetry, permute_by_node, rename_state, walk_orbit
 from paxiom.model_check.model.model import Delivery, Faults, Model, Network, Status
-from paxiom.model_check.semantics.budgets import Budgets
+from paxiom.model_check.semantics.budgets import Budgets, Submission
 from paxiom.model_check.semantics.environment import Envelope, LocalState
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -71,7 +71,7 @@ def test_items_per_node_are_permuted_with_the_nodes() -> None:
 
 
 def test_a_state_is_renamed_with_its_nodes_in_new_places() -> None:
-    budgets = Budgets(frozenset({(N2, 1)}))
+    budgets = Budgets(frozenset({(Submission(N2), 1)}))
     state = GlobalState(
         (
             LocalState(Status.UP, GossipState(N1, A, frozenset({N2})), A),
@@ -91,7 +91,7 @@ def test_a_state_is_renamed_with_its_nodes_in_new_places() -> None:
         ),
         frozenset({(Envelope(N2, N1, Announce(B)), 1)}),
         ConsensusHistory(frozenset({B})),
-        Budgets(frozenset({(N1, 1)})),
+        Budgets(frozenset({(Submission(N1), 1)})),
     )
 
 
