@@ -171,8 +171,8 @@ def test_faults_that_happen_cause_no_warning() -> None:
     assert warnings_of(model, result_of(model, actions=steps)) == []
 
 
-def test_a_step_that_no_node_survives_is_a_warning() -> None:
-    model = paxos(faults=Faults(crashes=1))
+def test_an_expected_step_that_no_node_survives_is_a_warning() -> None:
+    model = replace(paxos(faults=Faults(crashes=1)), expected_actions=("fire retry",))
     steps = EVERY_STEP | {"crash": 1, "recover": 1, "fire retry, crash": 8}
 
     (warning,) = warnings_of(model, result_of(model, actions=steps))

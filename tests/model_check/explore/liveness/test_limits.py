@@ -1,7 +1,7 @@
 """The liveness check in plain Python stops at a limit, and then claims nothing."""
 
 import math
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from types import SimpleNamespace
 from typing import Any
@@ -76,19 +76,19 @@ FULL = SimpleNamespace(memory_info=lambda: SimpleNamespace(rss=math.inf))
     ids=["reference", "system", "after GST"],
 )
 @pytest.mark.parametrize(
-    ("module", "stand_in", "reason"),
+    ("name", "stand_in", "reason"),
     [
-        ("time", {"monotonic": lambda: 1e15}, "1000 seconds"),
-        ("psutil", {"Process": lambda: FULL}, "of memory"),
-        ("psutil", {"Process": interrupt}, "interrupted"),
+        ("now", lambda: 1e15, "1000 seconds"),
+        ("psutil", SimpleNamespace(Process=lambda: FULL), "of memory"),
+        ("psutil", SimpleNamespace(Process=interrupt), "interrupted"),
     ],
 )
 def test_a_limit_ends_the_check(
     monkeypatch: pytest.MonkeyPatch,
     model: Model,
     reference: bool,  # noqa: FBT001
-    module: str,
-    stand_in: dict[str, Callable[[], object]],
+    name: str,
+    stand_in: object,
     reason: str,
 ) -> None:
     limits: Any = {"max_seconds": 1000, "max_memory": 10**12, "reference": reference}
@@ -96,7 +96,7 @@ def test_a_limit_ends_the_check(
     original = breadth_first.BreadthFirstSearch.result
 
     def at_the_limit(search: breadth_first.BreadthFirstSearch, *, deadlock: bool) -> Any:
-        monkeypatch.setattr(breadth_first, module, SimpleNamespace(**stand_in))
+        monkeypatch.setattr(breadth_first, name, stand_in)
         monkeypatch.setattr(breadth_first, "MEASURE_EVERY", 1)
         return original(search, deadlock=deadlock)
 
