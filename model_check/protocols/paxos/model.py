@@ -94,7 +94,7 @@ def paxos(
         grid_rows: Arrange the acceptors in a grid with this many rows. Phase 1 quorums are rows,
             and phase 2 quorums are columns.
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind. If given, it replaces the default crash.
+        faults: Maximum number of faults of each kind. The default has one crash.
         liveness: Also check termination after GST.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
             spec. The spec is proved safe for any number of nodes.

@@ -107,7 +107,7 @@ def raft(
         noop: A new leader appends a no-op, so logs grow even without clients (default: yes,
             unless the no-op would leave no room in the log for a request).
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind. If given, it replaces the default crash.
+        faults: Maximum number of faults of each kind. The default has one crash.
         liveness: Also check that, after GST, a leader commits its log and is not deposed.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
             spec. The spec is proved safe for any number of nodes.

@@ -70,7 +70,7 @@ def vr(
         operations: Number of operations per client.
         requests: Maximum number of client requests per node.
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind. If given, it replaces the default crash.
+        faults: Maximum number of faults of each kind. The default has one crash.
         liveness: Also check that, after GST, a primary commits its log.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
             spec. The spec is proved safe for any number of nodes. The spec has no recovery, so

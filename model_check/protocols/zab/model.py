@@ -85,7 +85,7 @@ def zab(
         requests: Maximum number of client requests per leader.
         value_count: Number of distinct values that clients propose.
         network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind. If given, it replaces the default crash.
+        faults: Maximum number of faults of each kind. The default has one crash.
         liveness: Also check that an epoch begins after GST, when the oracle always names the first
             node.
         refinement: Instead of the usual properties, check that the protocol refines its abstract
