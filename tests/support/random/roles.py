@@ -17,7 +17,7 @@ ROLES = "front", "back"
 
 def _delegate(handler: str) -> Callable[..., Any]:
     def call(self: "Part", subject: Any, *arguments: Hashable) -> Any:
-        node = subject if isinstance(subject, NodeId) else subject.id
+        node = subject if isinstance(subject, str) else subject.id
         assert node in self.nodes, "a handler was called for a node of another role"
         return getattr(self.whole, handler)(subject, *arguments)
 
@@ -37,6 +37,7 @@ class Part(ByzantineProtocol[Any, Any]):
     timers = _delegate("timers")
     fire = _delegate("fire")
     request = _delegate("request")
+    tick = _delegate("tick")
     disconnected = _delegate("disconnected")
     byzantine_messages = _delegate("byzantine_messages")
 
