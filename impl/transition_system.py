@@ -7,6 +7,7 @@ value for each of its parameters.
 
 from abc import abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, make_dataclass, replace
 from functools import cache
 from inspect import CO_OPTIMIZED, currentframe, isgeneratorfunction, signature, unwrap
@@ -109,13 +110,24 @@ def _class_body() -> dict[str, Any]:
     return frame.f_locals if frame and "__qualname__" in frame.f_locals else {}
 
 
+def _wrapped_actions(member: object) -> list[Action]:
+    """Return the actions that a decorator has hidden inside ``member``."""
+    if isinstance(member, FunctionType) and not hasattr(member, "action"):
+        with suppress(ValueError):  # a variable of the enclosing function is not yet set
+            enclosed = (cell.cell_contents for cell in member.__closure__ or ())
+            found = (getattr(each, "action", None) for each in enclosed)
+            return [each for each in found if isinstance(each, Action)]
+    return []
+
+
 def actions_of(cls: type) -> dict[str, Action]:
     """Name each action of a class after its attribute; raise TypeError if one would be lost."""
     actions, owners = dict[str, Action](), dict[str, type]()
     for base in reversed(cls.__mro__):
         members = {name: getattr(member, "action", None) for name, member in vars(base).items()}
         declared = {name: each for name, each in members.items() if isinstance(each, Action)}
-        for each in vars(base).get(DECLARED, ()):
+        wrapped = (each for member in vars(base).values() for each in _wrapped_actions(member))
+        for each in (*vars(base).get(DECLARED, ()), *wrapped):
             if each not in declared.values():
                 raise TypeError(
                     f"{base.__name__} declares the action {each.instance.__name__}, but no method "

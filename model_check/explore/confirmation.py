@@ -54,11 +54,18 @@ REMEDY = (
 def vetted(model: Model, result: Result, handler_calls: int) -> Result:
     """Confirm the violation of a search, or audit a complete one; raise AdapterError on failure.
 
-    If stored states were inexact, HOLDS becomes PASSED.
+    If stored states were inexact, HOLDS becomes PASSED. The violation of a temporal property then
+    makes the search INCOMPLETE, since real nodes need not return to the same state.
     """
     if inexact := pop_inexactness(model):
         verdict = Verdict.PASSED if result.verdict is Verdict.HOLDS else result.verdict
         result = replace(result, verdict=verdict, inexact=inexact)
+        temporal = {each.name for each in model.all_properties if each.kind.is_temporal}
+        if result.violation and result.violation.name in temporal:
+            stopped = f"found a counterexample to {result.violation.name!r} that may not be real"
+            return replace(
+                result, verdict=Verdict.INCOMPLETE, violation=None, liveness=None, stopped=stopped
+            )
     confirm(model, result.violation)
     if result.violation or result.stopped or not adapters(model):
         return result

@@ -142,6 +142,8 @@ class _Coverage:
             if not isinstance(layer, Adapter)
             for rule in overrides(type(layer))
         )
+        synchrony = model.after_gst and model.after_gst.synchrony
+        self.heartbeats = (synchrony and synchrony.heartbeats) or ()  # their effect is on timers
         self.handled = 0  # the number of messages, timers and requests given to handlers
         self.latest = deque[Any](maxlen=RECENT_STATES)
         self.called = set[tuple[int, int]]()  # the identities of the functions that were called
@@ -168,7 +170,7 @@ class _Coverage:
         self.handled += 1
         state, inputs = call.arguments[0], call.arguments[1:]
         event = name, short(to_json(inputs[0])) if name == "request" else kind_name(inputs[-1])
-        self.events.setdefault(event, False)
+        self.events.setdefault(event, name == "receive" and event[1] in self.heartbeats)
         for step in offered(result):
             if isinstance(step, Step):
                 self.latest.append(step.state)
@@ -280,13 +282,14 @@ def _advice(model: Model, result: Result) -> str:
     """Return the ways to reach more of the protocol: only bounds that pruned, and what is off."""
     is_possible = {
         Status.DOWN: _defines(model, "recover"),
-        Status.STOPPED: True,
+        Status.STOPPED: model.network.resets is not None,  # otherwise it looks like a slow node
         Status.BYZANTINE: any(isinstance(each, ByzantineProtocol) for each in model.protocols),
     }
     faults = (at for at in FAULTS if at not in model.faults.limits and is_possible[at.status])
-    off = [f"--{spelling(each.plural)}" for each in faults]
-    off += [ENABLED_BY[each] for each in _unused_handlers(model) if each in ENABLED_BY]
+    flags = ", ".join(f"--{spelling(each.plural)}" for each in faults)
+    off = [ENABLED_BY[each] for each in _unused_handlers(model) if each in ENABLED_BY]
     ways = [f"raise the bounds ({', '.join(result.pruned)})"] if result.pruned else []
+    ways += [f"allow more faults (in faults=, or with {flags})"] if flags else []
     ways += [f"turn on what is off ({', '.join(off)})"] if off else []
     return f": {', or '.join([*ways, 'try --sweep'])}"
 

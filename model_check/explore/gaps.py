@@ -7,6 +7,8 @@ from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind
 
+VACUOUS = "it holds vacuously"
+
 
 class Gap(NamedTuple):
     """A warning that could apply to a model. If the gap is not open, the search disproved it.
@@ -23,6 +25,7 @@ def gaps_in(model: Model, result: Result) -> Iterator[Gap]:
     """Yield the gaps that the actions and the temporal properties of a result show."""
     is_empty = all(prop.kind is Kind.REACHABLE for prop in model.all_properties)
     yield Gap("there is no property to check: only exceptions in handlers were checked", is_empty)
+    yield from (Gap(each, is_open=True) for each in model._warnings)
     actions = result.actions
     for fault in model.faults.limits:
         happened = fault.label in actions or any(at.endswith(f", {fault.label}") for at in actions)
@@ -37,6 +40,6 @@ def gaps_in(model: Model, result: Result) -> Iterator[Gap]:
         yield Gap(f"expected action never taken: {name}", name not in actions)
     if liveness := result.liveness:
         for name, each in liveness.properties.items():
-            yield Gap(f"{name!r} was pending in no state: it holds vacuously", not each.pending)
+            yield Gap(f"{name!r} was pending in no state: {VACUOUS}", not each.pending)
         text = "every fair behaviour leaves the bounds, so none was checked: raise the bounds"
         yield Gap(text, not liveness.has_fair_behaviour)

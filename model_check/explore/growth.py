@@ -19,7 +19,8 @@ def growth_warnings(
     if result.max_multiplicity > threshold and result.states_after_gst:
         yield (
             f"up to {result.max_multiplicity} messages pile up after GST: "
-            "bound them with after_gst(..., network=Network(..., capacity=...))"
+            "if they are retransmissions, pass after_gst(..., backlog=1); otherwise bound them "
+            "with after_gst(..., network=Network(..., capacity=...))"
         )
     elif result.max_multiplicity > threshold and model.network.capacity is None:
         if model.network.delivery is Delivery.FIFO:

@@ -1,9 +1,11 @@
 """The search after GST: a second search that starts from every state that the first one reached."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 from enum import Enum
+from itertools import chain
 
+from paxiom.impl.protocol import Send
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.coverage import declared
 from paxiom.model_check.explore.result import Result, Verdict
@@ -11,7 +13,8 @@ from paxiom.model_check.model.model import Model, ModelError, kind_name
 from paxiom.model_check.semantics.budgets import initial_budgets
 from paxiom.model_check.semantics.environment import ClockTimer, Fire, local_events
 from paxiom.model_check.semantics.global_state import GlobalState, reconnected
-from paxiom.model_check.semantics.partial_synchrony import periodic_messages
+from paxiom.model_check.semantics.in_flight import envelopes_of
+from paxiom.model_check.semantics.partial_synchrony import periodic_events
 from paxiom.model_check.semantics.trace import Trace, replay_steps
 
 LOOKAHEAD = 20_000  # how many states beyond a violation are searched for a timer or a heartbeat
@@ -105,16 +108,23 @@ def _require_known_names(search: BreadthFirstSearch) -> None:
         raise ModelError(f"model {model.name!r}: {error}")
 
 
-def _unknown_name(model: Model, states: Iterable[GlobalState]) -> str | None:
-    """Describe a name that is neither used in ``states`` nor declared by the protocol."""
+def _unknown_name(model: Model, states: Collection[GlobalState]) -> str | None:
+    """Describe a name that matches nothing in ``states``.
+
+    A name that the protocol declares may be unused at small bounds, so it passes, unless it names a
+    message that is sent, but never as a heartbeat.
+    """
     assert model.synchrony
     timers, messages = set[str](), {name for p in model.protocols for name in declared(type(p))}
+    flights = {state.flight for state in states}
+    messages -= {kind_name(each.message) for at in flights for each in envelopes_of(model, at)}
     for node, local in {each for s in states for each in zip(model.nodes, s.locals, strict=True)}:
         set_here = {each.timer for each in local_events(model, local) if isinstance(each, Fire)}
         for timer in set_here - {ClockTimer.TICK}:
             timers.update(map(kind_name, type(timer) if isinstance(timer, Enum) else [timer]))
-        for alternatives in periodic_messages(model, node, local):
-            messages.update(kind_name(each.message) for sent in alternatives for each in sent)
+        for step in chain.from_iterable(periodic_events(model, node, local)):
+            sends = (each for each in step.executed_effects if isinstance(each, Send))
+            messages.update(kind_name(each.message) for each in sends)
     for argument, known, what in (
         ("election_timers", timers, "no node sets"),
         ("heartbeats", messages, "no fair timer sends"),

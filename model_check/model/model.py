@@ -640,6 +640,7 @@ class Model:
     # Internal. _origin records how to rebuild the model: see analyses.saved_model.
     _refines: Scope | None = None  # the spec instance that refined() checks against
     _unrefined: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
+    _warnings: tuple[str, ...] = ()  # about the spec that the model was made from
     _shows_discards: bool = False  # see with_discards()
     _origin: Mapping[str, Any] | None = field(default=None, compare=False, repr=False)
     _cache: dict[Hashable, dict[Any, Any]] = field(  # caches of the explorers
@@ -853,7 +854,7 @@ class Model:
         """Whether discarding an ignored message is a step of its own.
 
         An unordered network can instead delay the message forever, or lose it, which takes fewer
-        states. Only a check of progress, or of the whole network, can tell the difference.
+        states. Only a capacity, or a check of progress or of the whole network, can tell.
         """
         if self.network.delivery is Delivery.FIFO or self._shows_discards:
             return True
@@ -863,6 +864,7 @@ class Model:
             return self.tracks_optional
         return bool(
             self.temporal_properties
+            or self.network.capacity
             or self.synchrony
             or (self.after_gst and not self.empty_at_gst)
             or any(prop.subject is Subject.NETWORK for prop in self.properties)

@@ -286,12 +286,14 @@ def _base(factory: Callable[..., Any], values: Mapping[Option, object], option: 
 def _chosen_record(
     factory: Callable[..., Any], name: str, kind: type, others: frozenset[tuple[Option, object]]
 ) -> Any:
-    """Return the model's only field of type ``kind``, if passing it as ``name`` preserves it."""
+    """Return the model's only field of type ``kind``, if passing it as ``name`` changes nothing."""
     with suppress(Exception):  # the default need not suit the other options
         model = instantiate(factory, dict(others))
         (field,) = (x.name for x in fields(model) if isinstance(getattr(model, x.name), kind))
         record = getattr(model, field)
-        if getattr(instantiate(partial(factory, **{name: record}), dict(others)), field) == record:
+        again = instantiate(partial(factory, **{name: record}), dict(others))
+        phases = (model, again), (model.after_gst or model, again.after_gst or again)
+        if all(getattr(old, field) == getattr(new, field) for old, new in phases):
             return record
     return None
 

@@ -85,7 +85,8 @@ def _model(protocol: "SpecProtocol", name: str) -> Model:
             ),
         ),
         observe=lambda state: state,
-        assumptions=(*describe_instance(scope, protocol.elements), *system.warnings),
+        assumptions=tuple(describe_instance(scope, protocol.elements)),
+        _warnings=system.warnings,
         expected_actions=tuple(f"fire {each}" for each in system.actions),
     )
 

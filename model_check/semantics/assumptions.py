@@ -163,6 +163,8 @@ def _after_gst(model: Model) -> Iterator[str]:
         timers = f"election timers ({', '.join(after.election_timers)})"
         if heartbeats := ", ".join(after.synchrony.heartbeats or ()):
             yield f"{timers} fire only at nodes that receive no heartbeats ({heartbeats})"
+            if adapters(after):
+                yield "existing code is taken to accept every heartbeat"
         else:
             yield f"no heartbeats suppress the {timers}"
         backoff = after.rounds and after.rounds.backoff

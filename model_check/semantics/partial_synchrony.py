@@ -27,8 +27,10 @@ from paxiom.model_check.semantics.environment import (
     Event,
     Fire,
     LocalState,
+    Outcome,
     cached_outcomes,
     handles,
+    is_adapted,
     local_events,
     memoized,
     timer_fairness,
@@ -91,7 +93,10 @@ def _receives_heartbeats(model: Model, nodes: Nodes, node: NodeId) -> bool:
     heartbeats = model.synchrony.heartbeats
 
     def is_heartbeat(sender: NodeId, envelope: Envelope) -> bool:
-        if sender == node or envelope.to != node or not handles(model, nodes[node], envelope):
+        if sender == node or envelope.to != node:
+            return False
+        # In existing code, resetting a timer may leave the stored state as it is.
+        if not (is_adapted(model, nodes[node]) or handles(model, nodes[node], envelope)):
             return False
         name = kind_name(envelope.message)
         if heartbeats is None and model.role_of[sender] == model.role_of[node]:
@@ -103,21 +108,19 @@ def _receives_heartbeats(model: Model, nodes: Nodes, node: NodeId) -> bool:
         return name in (heartbeats or ())
 
     return any(
-        all(any(is_heartbeat(sender, each) for each in sent) for sent in alternatives)
+        all(any(is_heartbeat(sender, each) for each in step.sent) for step in alternatives)
         for sender, local in nodes.items()
-        for alternatives in periodic_messages(model, sender, local)
+        for alternatives in periodic_events(model, sender, local)
     )
 
 
 @memoized
-def periodic_messages(
-    model: Model, node: NodeId, local: LocalState
-) -> Iterator[tuple[tuple[Envelope, ...], ...]]:
-    """For each event that may cause heartbeats, yield what each of its alternatives sends."""
+def periodic_events(model: Model, node: NodeId, local: LocalState) -> Iterator[tuple[Outcome, ...]]:
+    """Yield the alternatives of each event that may cause heartbeats."""
     for event in local_events(model, local):
-        steps = [each for each in cached_outcomes(model, node, local, event) if not each.fault]
+        steps = tuple(each for each in cached_outcomes(model, node, local, event) if not each.fault)
         if steps and _is_periodic(model, node, event):
-            yield tuple(each.sent for each in steps)
+            yield steps
 
 
 def _is_periodic(model: Model, node: NodeId, event: Event) -> bool:

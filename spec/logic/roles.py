@@ -5,7 +5,7 @@ from inspect import unwrap
 from typing import Any, ClassVar, TypeVar
 
 from paxiom.spec.logic.formulas import Formula, LogicError
-from paxiom.spec.logic.usage import Part
+from paxiom.spec.logic.usage import Part, is_recording
 from paxiom.spec.property import Property
 
 Method = TypeVar("Method", bound=Callable[..., Any])
@@ -29,6 +29,10 @@ def marked(role: str) -> Callable[[Method], Method]:
     """Return a decorator that marks a method as having ``role``."""
 
     def mark(method: Method) -> Method:
+        if is_recording() and method.__qualname__.rpartition(".")[0].endswith("<locals>"):
+            raise LogicError(
+                f"{method.__qualname__} is marked @{role} inside a method: unindent it"
+            )
         if other := getattr(method, ROLE, None):
             raise LogicError(f"{method.__qualname__} is marked @{other} and @{role}: choose one")
         setattr(method, ROLE, role)

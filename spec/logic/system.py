@@ -18,12 +18,9 @@ The parameters of a decorated method are the free variables of its formula::
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import suppress
-from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from inspect import cleandoc, isgenerator, signature
-from itertools import islice, product
+from inspect import cleandoc, signature
 from typing import (
     Any,
     ClassVar,
@@ -64,11 +61,10 @@ from paxiom.spec.logic.formulas import (
 )
 from paxiom.spec.logic.rewriting import free_variables, rewritten, vocabulary
 from paxiom.spec.logic.roles import Method, SpecType, marked, methods, require_no_shadowing
-from paxiom.spec.logic.usage import Part, Usage, recorded_methods, recording
+from paxiom.spec.logic.usage import BUILDERS, Part, Usage, recorded_methods, recording, uncalled
 from paxiom.spec.logic.wellformed import require_unique, require_well_formed
 
 INITIALLY = "initially"  # the name of the action that creates the initial states
-MAX_GUESSES = 1000  # combinations of sorts to try for parameters without annotations
 
 StateSymbol = Relation[Any] | Variable[Any]
 Input = Sort | Rigid[Any] | Function[Any]  # a parameter of an action, first-order or not
@@ -456,7 +452,7 @@ class Spec(metaclass=SpecType):
             for name in system.relations
             if system.starts_empty(name) and name not in updated
         )
-        return replace(system, warnings=(*self._check_uncalled(system, usage), *empty))
+        return replace(system, warnings=(*self._check_uncalled(usage), *empty))
 
     def _system(self) -> System:
         declared = vars(self).values()
@@ -502,28 +498,15 @@ class Spec(metaclass=SpecType):
         require_well_formed(system)
         return system
 
-    def _check_uncalled(self, system: System, usage: Usage) -> Iterator[str]:
-        """Reject a method that nothing calls if it builds updates; warn if it returns a formula."""
-        spec = copy(self)
-        vars(spec)["system"] = system  # a method may read it
-        trials = {
-            method: (name, *_trial(spec, method))
-            for owner in type(self).__mro__
-            if not owner.__module__.startswith("paxiom.")
-            for name, method in recorded_methods(owner).items()
-            if method not in usage.called
-        }
-        # What these methods call has a use, such as a helper of an overridden action.
-        helpers = {x for method, (_, _, trial) in trials.items() for x in trial.called - {method}}
-        for method, (name, result, trial) in trials.items():
-            if method in helpers or name.startswith("_") or getattr(type(self), name) is not method:
-                continue
-            problem = f"{system.name}.{name} is ignored, because it has no role and is not called"
+    def _check_uncalled(self, usage: Usage) -> Iterator[str]:
+        """Reject a method that nothing calls if it builds an action, and warn of any other."""
+        spec = type(self)
+        for name, mentioned in uncalled(spec, usage):
+            problem = f"{spec.__name__}.{name} is ignored, because it has no role and is not called"
             otherwise = "If it is a spare helper, start its name with _"
-            if isinstance(result, Formula):
-                yield f"{problem}: mark it @safety, @invariant or @axiom. {otherwise}"
-            elif isinstance(result, Part) or trial.unread:
+            if not mentioned.isdisjoint(BUILDERS):
                 raise LogicError(f"{problem}: mark it @action, or name it initial. {otherwise}")
+            yield f"{problem}: mark it @safety, @invariant, @axiom or @action. {otherwise}"
 
     def _inputs(self, name: str, action: str = "") -> dict[str, Input]:
         """Return a variable for each parameter of a method; an ``action`` may also take symbols."""
@@ -651,20 +634,6 @@ class Spec(metaclass=SpecType):
             symbols=tuple(symbols),
             unneeded=frozenset(self.unneeded.get(action.name, ())),
         )
-
-
-def _trial(spec: Spec, method: Callable[..., object]) -> tuple[object, Usage]:
-    """Call a method with variables, if it accepts any; return the result and what it used."""
-    with suppress(Exception):  # nothing called the method, so its errors do not matter
-        hints, (_, *parameters) = get_type_hints(method), signature(method).parameters.values()
-        names = [each.name for each in parameters if each.default is each.empty]
-        declared = (_symbol(name, hints.get(name)) for name in names)
-        candidates = ([each] if each else fresh_variables(spec.system.sorts) for each in declared)
-        for arguments in islice(product(*candidates), MAX_GUESSES):
-            with suppress(Exception), recording() as usage:
-                result = method(spec, **dict(zip(names, arguments, strict=True)))
-                return next(result) if isgenerator(result) else result, usage
-    return None, Usage()
 
 
 def _symbol(name: str, declared: Any) -> AnySymbol | Sort | None:

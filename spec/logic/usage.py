@@ -5,8 +5,11 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import cache, wraps
-from inspect import isfunction
+from inspect import getattr_static, iscode, isfunction, unwrap
 from typing import TYPE_CHECKING, Any
+
+# The names with which code builds actions and updates.
+BUILDERS = frozenset({"when", "then", "add", "remove", "set", "becomes", "arbitrary"})
 
 
 @dataclass
@@ -52,6 +55,35 @@ class Part:
             if (usage := _current.get()) and not name.startswith("_"):
                 usage.unread.pop(self, None)
             return super().__getattribute__(name)
+
+
+def is_recording() -> bool:
+    """Whether a method of a spec is running while its system is built."""
+    usage = _current.get()
+    return bool(usage and usage.running)
+
+
+def uncalled(spec: type, usage: Usage) -> Iterator[tuple[str, set[str]]]:
+    """Yield the user's public methods that no other mentions, each with the names in its code."""
+    members = [(owner, *each) for owner in spec.__mro__ for each in vars(owner).items()]
+    mentions = {id(member): _names_in(member) for *_, member in members}
+    used = {
+        each for _, name, member in members for each in mentions[id(member)] - {name}
+    } - BUILDERS
+    for owner, name, member in members:
+        is_spare = owner.__module__.startswith("paxiom.") or name.startswith("_") or name in used
+        is_current = getattr_static(spec, name) is member
+        if mentions[id(member)] and is_current and not (is_spare or member in usage.called):
+            yield name, mentions[id(member)]
+
+
+def _names_in(member: Any) -> set[str]:
+    """Return the global and attribute names in a function or property, and in its lambdas."""
+    function = getattr(member, "fget", None) or getattr(member, "func", member)
+    code = member if iscode(member) else getattr(unwrap(function), "__code__", None)
+    if not iscode(code):
+        return set()
+    return set(code.co_names).union(*map(_names_in, filter(iscode, code.co_consts)))
 
 
 @cache

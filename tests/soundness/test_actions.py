@@ -84,6 +84,10 @@ def hidden_by_a_decorator() -> None:
         go = opaque(action(to(1)))
 
 
+def hidden_outside_the_class() -> None:
+    type("Wrong", (Start,), {"go": opaque(action(to(1)))})
+
+
 def defined_twice() -> None:
     class Wrong(Start):
         go = action(to(1))
@@ -102,7 +106,14 @@ def in_two_mixins() -> None:
 
 
 @pytest.mark.parametrize(
-    "define", [hidden_by_a_decorator, defined_twice, hidden_in_a_mixin, in_two_mixins]
+    "define",
+    [
+        hidden_by_a_decorator,
+        hidden_outside_the_class,
+        defined_twice,
+        hidden_in_a_mixin,
+        in_two_mixins,
+    ],
 )
 def test_an_action_that_would_be_lost_is_refused(define: Callable[[], None]) -> None:
     with pytest.raises(TypeError, match=r"declares? the action"):

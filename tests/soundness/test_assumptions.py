@@ -174,7 +174,8 @@ def guarded():
     [
         ("pairs", 3, "with 4 nodes, the model's quorums do not satisfy"),
         ("pairs --values 2", 3, "with 4 nodes, the model's quorums do not satisfy"),
-        ("pairs --size 2", 0, "not with 4 nodes, because --size fixes the quorums"),
+        ("pairs --size 2", 3, "with 4 nodes"),
+        ("pairs --nodes 3 --size 3", 0, "not with 4 nodes, because --size fixes the quorums"),
         ("even", 0, "checked with 2 nodes, 4 nodes; not with 3 nodes, because the model rejects"),
         ("guarded", 3, "guard 0 of initial()"),
     ],

@@ -13,12 +13,15 @@ from paxiom import (
     Model,
     ModelError,
     Network,
+    Node,
     NodeId,
+    Objects,
     Protocol,
     Requests,
     Send,
     Step,
     after_gst,
+    check,
 )
 from paxiom.spec.property import Kind
 from support.automata import temporal, verdict
@@ -167,3 +170,54 @@ def test_the_clock_is_not_an_election_timer() -> None:
     assert verdict(clocked("tick")) == "HOLDS"
     with pytest.raises(ModelError, match="'tick', which no node sets"):
         verdict(clocked("election"))
+
+
+def test_a_heartbeat_that_changes_no_state_gets_no_warning() -> None:
+    assert not any("ping" in each for each in check(stable(Pair(), "ping")).warnings)
+
+
+def test_a_heartbeat_that_a_partition_drops_resets_nothing() -> None:
+    model = stable(Pair(), "ping")
+    assert model.after_gst
+    cut = replace(model.after_gst, network=Network(partitioned=((N1, N2),)))
+
+    assert verdict(replace(model, after_gst=cut)) == "VIOLATED"
+
+
+def test_a_declared_message_that_only_a_request_sends_is_no_heartbeat() -> None:
+    class Typed(Pair, Protocol[str, Ping]):
+        def request(self, state: str, command: Hashable) -> Step[str]:
+            return Step(state, (Send(N2, Ping()),))
+
+    with pytest.raises(ModelError, match="'Ping', which no fair timer sends"):
+        verdict(stable(Typed(), Ping))
+
+
+class Mutable(Node):
+    """A ping leaves no trace in its receiver."""
+
+    def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
+        self.role = "leader" if name == N1 else "follower"
+
+    def timers(self) -> list[str]:
+        return {"leader": ["beat"], "follower": ["election"]}.get(self.role, [])
+
+    def fire(self, timer: str) -> None:
+        if timer == "beat":
+            self.send(N2, "ping")
+        else:
+            self.role = "candidate"
+
+    def receive(self, source: NodeId, message: Any) -> None:
+        pass
+
+
+def test_existing_code_accepts_every_heartbeat() -> None:
+    budgets = {"beat": 0, "election": 0}
+    model = model_of(Objects(Mutable, (N1, N2)), timer_budgets=budgets, observe=lambda at: at.role)
+    result = check(
+        after_gst(model, UNDISTURBED, election_timers=("election",), heartbeats=("ping",))
+    )
+
+    assert result
+    assert "accept every heartbeat" in " ".join(str(result).split())

@@ -65,6 +65,15 @@ def test_an_ignored_token_leaves_the_network() -> None:
     assert verdict(model_of(EARLY, exists, network=Network(keeps_ignored=True))) == "HOLDS"
 
 
+def test_an_ignored_message_does_not_use_up_a_capacity() -> None:
+    protocol = Automata(
+        (to("a", n2="junk"), to("idle")), {"a": to("b", n2="job")}, {("idle", "job"): to("bad")}
+    )
+
+    assert verdict(model_of(protocol, network=Network(capacity=1))) == "VIOLATED"
+    assert verdict(model_of(protocol, network=Network(capacity=1, keeps_ignored=True))) == "HOLDS"
+
+
 @pytest.mark.parametrize("reference", [False, True])
 def test_an_ignored_token_is_a_deadlock(*, reference: bool) -> None:
     on_message = {("ready", "token"): to("busy", n1="token")}

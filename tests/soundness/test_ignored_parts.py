@@ -24,6 +24,7 @@ from paxiom.logic import (
     safety,
     when,
 )
+from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.spec.logic.formulas import LogicError
 from paxiom.spec.logic.structure import Scope
 
@@ -149,7 +150,7 @@ class LeavesHelpersUnused(Doors):
     def _spare(self, d: Door):
         return self.opened.remove(d)
 
-    def size(self):
+    def _size(self):
         return len(self.system.actions)
 
 
@@ -181,8 +182,23 @@ def only_a_statement(self, *, d: Door):
     self.opened.add(d)
 
 
+def misspelt(self, d: Door):
+    return when(self.unlokced(d) and self.opened(d))
+
+
 @pytest.mark.parametrize("in_mixin", [False, True])
-@pytest.mark.parametrize("method", [slam, unannotated, only_updates, generates, only_a_statement])
+@pytest.mark.parametrize(
+    "method",
+    [
+        slam,
+        unannotated,
+        only_updates,
+        generates,
+        only_a_statement,
+        misspelt,
+        property(only_updates),
+    ],
+)
 def test_updates_without_a_role_are_rejected(method: Callable[..., Any], *, in_mixin: bool) -> None:
     holder = type("Holder", () if in_mixin else (Doors,), {"add": method})
 
@@ -216,6 +232,37 @@ def test_a_formula_without_a_role_and_a_relation_without_an_update_get_warnings(
 def test_other_slips_name_a_remedy(body: dict[str, Any], message: str) -> None:
     with pytest.raises(LogicError, match=message):
         _ = type("Slips", (Doors,), body)().system
+
+
+def test_an_unused_method_is_not_called() -> None:
+    class Exports(Doors):
+        def export(self):
+            pytest.fail("it was called")
+
+    assert Exports().system.warnings[0].startswith("Exports.export is ignored")
+
+
+def test_an_action_inside_a_method_is_rejected() -> None:
+    class Nested(Doors):
+        def may_open(self, d):
+            @action
+            def inner(self):
+                return when(self.unlocked(d))
+
+            return self.unlocked(d)
+
+    with pytest.raises(LogicError, match="inside a method"):
+        _ = Nested().system
+
+
+def test_a_check_of_the_spec_has_its_warnings() -> None:
+    class Forgets(Doors):
+        def shut(self, d: Door):
+            return ~self.opened(d)
+
+    model = spec_model(Scope(Forgets().system, {Door: 1, Hour: 1}, {}, {}))
+
+    assert "warning: Forgets.shut is ignored" in str(paxiom.check(model))
 
 
 def test_reachable_needs_its_parentheses() -> None:

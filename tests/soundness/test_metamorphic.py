@@ -287,6 +287,7 @@ SEEDS = range(63)  # those that every test of a style has in CI
 UNVARIED = {
     "_refines": "set only by refined(), which needs a spec that the protocol implements",
     "_unrefined": "set only by refined()",
+    "_warnings": "set only by spec_model(), and changes no search",
     "_origin": "only records how the command built the model",
     "_shows_discards": "set only by a search",
     "_cache": "not an argument",

@@ -39,7 +39,7 @@ def queue(part: str, limit: str, jobs: int) -> Model:
         "requests": Requests(
             nodes=(N1,), commands=("job",), per_node=jobs if limit == "budget" else 9
         ),
-        "network": Network(capacity=jobs if limit == "capacity" else None),
+        "network": Network(capacity=jobs if limit == "capacity" else None, keeps_ignored=True),
     }
     if part == "property":
         return model_of(Queue(), step(Subject.NODE)(below_two), **parts)

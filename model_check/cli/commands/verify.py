@@ -132,7 +132,9 @@ def _sizes(target: Target, args: Sequence[str], scope: Scope) -> Sizes:
         return {"the model's own nodes": scope, "more": "it has no option --nodes"}
 
     members = [each.name for each in set_sorts(scope.system).values()]
-    numbers = {x: value for x, value in given.items() if type(value) is int and x.name != "nodes"}
+    numbers = {
+        x: n for x, n in given.items() if type(n) is int and n != x.default and x.name != "nodes"
+    }
 
     def instance(*changes: str) -> Scope | str:
         try:

@@ -6,7 +6,7 @@ from dataclasses import fields, replace
 from hashlib import sha256
 from itertools import islice
 
-from paxiom.model_check.explore.gaps import gaps_in
+from paxiom.model_check.explore.gaps import VACUOUS, gaps_in
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
 from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary
@@ -88,8 +88,8 @@ class Tally:
             Verdict.UNREACHED if is_finished and not all(examples.values()) else Verdict.PASSED
         )
         gaps = [text for text, is_open in self.gaps.items() if is_open]
-        if is_repeat and not is_finished:  # the original sweep's other trials may have closed them
-            gaps.clear()
+        if is_repeat and not is_finished:  # the original's sampling may have closed the others
+            gaps = [each for each in gaps if each.endswith(VACUOUS)]
         audits = [each.audit_checks for each in self._results if each.audit_checks is not None]
         return SweepResult(
             model=model.name,
@@ -168,6 +168,8 @@ class Tally:
                 yield f"no valid configuration has {value}: {space.rejected[points[0]]}"
         if point := min(space.false_axioms, key=lambda at: (sum(at), at), default=None):
             yield f"{space.describe(point)}: {space.rejected[point]}"
+        if self.sampled and not self.complete:
+            yield "no configuration was exhausted, so coverage was not checked: lower the ranges"
         if self.inconclusive:
             where = space.describe(min(self.inconclusive))
             yield f"INCONCLUSIVE {where}: a temporal property is pending at the bounds"

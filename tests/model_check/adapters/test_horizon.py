@@ -104,6 +104,15 @@ def test_a_hidden_timeout_is_passed(explore: Explore, kind: type[Node]) -> None:
 
 
 @both_explorers
+def test_a_lasso_over_clamped_times_is_no_counterexample(explore: Explore) -> None:
+    barking = eventually(Subject.NODE)(barks.predicate)
+    result = explore(replace(watchdog(1), properties=(barking,)))
+
+    assert result.verdict is Verdict.INCOMPLETE
+    assert "may not be real" in (result.stopped or "")
+
+
+@both_explorers
 def test_a_horizon_that_clamps_nothing_holds(explore: Explore) -> None:
     assert explore(watchdog(1, kind=Fed)).verdict is Verdict.HOLDS
     assert explore(watchdog(0, kind=Fed)).verdict is Verdict.PASSED

@@ -260,7 +260,7 @@ def test_a_rule_that_is_never_called(explore: Explore) -> None:
 
     assert warning.startswith("Tuned.unheard was never called")
     assert "bounds" not in warning  # nothing was pruned
-    assert "--crash-stops" in warning
+    assert "--crash-stops" not in warning  # a stopped node looks like a slow one
     assert "--crashes" not in warning  # the protocol cannot recover
     assert "--sweep" in warning
 

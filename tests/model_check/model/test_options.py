@@ -8,7 +8,7 @@ from typing import Annotated
 
 import pytest
 
-from paxiom import Delivery, Faults, Model, Network, UserError, Vary
+from paxiom import Delivery, Faults, Model, Network, UserError, Vary, after_gst
 from paxiom.model_check.analyses.saved_model import family_of
 from paxiom.model_check.model.options import options_of, parse_options
 from paxiom.model_check.model.ranges import ModelFunction, Space
@@ -60,6 +60,16 @@ def insists(faults: Faults | None = None) -> Model:
     if faults is None:
         raise ValueError("which faults?")
     return paxos(faults=faults)
+
+
+def later(network: Network | None = None) -> Model:
+    model = paxos(faults=Faults())
+    return after_gst(model, network=network or Network(partitioned=(model.nodes[:2],)))  # type: ignore[arg-type]
+
+
+def test_a_default_that_applies_after_gst_is_not_guessed() -> None:
+    with pytest.raises(UserError, match="write that default in its signature"):
+        built(later, "--capacity 9")
 
 
 @dataclass(frozen=True)

@@ -179,10 +179,27 @@ def model(stops: Annotated[int, Vary(0, 1)] = 0, victim: Annotated[int, Vary(1, 
 
 
 def test_an_option_without_an_effect_gets_no_trial() -> None:
-    result = sweep("def model(top: Top = 1, unused: Top = 1): return counter(top)")
+    result = sweep(
+        "def model(top: Top = 1, more: Top = 1): return counter(top + more * (top == 3))"
+    )
 
-    assert sorted(each.states for each in result.sweep.exhausted) == [2, 3, 4]
+    assert sorted(each.states for each in result.sweep.exhausted) == [2, 3, 5, 6, 7]
     assert (result.sweep.not_reached, result.sweep.untried) == (0, {})
+
+
+def test_an_option_that_shows_in_no_model_is_tried() -> None:
+    """It may patch a library."""
+    result = sweep("def model(top: Top = 1, hidden: Top = 1): return counter(top)")
+
+    assert len(result.sweep.exhausted) == 3 * 3
+
+
+def test_a_sweep_that_exhausts_nothing_says_so() -> None:
+    space = Space(functions("def model(top: Top = 1): return counter(top + 50)")["model"])
+    model, tally = space.valid_model(space.origin), Tally(space)
+    tally.record(space.origin, model, check(model, reference=True, max_states=5))
+
+    assert any("no configuration was exhausted" in each for each in tally.result(None).warnings)
 
 
 def test_the_nodes_that_may_fail_matter_only_with_a_fault() -> None:
