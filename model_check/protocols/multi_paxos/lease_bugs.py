@@ -13,7 +13,7 @@ from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 
 PML = "Chandra et al., Paxos Made Live, section 5.2"
-CAPACITY_TWO = Network(capacity=2)
+CAPACITY_TWO = Network(capacity=2, keeps_ignored=True)
 
 # With one ballot, there is no second leader whose writes a read could miss.
 bugs = Bugs(multi_paxos_lease, violates="linearizability", missed_at={"ballots": 1})

@@ -132,14 +132,14 @@ class UsesAppliedConfiguration(Membership):
 @bugs.add(
     "J07",
     violates="reconfiguration completes",
-    length=16,
+    length=27,
     found_at={
         "nodes": 3,
         "terms": 1,
         "max_log": 2,
         "liveness": True,
         "faults": Faults(crash_stops=1),
-        "network": Network(capacity=2),
+        "network": Network(delivery=Delivery.FIFO, capacity=2),
     },
     missed_at={"faults": Faults()},
     source="etcd-io/etcd#10998",
