@@ -105,6 +105,7 @@ class Call:
     message: Any = None
     on_reply: Callable[[Any], object] = lambda _: None
     address: str = ""
+    leader: str | None = None  # the address that the last attempt's answer named as the leader's
     send_count: int = 0
     unanswered: set[str] = field(default_factory=set)  # open connections that carry the message
     attempt_timeout: float = ATTEMPT  # seconds that the current attempt may take
@@ -169,6 +170,12 @@ class ClientCore:
         """The seconds to wait for the response to a first attempt."""
         return ATTEMPT + 2 * self.round_trip
 
+    def needs_leader(self, message: Any) -> bool:
+        """Return whether ``message`` is a request, and not a follower read."""
+        return isinstance(message, Request) and not (
+            self.follower_reads and read_only(message.operation)
+        )
+
     # Calls.
 
     def call(self, operation: Any, timeout: float, done: Done, *, stale: bool = False) -> Call:
@@ -200,11 +207,9 @@ class ClientCore:
             return
         session = call.session = self.idle_sessions.pop()
         session.number, session.last_used = session.number + 1, now
-        is_follower_read = self.follower_reads and read_only(operation)
-        address = (
-            self.nodes[next(self.numbers) % len(self.nodes)] if is_follower_read else self.preferred
-        )
-        request = Request(session.client, session.number, operation)
+        request, address = Request(session.client, session.number, operation), self.preferred
+        if not self.needs_leader(request):
+            address = self.nodes[next(self.numbers) % len(self.nodes)]
         self.send(call, request, address, partial(self.on_response, call, operation))
 
     def on_session_opened(self, call: Call, operation: Any, response: Response) -> None:
@@ -282,11 +287,14 @@ class ClientCore:
         """Send a call's current message; if there is no connection yet, open one instead.
 
         A node answers every request, if only with NotLeader, so none is repeated on a connection
-        before that. A small probe takes its place: TCP notices a dead peer only when it sends.
+        before that. Until then it may still be in transit, so only a node that was named as the
+        leader gets another copy. The others get a small probe, which asks who leads; and TCP
+        notices a dead peer only when it sends.
         """
         now, address = self.clock.now(), call.address
         call.is_sent, call.is_paused, call.retry_at = False, False, now + call.attempt_timeout
-        if address in call.unanswered:
+        must_wait = call.unanswered and address != call.leader and self.needs_leader(call.message)
+        if address in call.unanswered or (must_wait and address in self.connected):
             call.is_sent = True
             self.transport.send(address, StatusRequest())
         elif address in self.connected:
@@ -301,7 +309,8 @@ class ClientCore:
     def retry(self, call: Call, leader: NodeId | None = None) -> None:
         """Try ``leader`` at once if it is known; otherwise try the next node after a pause."""
         is_redirected = self.redirect(call.address, leader)
-        call.address = self.preferred
+        call.leader = self.addresses.get(leader) if leader else None
+        call.address = call.leader or self.preferred
         if is_redirected:
             self.attempt(call)
         else:
@@ -367,9 +376,22 @@ class ClientCore:
                     if isinstance(call.message, request_type):
                         call.on_reply(message)
                         break
+                if isinstance(message, Status):
+                    self.on_status(address, message)
             case _:
                 if call := self.calls.pop(key_of(message), None):
+                    if self.needs_leader(call.message):
+                        self.preferred = address  # a probe may have moved it to a follower
                     call.on_reply(message)
+
+    def on_status(self, address: str, status: Status) -> None:
+        """Redirect the calls that have only probed ``address``, as NotLeader would.
+
+        Probes and queries get the same answer, so it does not matter which of them caused this one.
+        """
+        for call in self.calls_at(address):
+            if not call.is_pinned and address not in call.unanswered:
+                self.retry(call, status.leader)
 
     def on_welcome(self, address: str, welcome: Welcome) -> None:
         """Record the members, and send the messages that were waiting for this connection."""

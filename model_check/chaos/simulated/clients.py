@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NoReturn
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import Request
 from paxiom.impl.runtime.client_core import ClientCore
-from paxiom.impl.runtime.messages import Welcome
+from paxiom.impl.runtime.messages import Status, Welcome
 from paxiom.impl.runtime.server import Server
 from paxiom.model_check.chaos.simulated.world import Process
 
@@ -44,13 +44,11 @@ class SimulatedClient:
         self.simulation.transmit(self.name, address, None, connection.accept, is_reliable=True)
 
     def send(self, address: str, message: Hashable) -> None:
-        """Send a request. Probes are left out, since no connection here is ever half-open."""
-        if isinstance(message, Request):
-            connection = self.connections[address]
-            handle = partial(connection.request, message)
-            arrive = partial(connection.machine.do, handle, self.group)
-            if not self.simulation.transmit(self.name, address, message, arrive):
-                connection.close()
+        """Send a request or a probe."""
+        connection = self.connections[address]
+        arrive = partial(connection.machine.do, partial(connection.handle, message), self.group)
+        if not self.simulation.transmit(self.name, address, message, arrive):
+            connection.close()
 
     def close(self, address: str) -> None:
         """End a connection."""
@@ -77,11 +75,13 @@ class SimulatedConnection:
         members = tuple((node, str(node)) for node, _ in server.driver.members)
         self.respond(Welcome(self.client.simulation.cluster.name, members))
 
-    def request(self, request: Request, server: Server) -> None:
-        """Pass a request and its size to the server, as the real ``GroupHandler`` does."""
-        if self.is_open:
-            operation = self.client.simulation.cluster.codec.encode(request.operation)
-            server.request(request, self, len(operation) + len(request.client))
+    def handle(self, message: Hashable, server: Server) -> None:
+        """Pass a request to the server, or answer a probe, as the real ``GroupHandler`` does."""
+        if self.is_open and isinstance(message, Request):
+            operation = self.client.simulation.cluster.codec.encode(message.operation)
+            server.request(message, self, len(operation) + len(message.client))
+        elif self.is_open:
+            self.respond(Status(server.node, server.leader, *(0,) * 11))  # no counter is read
 
     def respond(self, message: Hashable) -> None:
         """Send a message to the client."""

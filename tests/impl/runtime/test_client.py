@@ -12,20 +12,21 @@ from typing import Any
 
 import pytest
 
-from paxiom.impl.names import node_ids
+from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.runtime.client import AsyncClient, connect
 from paxiom.impl.runtime.client_core import ClientCore, UnknownOutcome
 from paxiom.impl.runtime.cluster import LIFETIME, codec_of_clients
-from paxiom.impl.runtime.messages import NotLeader, StatusRequest, Welcome
+from paxiom.impl.runtime.messages import NotLeader, Status, StatusRequest, Welcome
 from paxiom.impl.service import Open, Response, SessionExpired
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from support.fake_world import FakeWorld
 from support.processes import cluster
 from support.running import configs, free_addresses, running, with_short_timeouts
 
-N1, N2 = node_ids(2)
-WELCOME = Welcome("kv", ((N1, "a"), (N2, "b")))
+N1, N2, N3 = node_ids(3)
+NODES = {"a": N1, "b": N2, "c": N3}
+WELCOME = Welcome("kv", tuple((node, address) for address, node in NODES.items()))
 
 
 @dataclass
@@ -59,6 +60,13 @@ class Scripted:
     def answer(self, value: Any, at: int = -1) -> None:
         address, request = self.sent[at]
         self.core.receive(address, Response(request.client, request.number, value))
+
+    def name_leader(self, address: str, leader: NodeId | None) -> Status:
+        """Answer a probe, and let a pause pass."""
+        status = Status(NODES[address], leader, *(0,) * 11)
+        self.core.receive(address, status)
+        self.world.advance(0.1)
+        return status
 
 
 def in_a_session(operation: Any) -> Scripted:
@@ -107,10 +115,61 @@ def test_a_request_is_sent_once_on_each_open_connection() -> None:
     client = in_a_session(Put("x", "1"))
     _, request = client.sent[-1]
     client.world.advance(20)
-    assert recipients(client, request) == ["a", "b"]
-    assert {address for address, _ in client.probes} == {"a", "b"}  # or a dead peer goes unnoticed
+    assert recipients(client, request) == ["a"]
+    assert {address for address, _ in client.probes} == set(NODES)  # or a dead peer goes unnoticed
     client.answer(None)
     assert client.outcomes == [(None, None)]
+
+
+@pytest.mark.parametrize("leader", [N1, None])
+def test_a_slow_leader_gets_the_only_copy(leader: NodeId | None) -> None:
+    client = in_a_session(Put("x", "1"))
+    _, request = client.sent[-1]
+    for _ in range(10):
+        client.world.advance(1)
+        for address in "bca":
+            client.name_leader(address, leader)
+    assert recipients(client, request) == ["a"]
+
+
+@pytest.mark.parametrize(("leader", "address"), [(N2, "b"), (N3, "c")])
+def test_a_probe_finds_the_successor_of_a_silent_leader(leader: NodeId, address: str) -> None:
+    client = in_a_session(Put("x", "1"))
+    _, request = client.sent[-1]
+    client.world.advance(1.1)
+    assert client.probes == [("b", StatusRequest())]
+    client.name_leader("b", leader)
+    assert recipients(client, request) == ["a", address]
+
+
+def test_the_next_call_goes_to_the_slow_leader_not_to_the_probed_node() -> None:
+    client = in_a_session(Put("x", "1"))
+    client.world.advance(1.5)
+    client.answer(None)
+    client.call(Put("x", "2"))
+    assert {address for address, _ in client.sent} == {"a"}
+
+
+@pytest.mark.parametrize("stale", [False, True], ids=["follower read", "stale read"])
+def test_a_read_that_any_node_serves_needs_no_leader(*, stale: bool) -> None:
+    client = in_a_session(Put("x", "1"))
+    client.answer(None)
+    client.sent.clear()
+    client.core.follower_reads = not stale
+    client.core.call(Get("x"), 30, lambda *_: None, stale=stale)
+    client.world.advance(20)
+    assert sorted(address for address, _ in client.sent) == ["a", "b", "c"]
+
+
+def test_a_status_serves_a_probe_and_a_query_of_that_node_only() -> None:
+    client = in_a_session(Put("x", "1"))
+    _, request = client.sent[-1]
+    client.world.advance(1.5)
+    for address in "ab":
+        client.core.query(address, StatusRequest(), 5, lambda *each: client.outcomes.append(each))
+    status = client.name_leader("b", N3)
+    assert client.outcomes == [(status, None)]
+    assert recipients(client, request) == ["a", "c"]
 
 
 def test_a_redirect_to_the_node_that_has_the_request_does_not_repeat_it() -> None:
@@ -118,6 +177,7 @@ def test_a_redirect_to_the_node_that_has_the_request_does_not_repeat_it() -> Non
     _, request = client.sent[-1]
     not_leader = NotLeader(request.client, request.number, N1)
     client.world.advance(1.5)
+    client.name_leader("b", N2)
     client.core.receive("b", not_leader)
     assert recipients(client, request) == ["a", "b"]
     client.core.receive("a", not_leader)  # it has waited too long there
@@ -129,12 +189,14 @@ def test_a_redirect_to_the_node_that_has_the_request_does_not_repeat_it() -> Non
 def test_a_request_is_repeated_at_a_node_that_drops_it_meanwhile(*, is_reset: bool) -> None:
     client = in_a_session(Put("x", "1"))
     _, request = client.sent[-1]
-    client.world.advance(1.5)  # the call has moved on to b
+    client.world.advance(1.5)
+    client.name_leader("b", N2)  # the call moves on to b
     if is_reset:
         client.core.disconnected("a", "connection reset")
     else:
         client.core.receive("a", NotLeader(request.client, request.number, None))
-    client.world.advance(20)
+    client.world.advance(1.5)
+    client.name_leader("c", N1)
     assert recipients(client, request) == ["a", "b", "a"]
 
 
@@ -146,7 +208,8 @@ def test_after_expiry_a_call_is_repeated_only_if_that_is_harmless(
     operation: Any, *, is_resent: bool, is_repeated: bool
 ) -> None:
     client = in_a_session(operation)
-    client.world.advance(1.5 if is_resent else 0)
+    client.world.advance(1.5)
+    client.name_leader("b", N2 if is_resent else N1)
     client.answer(SessionExpired())
     assert (client.sent[-1][1].operation == Open()) is is_repeated
     assert [type(error) for _, error in client.outcomes] == (

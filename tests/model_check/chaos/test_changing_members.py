@@ -94,7 +94,7 @@ def test_300_schedules() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("protocol", "seed"), [(UsesAppliedConfiguration, 5), (SnapshotWithoutMembers, 5)]
+    ("protocol", "seed"), [(UsesAppliedConfiguration, 3), (SnapshotWithoutMembers, 3)]
 )
 def test_a_missing_rule_is_detected(protocol: type[Membership], seed: int) -> None:
     """J06 and S11."""

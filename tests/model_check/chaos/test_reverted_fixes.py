@@ -373,6 +373,33 @@ def an_attempt_lasts_one_second(patch: Patch) -> None:
     patch.setattr(ClientCore, "retry", impatient)
 
 
+def a_large_write_over_a_slow_uplink() -> None:
+    """It takes 4 s to reach the leader, and is sent once."""
+    scenario, size = Scenario(), 40_000
+    scenario.ask(Put("x", "a"))
+    client = scenario.clients[0][0].name
+    uplink = SlowLink(bandwidth=10_000, latency=0.01)
+    scenario.slow = {(client, node): uplink for node in scenario.machines}
+    assert scenario.ask(Put("x", "a" * size), timeout=30)
+    assert uplink.sent < 1.2 * size, "flooded"
+
+
+def a_timeout_sends_a_copy_to_the_next_node(patch: Patch) -> None:
+    patch.setattr(ClientCore, "needs_leader", lambda *_: False)
+
+
+def the_leader_falls_silent() -> None:
+    """An election takes up to 1.5 s, and the second timeout comes after 2.5 s."""
+    scenario = Scenario()
+    scenario.ask(Put("x", "a"))
+    scenario.first.pause()
+    assert scenario.ask(Put("x", "b"), timeout=3), "no answer"
+
+
+def clients_ignore_the_answer_to_a_probe(patch: Patch) -> None:
+    patch.setattr(ClientCore, "on_status", lambda *_: None)
+
+
 # --- the tests ----------------------------------------------------------------------------------
 
 NOT_LINEARIZABLE = "which is impossible"
@@ -390,6 +417,8 @@ CASES = [  # a scenario, the bug, and the symptom
     (catch_up_at_one_megabit, data_is_resent_with_every_heartbeat, "flooded"),
     (failover_with_a_follower_far_behind, leaders_back_up_by_one_entry, "no answer"),
     (a_round_trip_takes_over_a_second, an_attempt_lasts_one_second, "no answer"),
+    (a_large_write_over_a_slow_uplink, a_timeout_sends_a_copy_to_the_next_node, "flooded"),
+    (the_leader_falls_silent, clients_ignore_the_answer_to_a_probe, "no answer"),
 ]
 
 
@@ -413,7 +442,7 @@ def test_it_fails_with_the_fix_reverted(
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("revert", "seed"),
-    [(a_wrong_checksum_is_a_torn_write, 3), (clients_retry_in_a_new_session, 17)],
+    [(a_wrong_checksum_is_a_torn_write, 1), (clients_retry_in_a_new_session, 17)],
 )
 def test_a_random_schedule_finds_it_too(
     revert: Callable[[Patch], None], seed: int, monkeypatch: Patch
