@@ -346,8 +346,8 @@ class Replication(LogProtocol[Replica, Message]):
         return self.finish_step(state, step)
 
     def leader_hint(self, replica: Replica) -> NodeId | None:
-        """Return the primary of the current view, so that clients can be redirected."""
-        return self.primary(replica.view)
+        """Return the primary of the current view; during a view change there is none yet."""
+        return None if isinstance(replica.status, ViewChange) else self.primary(replica.view)
 
     def receive(self, state: Replica, source: NodeId, message: Message) -> Step[Replica] | None:
         """Handle a message."""

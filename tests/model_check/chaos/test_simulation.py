@@ -193,6 +193,23 @@ def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
     assert old.keeps_log
 
 
+def test_a_vr_view_change_times_out_despite_heartbeats_of_an_older_view() -> None:
+    """n1 is the primary of views 0 and 3, and has missed that n2 started the change to view 3."""
+    simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
+    simulation.wait_for_leaders()
+    n1, n2, n3 = simulation.machines.values()
+    n3.cut_power()
+    n2.isolate()
+    while n2.servers[0].driver.state.server.view < 3:
+        simulation.world.run(0.1)
+    n2.heal()
+    simulation.call(0, Put("x", "a"))
+    simulation.world.run(5)
+
+    assert n1.servers[0].driver.state.server.view > 3
+    assert [bool(call.result) for call in simulation.recorder.calls.values()] == [True]
+
+
 def test_a_stale_read_is_shown() -> None:
     """The old leader is partitioned, and does not know that there is a new one."""
     simulation = Simulation(
