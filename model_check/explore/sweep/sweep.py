@@ -41,6 +41,7 @@ from paxiom.model_check.model.ranges import Point, Space, with_index
 DEFAULT_SECONDS = 60.0
 SERIAL_SECONDS = 1.0  # a sweep that ends within this time starts no processes
 FIRST_PASS_SHARE = 0.5  # the largest fraction of the time that is spent on trying each value once
+MIN_PASS_SHARE = 0.05  # what its remaining trials may share, if the earlier ones have overrun
 MAX_CANDIDATES = 100  # how many small configurations the first pass examines for one value
 WALK_SHARE = 0.35  # the fraction of the time that is spent on random walks
 SIMULATION_EVERY = 5  # every fifth random-walk trial is a uniform simulation
@@ -206,16 +207,17 @@ class Sweep:
     def _first_pass(self, max_memory: int | None) -> Trial | None:
         """Return a short search of the smallest configuration with a value that no trial had."""
         has_value = self.tally.twins.has_value
-        trials = 1 + sum(size - 1 for size in self.space.shape)
-        share = FIRST_PASS_SHARE * self.budget / ceil(trials / self.workers)
         while self._first_values:
+            # The cheap values come first, and leave their unused time to the others.
+            rounds = ceil(len(self._first_values) / self.workers)
+            left = max(FIRST_PASS_SHARE * self.budget - self.seconds, MIN_PASS_SHARE * self.budget)
             value = self._first_values.pop(0)
             if has_value(self._started.values(), *value):
                 continue
             smallest = islice(self.space.by_size(), MAX_CANDIDATES)
             for point in self._valid(with_index(each, *value) for each in smallest):
                 if has_value([point], *value):
-                    return self._search(point, min(share, self._longest), max_memory)
+                    return self._search(point, min(left / rounds, self._longest), max_memory)
         return None
 
     def _searches(self, max_memory: int | None) -> Iterator[Trial]:
