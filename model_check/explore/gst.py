@@ -1,15 +1,18 @@
 """The search after GST: a second search that starts from every state that the first one reached."""
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from enum import Enum
 from itertools import chain
+from typing import get_args
 
-from paxiom.impl.protocol import Send
+from paxiom.impl.protocol import Protocol, Send
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.coverage import declared
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model, ModelError, kind_name
+from paxiom.model_check.model.options import type_hints
+from paxiom.model_check.model.source import layers
 from paxiom.model_check.semantics.budgets import initial_budgets
 from paxiom.model_check.semantics.environment import ClockTimer, Fire, local_events
 from paxiom.model_check.semantics.global_state import GlobalState, reconnected
@@ -115,7 +118,7 @@ def _unknown_name(model: Model, states: Collection[GlobalState]) -> str | None:
     message that is sent, but never as a heartbeat.
     """
     assert model.synchrony
-    timers, messages = set[str](), {name for p in model.protocols for name in declared(type(p))}
+    timers, messages = set[str](), {*_declared_messages(model)}
     flights = {state.flight for state in states}
     messages -= {kind_name(each.message) for at in flights for each in envelopes_of(model, at)}
     for node, local in {each for s in states for each in zip(model.nodes, s.locals, strict=True)}:
@@ -134,3 +137,11 @@ def _unknown_name(model: Model, states: Collection[GlobalState]) -> str | None:
                 others = f"; choose from {', '.join(sorted(known))}" if known else ": remove it"
                 return f"{argument}= names {name!r}, which {what} after GST{others}"
     return None
+
+
+def _declared_messages(model: Model) -> Iterator[str]:
+    """Yield the classes in ``Protocol[State, A | B]``, and in the annotations of ``receive``."""
+    for layer in (each for each in layers(model.protocol) if isinstance(each, Protocol)):
+        kinds = get_args(type_hints(layer.receive).get("message"))
+        yield from declared(type(layer))
+        yield from (each.__name__ for each in kinds if isinstance(each, type))

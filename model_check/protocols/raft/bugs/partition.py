@@ -17,7 +17,7 @@ class CommitsAlone(PreElectedRaft):
         return True
 
 
-@bugs.add("SB2", violates="commits agree", length=10, found_at={**SMALL, "liveness": True})
+@bugs.add("SB2", violates="commits agree", length=11, found_at={**SMALL, "liveness": True})
 class AcceptsStaleLeader(PreElectedRaft):
     """A server accepts entries from the leader of an earlier term after the partition heals."""
 

@@ -154,7 +154,7 @@ class CompactsUnappliedEntries(SnapshotRaft):
 @bugs.add(
     "S08",
     violates="all followers catch up",
-    length=16,
+    length=18,
     found_at={
         "terms": 2,
         "max_log": 1,

@@ -211,8 +211,14 @@ def raft_snapshots(
             *base_model.after_gst.properties,
             spec.all_followers_catch_up,
         )
+        assert base_model.after_gst.synchrony
+        heartbeats = "AppendEntries", "InstallSnapshot"
         shared["after_gst"] = replace(
-            base_model.after_gst, rounds=rounds, properties=liveness_properties, **shared
+            base_model.after_gst,
+            rounds=rounds,
+            properties=liveness_properties,
+            synchrony=replace(base_model.after_gst.synchrony, heartbeats=heartbeats),
+            **shared,
         )
     model = replace(
         base_model,
