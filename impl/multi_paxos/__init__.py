@@ -1,3 +1,3 @@
-"""Multi-Paxos; extensions are in ``lease``, ``snapshots`` and ``witness``."""
+"""Multi-Paxos; extensions are in ``lease`` and ``catch_up``."""
 
 from paxiom.impl.multi_paxos.core import *

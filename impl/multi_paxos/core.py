@@ -22,8 +22,8 @@ votes starting at the first slot that the candidate does not know to be decided.
 is not notified: it steps down when its own acceptor receives a higher ballot.
 
 Left out: a policy for starting elections (any of ``leaders`` may campaign at any time); catching up
-on decisions of earlier leaders; discarding slots that all nodes have applied; reconfiguration;
-reads (see :mod:`paxiom.impl.multi_paxos.lease`).
+on decisions of earlier leaders (see :mod:`paxiom.impl.multi_paxos.catch_up`); discarding slots that
+all nodes have applied; reconfiguration; reads (see :mod:`paxiom.impl.multi_paxos.lease`).
 """
 
 from collections.abc import Hashable, Iterable

@@ -35,13 +35,17 @@ def open_journal(
     """Read a node's journal, or raise RefusedError if ``cluster`` cannot safely run on it."""
     identity, path = directory.identity, directory.path
     is_changed = identity.code not in ("", cluster.code)
+    if is_changed and not has_snapshots(cluster):
+        raise RefusedError(
+            f"the code of {cluster.name} has changed since it wrote {path}, and an upgrade needs "
+            f"log compaction, which {cluster.protocol} lacks. Run the old code, or start a new "
+            "cluster with --protocol raft"
+        )
     if is_changed and not upgrade:
         raise RefusedError(
             f"the code of {cluster.name} has changed since it wrote {path}, and could replay the "
             f"log differently. {STOP_CLEANLY}; then start the new code with --upgrade"
         )
-    if is_changed and not has_snapshots(cluster):
-        raise RefusedError(f"{cluster.protocol} has no snapshots, so it cannot be upgraded")
     if problem := incompatibility(identity.schemas, cluster.codec_of_service.schemas()):
         raise RefusedError(f"{problem}: an upgrade may only append fields, with defaults")
     try:

@@ -55,7 +55,7 @@ class Replication:
         if not witnesses:
             return ()
         if not issubclass(PROTOCOLS[self.protocol].protocol, WitnessedRaft):
-            raise UserError(f"{self.protocol} does not support witnesses; raft does")
+            raise UserError(f"{self.protocol} does not support witnesses; use --protocol raft")
         if unknown := set(witnesses) - set(nodes):
             raise UserError(f"{min(unknown)} cannot be a witness: the nodes are {', '.join(nodes)}")
         if len(set(nodes) - set(witnesses)) == 1:

@@ -170,27 +170,6 @@ def a_leader_applies_its_proposals(replicas: tuple[MultiPaxosReplica | None, ...
     return any(leader and leader.next == each.applied + 1 for each, leader in leading)
 
 
-@dataclass(frozen=True, slots=True)
-class MultiPaxosMachine(MultiPaxosReplica):
-    """A replica with a state machine that records every command applied."""
-
-    machine: tuple[Hashable, ...] = ()
-
-
-def _machine_differs(names: Names, replica: MultiPaxosMachine) -> Explanation:
-    return Explanation(
-        f"{names[0]} has applied {replica.applied} slots, and its state machine has "
-        f"{replica.machine}."
-    )
-
-
-@always(Subject.NODE, explain=_machine_differs)
-def state_machine_matches_log(replica: MultiPaxosMachine) -> bool:
-    """A state machine holds exactly the decided commands up to the applied slot."""
-    decided = dict(replica.decided)
-    return replica.machine == tuple(decided.get(slot) for slot in range(1, replica.applied + 1))
-
-
 SAFETY = (
     state_machine_safety,
     agreement_in_a_slot,

@@ -8,10 +8,6 @@ from .model_check.protocols.hotstuff.chained import hotstuff_chained as hotstuff
 from .model_check.protocols.hotstuff.chained import hotstuff_two_phase as hotstuff_two_phase
 from .model_check.protocols.multi_paxos.model import multi_paxos as multi_paxos
 from .model_check.protocols.multi_paxos.lease import multi_paxos_lease as multi_paxos_lease
-from .model_check.protocols.multi_paxos.snapshots import (
-    multi_paxos_snapshots as multi_paxos_snapshots,
-)
-from .model_check.protocols.multi_paxos.witness import multi_paxos_witness as multi_paxos_witness
 from .model_check.protocols.paxos.model import paxos as paxos
 from .model_check.protocols.paxos.dueling import paxos_dueling as paxos_dueling
 from .model_check.protocols.pbft.model import pbft as pbft

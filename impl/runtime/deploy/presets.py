@@ -6,7 +6,7 @@ from typing import Any, cast
 
 from paxiom.impl import multi_paxos, raft, vr
 from paxiom.impl.log_protocol import LogProtocol
-from paxiom.impl.multi_paxos.snapshots import SnapshotPaxos
+from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
 from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
@@ -71,7 +71,7 @@ PROTOCOLS = {
         timing=replace(RAFT.timing, tick=TICK),
     ),
     "multi-paxos": Preset(
-        SnapshotPaxos,
+        CatchUpPaxos,
         lambda nodes: {"phase1": majority(nodes), "phase2": majority(nodes), "window": BATCH},
         Timing(regular=frozenset({multi_paxos.Timer.RETRANSMIT})),
     ),

@@ -142,17 +142,26 @@ def test_configuration_counts_though_no_type_hint_names_it(version: Versions, se
     assert codes[0] == codes[1] != codes[2]
 
 
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("protocol", ["raft", "multi-paxos"])
 def test_an_upgrade_replays_nothing_even_for_a_node_that_was_behind(
-    version: Versions, tmp_path: Path, protocol: str
+    version: Versions, tmp_path: Path
 ) -> None:
-    where, old = configs(tmp_path), version(nodes=3, protocol=protocol)
+    where, old = configs(tmp_path), version(nodes=3)
     deposit(old, where, 1)
     deposit(old, where[:2], 5_000)
-    new = version("deposits: int = 0", "deposits: int = 0\n    note: str = ''", 1_000, 3, protocol)
+    new = version("deposits: int = 0", "deposits: int = 0\n    note: str = ''", 1_000, 3)
     assert deposit(new, where, 2_000, upgrade=True) == 5_001
     assert deposit(new, where[1:], 9) == 5_010
+
+
+@pytest.mark.parametrize("upgrade", [False, True])
+def test_a_protocol_without_compaction_refuses_changed_code(
+    version: Versions, tmp_path: Path, *, upgrade: bool
+) -> None:
+    where = configs(tmp_path, 1)
+    deposit(version(protocol="multi-paxos"), where, 5_000)
+    with pytest.raises(RefusedError, match=r"compaction, which multi-paxos lacks.*--protocol raft"):
+        deposit(version(limit=1_000, protocol="multi-paxos"), where, 1, upgrade=upgrade)
+    assert deposit(version(protocol="multi-paxos"), where, 1) == 5_001
 
 
 def test_an_upgrade_is_rejected_after_a_crash(version: Versions, tmp_path: Path) -> None:

@@ -86,7 +86,8 @@ nothing = 7
             "kv --witness n2,n3",
             "a cluster with witnesses needs at least two nodes that store data",
         ),
-        ("kv --witness n3 --protocol vr", "vr does not support witnesses; raft does"),
+        ("kv --witness n3 --protocol vr", "vr does not support witnesses; use --protocol raft"),
+        ("kv --witness n3 --protocol multi-paxos", "multi-paxos does not support witnesses; use"),
         ("kv --protocol paxos", 'invalid value "paxos" for --protocol.'),
         (
             "kv --mutant raft.may_comit",

@@ -17,7 +17,6 @@ from support.command import Run
 COUNTS: dict[str, tuple[dict[str, Any], int, int]] = {
     "multi-paxos": ({"window": 2, "faults": Faults()}, 1_824, 11_350),
     "multi-paxos-lease": ({"network": Network(capacity=1, keeps_ignored=True)}, 2_443, 5_913),
-    "multi-paxos-witness": ({}, 96, 291),
     "paxos": ({"ballots": 2, "faults": Faults()}, 1_225, 2_772),
     "raft": ({"terms": 2, "max_log": 1, "requests": 0, "faults": Faults()}, 266, 1_052),
     "register": ({}, 1_937, 5_164),

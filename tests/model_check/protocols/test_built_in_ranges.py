@@ -60,10 +60,10 @@ def test_an_unsafe_quorum_size_that_is_fixed_is_swept(name: str, fixed: dict[str
     assert space.model(space.origin)
 
 
-@pytest.mark.parametrize("name", ["paxos", "multi-paxos-lease", "multi-paxos-witness"])
+@pytest.mark.parametrize("name", ["paxos", "multi-paxos-lease"])
 def test_quorums_that_vary_always_intersect(name: str) -> None:
     space = Space(built_in()[name])
-    relevant = {"nodes", "acceptors", "witnesses", "phase1", "phase2", "grid-rows"}
+    relevant = {"nodes", "acceptors", "phase1", "phase2", "grid-rows"}
     indexes = [range(len(axis.settings)) if axis.name in relevant else [0] for axis in space.axes]
 
     protocols: list[Any] = [each.protocol for each in map(space.model, product(*indexes)) if each]

@@ -21,7 +21,7 @@ from support.zoo_runs import counterexample, schedules, zoo_run
 
 # The cheapest mutant of each model but multi-paxos-lease, which has no cheap one.
 QUICK = {
-    *("P12", "MP02", "WN03", "MS02", "P16", "Q6", "V06", "V07"),
+    *("P12", "MP02", "P16", "Q6", "V06", "V07"),
     *("V13", "V17", "X03", "J05", "F01", "SB1", "S18", "S11", "W01"),
     *("ZB13", "VR8", "B03", "B04", "ZY1", "HS1", "B12", "B13d"),
 }
@@ -35,7 +35,7 @@ SLOW_TO_FIND = {
 SLOW_WITH_THE_RULE = {
     *("MP04", "MP06", "Z03", "ZB03", "ZB15", "VR4", "VR12", "B06", "B09"),
     *("V11", "V14", "J01", "J04", "J06", "J07", "S08"),
-    *("P02", "P05", "P07", "P09", "P11", "MS01", "R01", "R03", "W02", "VR2", "ZB08", "ZB09"),
+    *("P02", "P05", "P07", "P09", "P11", "R01", "R03", "W02", "VR2", "ZB08", "ZB09"),
     *("S02", "S03", "S05", "S10", "PB12", "PB20"),
 }
 TOO_LARGE_WITH_THE_RULE = {"P14b", "MP11", "ZB07", "VR1", "VR3", "VR11", "PB14"}
@@ -57,7 +57,7 @@ def assert_holds_nonvacuously(bug: Bug, result: Result) -> None:
         assert result.examples["some leader"]
     elif bug.model is multi_paxos_lease and bug not in SURVIVORS:
         assert result.actions["request"]
-    elif not bug.model.__name__.startswith(("raft_", "multi_paxos_snapshots", "register")):
+    elif not bug.model.__name__.startswith(("raft_", "register")):
         assert all(result.examples.values())
 
 

@@ -1,0 +1,55 @@
+"""The Multi-Paxos that a cluster runs is safe, keeps its leader, and brings nodes up to date."""
+
+import pytest
+
+from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
+from paxiom.impl.names import node_ids
+from paxiom.impl.runtime.deploy.presets import cluster
+from paxiom.impl.services.kv import KeyValueStore, Put
+from paxiom.model_check.chaos.simulated.cluster import Simulation
+from paxiom.model_check.model.model import Faults
+from paxiom.protocols import multi_paxos
+from support.agreement import no_violation
+from support.mutants import explore
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("nodes", "crashes"), [(2, 0), *(pytest.param(3, n, marks=pytest.mark.slow) for n in (0, 1))]
+)
+def test_it_is_safe(nodes: int, crashes: int) -> None:
+    faults = Faults(crashes=crashes)
+    result = explore(
+        multi_paxos(protocol=CatchUpPaxos, nodes=nodes, slots=1, value_count=2, faults=faults)
+    )
+
+    assert no_violation(result)
+    assert result.actions["receive Progress"]
+
+
+@pytest.fixture
+def simulation() -> Simulation:
+    started = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "multi-paxos"), 1, clients=1)
+    started.wait_for_leaders()
+    return started
+
+
+def test_an_idle_cluster_keeps_its_leader(simulation: Simulation) -> None:
+    elections = len(simulation.elections)
+    simulation.world.run(5)
+
+    assert len(simulation.elections) == elections
+
+
+def test_a_restarted_node_learns_the_decisions_of_an_earlier_leader(simulation: Simulation) -> None:
+    simulation.call(0, Put("x", "a"))
+    simulation.world.run(1)
+    old = simulation.leader
+    applied = old.servers[0].driver.state.server.applied
+    old.cut_power()
+    simulation.world.run(4)
+    old.heal()
+    simulation.world.run(0.5)
+
+    assert simulation.leader is not old
+    assert old.servers[0].driver.state.server.applied >= applied > 0
