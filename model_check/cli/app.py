@@ -48,7 +48,6 @@ SUBCOMMANDS = {
         "member": "Add, remove or replace a node.",
         "recover": "Force a new cluster from one node after loss of quorum.",
         "chaos": "Inject faults into a cluster and check linearizability.",
-        "check-history": "Check recorded histories for linearizability.",
     },
     "learn": {
         "claims": "List common claims about consensus, or test one.",
@@ -62,7 +61,6 @@ SUBCOMMANDS = {
 HELP = ("-h", "--help")
 OPTIONS = (*HELP, "--version")
 RAY = "--ray"
-PORTABLE = {"check-history", *HELP}  # the arguments of ``cluster`` that do not need POSIX
 COMMAND_OPTIONS = Group("Options", sort_key=-1)  # listed before the shared option groups
 
 app = App(
@@ -90,12 +88,11 @@ def _register(parent: App, package: str, summaries: Mapping[str, str], group: Gr
             "sort_key": number,
             "group": group,
         }
-        module = name.replace("-", "_")
         if name in SUBCOMMANDS:
             parent.command(App(**listing, help_epilogue="", group_parameters=COMMAND_OPTIONS))
-            _register(parent[name], f"{package}.{module}", SUBCOMMANDS[name], "Commands")
+            _register(parent[name], f"{package}.{name}", SUBCOMMANDS[name], "Commands")
         else:
-            parent.command(f"{package}.{module}:{module}", **listing)
+            parent.command(f"{package}.{name}:{name}", **listing)
 
 
 for heading, commands in COMMANDS.items():
@@ -150,7 +147,7 @@ def _with_address(args: Sequence[str]) -> Sequence[str]:
 
 def _find_command(args: Sequence[str]) -> tuple[App | None, Sequence[str]]:
     """Return the command that ``args`` select, if any, and its arguments."""
-    if args and args[0] == "cluster" and PORTABLE.isdisjoint(args[1:2]):
+    if args and args[0] == "cluster" and set(HELP).isdisjoint(args[1:2]):
         _require_posix()
     path, apps, rest = app.parse_commands(args)
     for command in apps:

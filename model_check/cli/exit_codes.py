@@ -4,7 +4,7 @@ SUCCESS, VIOLATED, USAGE, INCOMPLETE = 0, 1, 2, 3
 INTERNAL_ERROR, INTERRUPTED, BROKEN_PIPE = 70, 130, 141
 
 VERDICTS = {
-    **dict.fromkeys(("holds", "passed", "proved", "linearizable"), SUCCESS),
+    **dict.fromkeys(("holds", "passed", "proved"), SUCCESS),
     **dict.fromkeys(("incomplete", "inconclusive", "unknown", "not found"), INCOMPLETE),
     "interrupted": INTERRUPTED,
 }

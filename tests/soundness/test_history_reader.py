@@ -8,10 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from paxiom.impl.services.kv import Cas, KeyValueStore
-from paxiom.model_check.chaos.histories.history import FORMS, HistoryError, read_history
+from paxiom.model_check.chaos.histories.history import HistoryError, read_history
 from paxiom.model_check.chaos.histories.models import check_history
-from paxiom.model_check.chaos.histories.recorder import Recorder
 
 
 @pytest.fixture(scope="module")
@@ -82,22 +80,10 @@ def test_reads_of_any_process_are_checked(file: Path, process: str) -> None:
     assert not is_linearizable(file, log("write 1") + log("read 2", process=process))
 
 
-@pytest.mark.parametrize("form", FORMS)
-def test_fail_means_only_that_there_was_no_effect(file: Path, form: str) -> None:
+def test_fail_means_only_that_there_was_no_effect(file: Path) -> None:
     failed = "1 :invoke :cas [4 5]\n1 :fail :cas [4 5]\n"
     for read in (4, 5):
-        file.write_text(log("write 4") + failed + log(f"read {read}"))
-        text = "\n".join(map(FORMS[form], read_history(file).events))
-
-        assert is_linearizable(file, text) is (read == 4)
-
-
-@pytest.mark.parametrize("old", [None, "a"])
-def test_a_cas_that_paxiom_saw_return_false_is_checked(file: Path, old: str | None) -> None:
-    recorder = Recorder(KeyValueStore())
-    recorder.complete(recorder.call(0, Cas("k", old, "b"), 0), value=False, time=1)
-
-    assert is_linearizable(file, "\n".join(map(FORMS["json"], recorder.events))) is (old == "a")
+        assert is_linearizable(file, log("write 4") + failed + log(f"read {read}")) is (read == 4)
 
 
 @given(

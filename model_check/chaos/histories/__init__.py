@@ -1,1 +1,1 @@
-"""Recording, reading and showing histories of client operations."""
+"""Recording and showing histories of client operations."""

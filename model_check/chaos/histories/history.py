@@ -1,4 +1,4 @@
-"""Read and write histories in Jepsen's format: as JSON, as EDN, or as lines of a log.
+"""Read histories in Jepsen's format: as JSON, as EDN, or as lines of a log.
 
 An event has a ``process``, a function ``f``, a ``value``, and one of four types:
 
@@ -24,8 +24,6 @@ from msgspec import UNSET
 from paxiom.model_check.chaos.histories.edn import Atom, Tagged, read_edn, write_edn
 from paxiom.model_check.model.model import UserError
 
-# paxiom sets this as the ``error`` of a ``fail`` event if the operation ran and returned False.
-RETURNED_FALSE = "paxiom/returned-false"
 SECOND = 1_000_000_000  # nanoseconds
 METADATA = {"node", "exception"}  # fields that Jepsen adds to events
 
@@ -52,27 +50,22 @@ class Event(msgspec.Struct, frozen=True):
     f: str
     value: Any = UNSET
     key: Any = None
-    time: int | float | None = None  # paxiom and Jepsen record nanoseconds
+    time: int | float | None = None  # Jepsen records nanoseconds
     index: int | None = None
     error: Any = None
 
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """The events in a file with their line numbers, and a summary of what was ignored."""
+    """The events in a file with their line numbers."""
 
     name: str
     events: tuple[Event, ...]
     lines: tuple[int, ...]
-    other_lines: int  # lines of a log that are not events
-    other_fields: tuple[str, ...]  # unknown keys in EDN maps
 
     def error(self, at: int, message: str) -> HistoryError:
         """Return an error about the event at position ``at``."""
         return HistoryError(f"{self.name}, line {self.lines[at]}: {message}")
-
-
-# --- reading ------------------------------------------------------------------------------------
 
 
 def read_history(path: Path) -> History:
@@ -93,20 +86,19 @@ def read_history(path: Path) -> History:
 
 
 def _parse(name: str, text: str) -> History:
-    other_lines, is_json = 0, JSON_START.match(text)
+    is_json = JSON_START.match(text)
     if is_json:
         records = list(_from_json(text))
     elif EDN_START.match(text):
         records = list(read_edn(text, unwrap=True))
     else:
         records = list(_from_log(text))
-        other_lines = sum(bool(line.strip()) for line in text.split("\n")) - len(records)
-        if other_lines and not records:
+        if text.strip() and not records:
             raise HistoryError(f"{name} is not a history: no event such as 3 :invoke :write 7")
-    events, unknown = [], set[str]()
+    events = []
     for line, record in records:
         fields = _named_fields(line, record)
-        unknown |= fields.keys() - {*Event.__struct_fields__, *METADATA}
+        unknown = fields.keys() - {*Event.__struct_fields__, *METADATA}
         # Unknown EDN fields are ignored, as in Jepsen. An unknown JSON field is an error, because
         # it may be another tool's name for a key or a result.
         if unknown and is_json:
@@ -119,7 +111,7 @@ def _parse(name: str, text: str) -> History:
         except msgspec.ValidationError as error:
             raise ValueError(f"line {line}: not an event: {error}") from None
     lines = tuple(line for line, _ in records)
-    return History(name, tuple(events), lines, other_lines, tuple(sorted(unknown)))
+    return History(name, tuple(events), lines)
 
 
 def _named_fields(line: int, record: Any) -> dict[str, Any]:
@@ -212,58 +204,3 @@ def _log_columns(line: int, kind: str, text: str) -> dict[str, Any]:
     if len(values) > 1:
         raise ValueError(f"line {line}: expected one value, not {text}")
     return {"value": values[0]} if values else {}
-
-
-# --- writing ------------------------------------------------------------------------------------
-
-
-def to_json(event: Event) -> str:
-    """Return ``event`` as a line of JSON; raise ValueError if its value or key has no JSON form."""
-    fields = _fields(event)
-    for name, value in fields.items():
-        try:
-            fields[name] = _as_json(value)
-        except ValueError:
-            if name == "key" or (name == "value" and event.type in {"invoke", "ok"}):
-                raise ValueError(f"JSON cannot express {write_edn(value)}; use EDN") from None
-            fields[name] = write_edn(value)
-    return msgspec.json.encode(fields).decode()
-
-
-def _as_json(value: Any) -> Any:
-    match value:
-        case tuple():
-            return list(map(_as_json, value))
-        case Mapping() if all(isinstance(key, str) for key in value):
-            return {key: _as_json(each) for key, each in value.items()}
-        case Atom(text) if _json_value(json.loads(text)) == value:
-            return json.loads(text)
-        case Atom() | Tagged() | Mapping() | frozenset():
-            raise ValueError(value)
-        case _:
-            return value
-
-
-def to_edn(event: Event) -> str:
-    """Return ``event`` as an EDN map."""
-    fields = _fields(event) | {"type": Atom(f":{event.type}"), "f": Atom(f":{event.f}")}
-    return write_edn({Atom(f":{name}"): value for name, value in fields.items()})
-
-
-def to_log(event: Event) -> str:
-    """Return ``event`` as a line of Jepsen's log, without its time and index."""
-    value = None if event.value is UNSET else event.value
-    value = value if event.key is None else (event.key, value)
-    values = (
-        [value] if event.error is None or event.type in {"invoke", "ok"} else [value, event.error]
-    )
-    columns = [f":{event.type}", f":{event.f}", *map(write_edn, values)]
-    return "\t".join([f"INFO  jepsen.util - {write_edn(event.process)}", *columns])
-
-
-def _fields(event: Event) -> dict[str, Any]:
-    fields = msgspec.structs.asdict(event).items()
-    return {name: each for name, each in fields if each is not (UNSET if name == "value" else None)}
-
-
-FORMS = {"json": to_json, "edn": to_edn, "log": to_log}

@@ -15,7 +15,7 @@ import msgspec
 from msgspec import UNSET
 
 from paxiom.model_check.chaos.histories.edn import write_edn
-from paxiom.model_check.chaos.histories.history import RETURNED_FALSE, Event, History, HistoryError
+from paxiom.model_check.chaos.histories.history import Event, History, HistoryError
 from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, check_linearizability
 from paxiom.spec.properties.linearizability import Returned
 
@@ -33,9 +33,6 @@ class Function:
 
     f: str
     value: Any = None
-
-    def __str__(self) -> str:
-        return f"{self.f} {write_edn(self.value)}" if self.f in WRITES else self.f
 
 
 class Variable:
@@ -104,7 +101,7 @@ def calls_of(history: History) -> list[Recorded]:
             pending[event.process] = at
             function = Function(event.f, event.value if event.f in WRITES else None)
             calls[at] = Recorded(event.process, function, at, key=event.key)
-        elif event.type == "ok" or (event.f, event.error) == ("cas", RETURNED_FALSE):
+        elif event.type == "ok":
             calls[invoked_at] = replace(calls[invoked_at], returned=at, result=_result(event))
         elif event.type == "fail":
             del calls[invoked_at]
@@ -200,7 +197,7 @@ def _bad_value(event: Event) -> str | None:
 def _result(event: Event) -> Returned | None:
     if event.f in READS:
         return Returned(event.value)
-    return Returned(event.type == "ok") if event.f in {"cas", *MUTEX} else None
+    return Returned(value=True) if event.f in {"cas", *MUTEX} else None
 
 
 def _written(call: Recorded) -> Any:

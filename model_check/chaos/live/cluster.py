@@ -18,15 +18,11 @@ from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.local import Processes
 from paxiom.impl.runtime.disk.data_dir import RefusedError, read_identity
-from paxiom.model_check.chaos.histories.history import SECOND
 from paxiom.model_check.chaos.histories.recorder import Recorder
 from paxiom.model_check.chaos.live.faulty_node import MachineFault
-from paxiom.model_check.chaos.live.flight_recorder import replay_recordings
 from paxiom.model_check.chaos.live.proxies import HOST, Proxies
-from paxiom.model_check.chaos.tracing import trace_of
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import UserError
-from paxiom.model_check.traces.format import TraceDocument
 from paxiom.spec.properties.histories import LinearizabilityResult, overlap
 
 PORTS = range(20_000, 32_768)  # by default, ephemeral ports start at 32,768 or above
@@ -108,14 +104,6 @@ class Chaos:
             await self.proxies.close()
         self.outcome.linearizability = self.outcome.recorder.check()
         return self.outcome
-
-    def trace(self) -> TraceDocument:
-        """Return the trace up to the first response that is not linearizable."""
-        recorder = self.outcome.recorder
-        times = [self.start_time + (event.time or 0) / SECOND for event in recorder.events]
-        return trace_of(
-            self.cluster, recorder, replay_recordings(self.cluster, self.processes.data, times)
-        )
 
     async def start(self) -> None:
         """Start the cluster. A failure raises UserError, since nothing has been tested yet."""

@@ -9,14 +9,16 @@ import sys
 import time
 from errno import ENOSPC
 from pathlib import Path
+from typing import Any
 
 import msgspec
 
 from paxiom.impl.runtime import node, upgrade
 from paxiom.impl.runtime.disk.disk import FileDisk
 from paxiom.impl.runtime.node import LoopClock
-from paxiom.model_check.chaos.live.flight_recorder import FlightRecorder
-from paxiom.model_check.chaos.short_logs import ShortJournal
+from paxiom.impl.runtime.server import Server
+from paxiom.impl.service import Replicated
+from paxiom.model_check.chaos.short_logs import ShortJournal, with_short_log
 
 
 class MachineFault(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -72,9 +74,16 @@ class FaultyClock(LoopClock):
         return super().date() + MachineFault.read(self.directory).ahead
 
 
+class ShortLogServer(Server):
+    """A server that keeps few entries after a snapshot."""
+
+    def __init__(self, cluster: Replicated, *arguments: Any, **ports: Any) -> None:
+        super().__init__(with_short_log(cluster), *arguments, **ports)
+
+
 def install() -> None:
-    """Patch the runtime to use the faulty disk and clock, early compaction and event recording."""
+    """Patch the runtime to use the faulty disk and clock, and early compaction."""
     FaultyClock.directory = Path(sys.argv[sys.argv.index("--data") + 1])
     replacements = {"FileDisk": FaultyDisk, "LoopClock": FaultyClock}
-    vars(node).update(replacements, Server=FlightRecorder)
+    vars(node).update(replacements, Server=ShortLogServer)
     vars(upgrade).update(Journal=ShortJournal)

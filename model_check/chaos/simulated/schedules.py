@@ -1,6 +1,5 @@
 """Schedules of client calls and faults, generated from a seed."""
 
-from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
@@ -141,7 +140,7 @@ def run(
         if simulation.is_free(entry.client):
             is_final = entry.at >= SECONDS + RECOVERY
             if is_final:
-                final.append(len(simulation.recorder.events))
+                final.append(len(simulation.recorder.times))
             simulation.call(entry.client, entry.operation, FINAL_TIMEOUT if is_final else TIMEOUT)
         else:
             world.call_at(world.now + RETRY_DELAY, partial(call, entry))
@@ -172,17 +171,3 @@ def run(
     return SimulationResult(
         simulation, faults, recorder.check(), [recorder.calls[each] for each in final]
     )
-
-
-def shrink_schedule(entries: Schedule, still_fails: Callable[[Schedule], bool]) -> Schedule:
-    """Shrink a schedule by delta debugging, keeping ``still_fails`` true."""
-    size = len(entries)
-    while size := size // 2:
-        start = 0
-        while start < len(entries):
-            rest = entries[:start] + entries[start + size :]
-            if still_fails(rest):
-                entries = rest
-            else:
-                start += size
-    return entries

@@ -2,73 +2,36 @@
 
 import asyncio
 import socket
-from dataclasses import replace
 from pathlib import Path
 from random import Random
-from typing import Any
 
 import pytest
 
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
-from paxiom.impl.runtime.disk.journal import Journal
-from paxiom.impl.services.kv import Get, KeyValueStore
+from paxiom.impl.services.kv import KeyValueStore
 from paxiom.model_check.chaos.live import cluster as live
 from paxiom.model_check.chaos.live.cluster import Chaos, ChaosResult
-from paxiom.model_check.chaos.live.flight_recorder import replay_recordings
 from paxiom.model_check.chaos.workloads import calls_of
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import UserError
-from paxiom.spec.properties.linearizability import Returned
-from support.fake_world import FakeWorld
 from support.running import configs, with_short_timeouts
 from support.running import running as running_nodes
 
 
-def chaos(directory: Path, seconds: float) -> tuple[Chaos, ChaosResult]:
+def chaos(directory: Path, seconds: float) -> ChaosResult:
     service, random = KeyValueStore(), Random(2)  # noqa: S311 - the same calls every time
     running = cluster(service, "kv", node_ids(3))
     chaos = Chaos(running, ["kv"], directory, seed=2, report=print)
-    return chaos, asyncio.run(chaos.run(seconds, calls_of(service, random)))
+    return asyncio.run(chaos.run(seconds, calls_of(service, random)))
 
 
 @pytest.mark.thorough
 def test_the_history_of_a_live_cluster_is_linearizable(tmp_path: Path) -> None:
-    running, found = chaos(tmp_path, 5)
+    found = chaos(tmp_path, 5)
 
     assert found.completed_calls > 0
     assert found.verdict is not Verdict.VIOLATED
-    assert_replayable(running)
-    assert_violation_has_a_trace(running)
-
-
-def assert_replayable(running: Chaos) -> None:
-    """They end in the state of the snapshot that a clean stop leaves on their disks."""
-    moments = replay_recordings(running.cluster, running.processes.data, [])
-    for node in running.addresses:
-        content = (running.processes.data / node / "journal").read_bytes()
-        journal = Journal(FakeWorld(content=content), running.cluster.codec, Random(1))  # noqa: S311 - not needed
-        state: Any = [each.local.state for each in moments if each.node == node][-1]
-        assert journal.record.log.snapshot.machine == state.machine
-        assert (journal.record.term, len(journal.record.log)) == (
-            state.server.term,
-            len(state.server.log),
-        )
-
-
-def assert_violation_has_a_trace(running: Chaos) -> None:
-    """A client claims to have read what nobody has written."""
-    calls = running.outcome.recorder.calls
-    last = max(
-        number for number, call in calls.items() if call.result and isinstance(call.operation, Get)
-    )
-    calls[last] = replace(calls[last], result=Returned("never written"))
-
-    document = running.trace()
-
-    assert document.steps[-1].violates == ["linearizability"]
-    assert document.steps[-1].number > 100
-    assert not any(step.violates for step in document.steps[:-1])
 
 
 @pytest.mark.thorough
@@ -105,7 +68,7 @@ def test_a_machine_that_cannot_listen_is_an_error(
 
 @pytest.mark.slow
 def test_a_minute_of_ten_faults_of_five_kinds(tmp_path: Path) -> None:
-    _, found = chaos(tmp_path, 60)
+    found = chaos(tmp_path, 60)
 
     assert len(found.faults) >= 10
     assert len({kind for _, kind, _ in found.faults}) >= 5

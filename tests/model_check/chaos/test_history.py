@@ -1,16 +1,13 @@
-"""History files, in our format and in third-party formats."""
+"""Histories in Jepsen's and Porcupine's formats, as the oracle of the linearizability checker."""
 
 import os
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from paxiom.model_check.chaos.histories.edn import Atom, Tagged, read_edn, write_edn
 from paxiom.model_check.chaos.histories.history import (
-    FORMS,
     Event,
     History,
     HistoryError,
@@ -50,7 +47,7 @@ def test_third_party_histories_have_their_published_verdicts() -> None:
 
 @pytest.mark.parametrize("protocol", ["raft", "multi-paxos", "vr"])
 def test_a_history_recorded_by_chaos_is_linearizable_until_a_read_is_stale(protocol: str) -> None:
-    """The first 120 events that ``paxiom cluster chaos --history FILE`` recorded for a protocol."""
+    """The first 120 events of a run of ``paxiom cluster chaos``."""
     history = read_history(Path(__file__).with_name("recorded") / f"{protocol}.jsonl")
     puts = [each for each in history.events if (each.type, each.f) == ("ok", "put")]
     key, value = puts[0].key, puts[0].value  # overwritten since, and values are unique
@@ -102,31 +99,6 @@ def test_all_formats_give_the_same_events(file: Path, lines: list[str]) -> None:
     assert write.operation == Function("write", 3)
     assert write.result is None
     assert (read_3.client, read_3.operation, read_3.result) == (1, Function("read"), Returned(3))
-
-
-values = st.none() | st.integers() | st.text() | st.tuples(st.integers(), st.integers())
-events = st.builds(
-    Event,
-    process=st.integers(0, 9),
-    type=st.sampled_from(["invoke", "ok", "fail", "info"]),
-    f=st.sampled_from(["get", "put", "cas"]),
-    value=values,
-    error=st.none() | st.text(),
-).filter(lambda each: each.error is None or each.type in {"fail", "info"})
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("form", FORMS)
-@given(drawn=st.lists(events, min_size=1))
-def test_a_history_survives_a_round_trip(
-    tmp_path_factory: pytest.TempPathFactory, form: str, drawn: list[Event]
-) -> None:
-    file = tmp_path_factory.getbasetemp() / f"history.{form}"
-
-    found = read(file, *map(FORMS[form], drawn))
-
-    assert found.events == tuple(drawn)
-    assert found.lines == tuple(range(1, len(drawn) + 1))
 
 
 # --- what calls mean ----------------------------------------------------------------------------

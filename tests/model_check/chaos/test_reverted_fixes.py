@@ -49,7 +49,7 @@ class Scenario(Simulation):
 
     def ask(self, operation: Any, client: int = 0, timeout: float = 5) -> bool:
         """Make a call, wait for it to finish, and return whether it got a response."""
-        number = len(self.recorder.events)
+        number = len(self.recorder.times)
         self.call(client, operation, timeout)
         while not self.is_free(client):
             self.world.run(0.01)

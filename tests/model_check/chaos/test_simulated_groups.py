@@ -11,7 +11,6 @@ from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.shared_journal import SharedJournal
 from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.services.kv import KeyValueStore, Put
-from paxiom.model_check.chaos.histories.history import SECOND
 from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
 from paxiom.model_check.chaos.simulated.schedules import run
 from paxiom.model_check.chaos.workloads import KEYS
@@ -40,11 +39,11 @@ class Busy(Simulation):
 
     def next_answer(self, group: int, since: float) -> float:
         """Return when the first call since then was answered."""
-        events = self.recorder.events
+        times = self.recorder.times
         return min(
-            (events[int(call.returned)].time or 0) / SECOND
+            times[int(call.returned)]
             for number, call in self.recorder.calls.items()
-            if call.client == group and (events[number].time or 0) / SECOND > since and call.result
+            if call.client == group and times[number] > since and call.result
         )
 
 

@@ -87,6 +87,29 @@ def test_many_schedules(protocol: str, paxiom: Run) -> None:
     )
 
 
+@pytest.mark.thorough
+def test_the_command_reports_the_runs_that_passed(paxiom: Run) -> None:
+    ran = paxiom("cluster", "chaos", "kv", "--deterministic", "--runs", "2")
+
+    assert ran.code == 0
+    assert " ".join(ran.out.split()) == (
+        "PASSED 2 simulated runs, 420 calls, 14 faults, "
+        "2 with a leader failure and concurrent calls"
+    )
+
+
+@pytest.mark.thorough
+def test_a_failure_is_repeated_by_its_seed(paxiom: Run) -> None:
+    command = "cluster", "chaos", "kv", "--deterministic", "--mutant", "X01"
+    ran = paxiom(*command, "--seed", "2", "--runs", "50")
+    title, _, options = ran.out.splitlines()[0].partition("; repeat it with ")
+
+    assert ran.code == 1
+    assert title.startswith("VIOLATED  seed ")
+    assert "which is impossible" in " ".join(ran.out.split())
+    assert paxiom(*command, *options.split()).out == ran.out
+
+
 class IgnoresReads(Server):
     """No read is ever answered, so none is wrong."""
 
@@ -112,7 +135,8 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.services.kv import KeyValueStore
 from paxiom.model_check.chaos.simulated.schedules import run
 
-print(run(cluster(KeyValueStore(), "kv", node_ids(3)), 7).simulation.recorder.events)
+recorder = run(cluster(KeyValueStore(), "kv", node_ids(3)), 7).simulation.recorder
+print(recorder.calls, recorder.times)
 """
 
 

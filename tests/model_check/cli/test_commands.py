@@ -13,7 +13,7 @@ from support.command import COMMAND, SMALL, Run, refused
 
 NESTED = [f"{parent} {name}" for parent, names in SUBCOMMANDS.items() for name in names]
 TOP_LEVEL = [name for names in COMMANDS.values() for name in names]
-POSIX_ONLY = [each for each in NESTED if each.startswith("cluster") and "history" not in each]
+POSIX_ONLY = [each for each in NESTED if each.startswith("cluster")]
 # psutil comes first: its Linux backend imports resource, which its Windows backend does not.
 WITHOUT_POSIX = "import psutil, sys; sys.modules.update(fcntl=None, resource=None); "
 

@@ -4,7 +4,7 @@ import asyncio
 import logging
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
@@ -17,25 +17,19 @@ from rich.text import Text
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
-from paxiom.model_check.chaos.histories.history import FORMS
 from paxiom.model_check.chaos.histories.text import non_linearizable_lines
 from paxiom.model_check.chaos.live.cluster import Chaos, ChaosResult
 from paxiom.model_check.chaos.simulated import schedules
-from paxiom.model_check.chaos.simulated.traced import shrunk_trace
 from paxiom.model_check.chaos.workloads import calls_of
 from paxiom.model_check.cli.commands.cluster.start import ServiceName
 from paxiom.model_check.cli.exit_codes import exit_code
-from paxiom.model_check.cli.options import TraceOptions
-from paxiom.model_check.cli.output import notify, save_trace, show, view_of
+from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.cli.replication import ProtocolName, find_mutant
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.targets.search import within
 from paxiom.model_check.targets.services import find_service
-from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.text.layout import count, hang
-from paxiom.model_check.view.text.trace import trace_lines
 
 
 def chaos(
@@ -46,10 +40,8 @@ def chaos(
     seed: int = 1,
     protocol: ProtocolName = "raft",
     mutant: str | None = None,
-    history: Path | None = None,
     deterministic: bool = False,
     runs: Annotated[int, within(1, 10**9)] | None = None,
-    output: TraceOptions = TraceOptions(),
 ) -> int:
     """Inject faults into a replicated SERVICE and check its clients' history for linearizability.
 
@@ -64,10 +56,8 @@ def chaos(
     :param seed: Seed of the fault schedule and the workload.
     :param protocol: The replication protocol.
     :param mutant: Run a mutant, specified by its number (such as R18) or by the rule it removes.
-    :param history: Save the history to this file, for "paxiom cluster check-history". The history
-        of a violation is always saved.
     :param deterministic: Use deterministic simulation instead of processes. A failure is then
-        reproducible from its seed, and is shown as a trace.
+        reproducible from its seed.
     :param runs: Number of deterministic simulations, with consecutive seeds; default: 1.
     """
     if runs and not deterministic:
@@ -77,47 +67,29 @@ def chaos(
     target = cluster(instance, title, node_ids(3), protocol, mutated)
     logging.disable(logging.WARNING)
     if deterministic:
-        return _simulate(target, range(seed, seed + (runs or 1)), output)
+        return _simulate(target, range(seed, seed + (runs or 1)))
     args = [service, "--protocol", protocol, *(("--mutant", mutant) if mutant else ())]
     calls = calls_of(instance, Random(seed))  # noqa: S311 - the same calls for the same seed
     with TemporaryDirectory(prefix="paxiom-") as directory:
         chaos = Chaos(target, args, Path(directory), seed, notify)
         outcome = asyncio.run(chaos.run(seconds, calls))
-        document = chaos.trace() if outcome.linearizability.violation else None
     show(lambda width: _lines(outcome, width))
-    if document and not output.trace:
-        output = replace(output, trace=Path(f"chaos-{seed}.json"))
-    save_trace(output, document, page_of)
-    if document:
-        notify(f"saved the last steps; view them with: paxiom trace show {output.trace}")
-    if outcome.verdict is Verdict.VIOLATED or history:
-        file = history or Path(f"chaos-{seed}.jsonl")
-        lines = map(FORMS["json"], outcome.recorder.events)
-        file.write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
-        notify(f"the history is in {file}; check it with: paxiom cluster check-history {file}")
     return exit_code(outcome.verdict.value)
 
 
-def _simulate(target: Cluster, seeds: range, output: TraceOptions) -> int:
+def _simulate(target: Cluster, seeds: range) -> int:
     """Run one deterministic simulation per seed, and report the first failure."""
     calls = faults = conclusive = undecided = 0
     for seed in track(seeds, console=Console(stderr=True), transient=True):
         result = schedules.run(target, seed)
-        if result.linearizability.violation:
-            notify(f"seed {seed} fails; shrinking the schedule")
-            return _show_trace(shrunk_trace(target, seed), output)
-        for node, error in result.simulation.failures:
-            notify(f"seed {seed} fails: {node} stopped with {type(error).__name__}: {error}")
-            return exit_code(Verdict.VIOLATED.value)
-        if result.is_stuck:
-            notify(f"seed {seed} fails: calls still get no response after all faults have healed")
+        if result.has_failed:
+            show(partial(_failure_lines, seed, result))
             return exit_code(Verdict.VIOLATED.value)
         calls, faults = calls + len(result.simulation.recorder.calls), faults + len(result.faults)
         conclusive, undecided = (
             conclusive + result.has_failover_and_concurrency,
             undecided + bool(result.linearizability.undecided),
         )
-    save_trace(output, None, page_of)
     verdict = Verdict.PASSED if conclusive and not undecided else Verdict.INCOMPLETE
     summary = [
         f"{verdict.value}  {count(len(seeds), 'simulated run')}",
@@ -130,10 +102,18 @@ def _simulate(target: Cluster, seeds: range, output: TraceOptions) -> int:
     return exit_code(verdict.value)
 
 
-def _show_trace(document: TraceDocument, output: TraceOptions) -> int:
-    save_trace(output, document, page_of)
-    show(lambda width: trace_lines(document, width, view_of(output.detail)))
-    return exit_code(document.verdict)
+def _failure_lines(seed: int, result: schedules.SimulationResult, width: int) -> Iterator[Text]:
+    """Show why a simulation failed, and how to repeat it."""
+    title = f"{Verdict.VIOLATED.value}  seed {seed}; repeat it with --seed {seed} --runs 1"
+    yield from hang("", Text(title, "bold"), width)
+    faults = ", ".join(f"{name} at {node} ({time:.3f} s)" for time, name, node in result.faults)
+    yield from hang("  faults  ", faults or "none", width)
+    for node, error in result.simulation.failures:
+        yield from hang("", f"{node} stopped with {type(error).__name__}: {error}", width)
+    if result.is_stuck:
+        yield from hang("", "Calls still get no response after all faults have healed.", width)
+    if violation := result.linearizability.violation:
+        yield from non_linearizable_lines(violation, result.simulation.recorder.when, width)
 
 
 def _lines(outcome: ChaosResult, width: int) -> Iterator[Text]:
