@@ -6,16 +6,16 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.model_check.chaos.histories.edn import Atom, Tagged, read_edn, write_edn
-from paxiom.model_check.chaos.histories.history import (
+from paxiom.spec.properties.histories import LinearizabilityResult
+from paxiom.spec.properties.linearizability import Returned
+from support.jepsen.edn import Atom, Tagged, read_edn, write_edn
+from support.jepsen.history import (
     Event,
     History,
     HistoryError,
     read_history,
 )
-from paxiom.model_check.chaos.histories.models import Function, calls_of, check_history
-from paxiom.spec.properties.histories import LinearizabilityResult
-from paxiom.spec.properties.linearizability import Returned
+from support.jepsen.models import Function, calls_of, check_history
 
 
 def read(path: Path, *lines: str) -> History:

@@ -21,8 +21,8 @@ import msgspec
 from frozendict import frozendict
 from msgspec import UNSET
 
-from paxiom.model_check.chaos.histories.edn import Atom, Tagged, read_edn, write_edn
 from paxiom.model_check.model.model import UserError
+from support.jepsen.edn import Atom, Tagged, read_edn, write_edn
 
 SECOND = 1_000_000_000  # nanoseconds
 METADATA = {"node", "exception"}  # fields that Jepsen adds to events

@@ -14,10 +14,10 @@ from typing import Any
 import msgspec
 from msgspec import UNSET
 
-from paxiom.model_check.chaos.histories.edn import write_edn
-from paxiom.model_check.chaos.histories.history import Event, History, HistoryError
 from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, check_linearizability
 from paxiom.spec.properties.linearizability import Returned
+from support.jepsen.edn import write_edn
+from support.jepsen.history import Event, History, HistoryError
 
 READS = {"read", "get"}
 WRITES = {"write", "put", "append", "cas"}  # these take an argument
@@ -164,7 +164,7 @@ def is_nemesis(event: Event) -> bool:
 
 
 def _is_pair(value: Any) -> bool:
-    return isinstance(value, tuple) and len(value) == 2  # noqa: PLR2004 - a pair
+    return isinstance(value, tuple) and len(value) == 2
 
 
 def _mismatch(pending: Event | None, event: Event) -> str | None:
