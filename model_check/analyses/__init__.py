@@ -1,1 +1,1 @@
-"""Analyses of traces and results: replay, shrinking, comparison and end-to-end verification."""
+"""Analyses of traces and results: replay, comparison and end-to-end verification."""

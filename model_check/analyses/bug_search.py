@@ -8,7 +8,6 @@ from typing import Any
 
 from msgspec import Struct, field
 
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, find_point_of_no_return
 from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.analyses.replay import ReplayComparison, replay_on_correct_protocol
 from paxiom.model_check.analyses.rules import name_of
@@ -138,14 +137,6 @@ class BugSearch:
         """The counterexample's schedule, replayed on the correct protocol."""
         assert self.record.trace is not None
         return replay_on_correct_protocol(self.bug, self.record.trace)
-
-    @cached_property
-    def point_of_no_return(self) -> PointOfNoReturn | None:
-        """The counterexample's point of no return, or None for a temporal property."""
-        assert self.result.violation is not None
-        if self.result.liveness:
-            return None
-        return find_point_of_no_return(self.bug.mutant_model(), self.result.violation)
 
     @property
     def difference(self) -> str:

@@ -4,21 +4,11 @@ A trace's ``origin`` names a built-in model with its options, or a mutant. It ma
 file, but traces are untrusted input, so that file is executed only if the user names it too.
 """
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from paxiom.model_check.analyses.minimise_bounds import Family, Values
 from paxiom.model_check.model.model import Model, UserError
-from paxiom.model_check.model.options import (
-    Option,
-    arguments,
-    defaults,
-    option_args,
-    option_values,
-    options_of,
-    parse_options,
-)
+from paxiom.model_check.model.options import option_args
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.targets import models as load
@@ -77,36 +67,6 @@ def as_recorded(model: Model, trace: TraceDocument) -> Model:
     unrefined, prop = model.unrefined(), trace.property
     known = {(each.name, each.description) for each in unrefined.properties}
     return unrefined if prop and (prop.name, prop.description) in known else model
-
-
-def family_of(origin: Origin | None, args: Sequence[str] = ()) -> Family:
-    """Return the model of :func:`model_of` as a family whose option values can be varied."""
-    bug = _recorded_bug(origin, args)
-    if bug is None:
-        target, args = _target_and_options(origin, args)
-        factory = search.find(target)
-        parsed = parse_options(factory.name, factory.options(), args)
-        source = factory.source
-        values = {} if isinstance(source, Model) else defaults(source, parsed) | parsed
-        names = Counter(each.name for each in factory.options())
-        values = {each: values[each] for each in values if names[each.name] == 1}  # can be given
-        return Family(
-            values, lambda values: search.make(factory, option_args(option_values(values)))
-        )
-    values = dict(_values(bug))
-
-    def make(values: Values) -> Model:
-        return bug.model(protocol=bug.protocol, **{**arguments(values), **bug.misconfiguration})
-
-    return Family(values, make, frozenset(bug.misconfiguration))
-
-
-def _values(bug: Bug) -> Iterator[tuple[Option, object]]:
-    """Yield the option values at which a search finds ``bug``."""
-    overrides = {**bug.found_at, **bug.misconfiguration}
-    for option in options_of(bug.model):
-        value = overrides.get(option.parameter, option.record if option.field else option.default)
-        yield option, getattr(value, option.field) if option.field else value
 
 
 def _names_model(args: Sequence[str]) -> bool:

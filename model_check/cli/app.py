@@ -27,7 +27,7 @@ COMMANDS = {  # the summary of each command, grouped by its heading in the help
         "verify": "Check that code refines a spec, and prove the spec.",
     },
     "Debug": {
-        "trace": "Show, replay or shrink a trace, or generate an example.",
+        "trace": "Show or replay a saved trace.",
         "why": "Show the counterexample that a protocol rule prevents.",
         "bugs": "List the mutants, or show the counterexample for one.",
     },
@@ -38,8 +38,6 @@ SUBCOMMANDS = {
     "trace": {
         "show": "Print a saved trace, or convert it to another format.",
         "replay": "Replay a saved counterexample on the current model.",
-        "shrink": "Find the smallest bounds that reproduce a counterexample.",
-        "example": "Generate an example trace of a model.",
     },
     "cluster": {
         "start": "Start a replicated service.",

@@ -228,6 +228,5 @@ def test_a_violated_property_of_the_model_breaks_the_chain(paxiom: Run) -> None:
     assert own["search"]["trace"]["property"]["name"] == "validity"
     assert replayed.code == 1
     assert "validity" in replayed.out
-    assert "validity is violated" in paxiom("trace", "shrink", "t.json", "swaps.py").out
     with pytest.raises(AssertionError, match="validity"):
         check_saved_run(Path("t.json"), "swaps.py")

@@ -38,7 +38,7 @@ from paxiom import (
     reachable,
     simulate,
 )
-from paxiom.model_check.analyses.example_trace import example_trace
+from paxiom.model_check.analyses.nearest import nearest
 from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.schedule import Schedule
@@ -272,8 +272,11 @@ def test_a_reachable_message(explore: Explorer) -> None:
     assert explore(chatter(a_one, a_two)).examples == {"a one": True, "a two": False}
 
 
-def test_an_example_trace_ends_with_the_message() -> None:
-    assert len(example_trace(chatter(a_one)).trace) == 2
+def test_the_nearest_example_ends_with_the_message() -> None:
+    found = nearest(chatter(a_one), a_one, None).violation
+
+    assert found
+    assert len(found.trace) == 2
 
 
 def test_the_result_says_which_reduction_is_disabled() -> None:

@@ -58,7 +58,7 @@ def show_bug(
     save_trace(
         output,
         bug_search.record.trace,
-        lambda trace: page_of_bug(bug, bug_search.comparison, trace, bug_search.point_of_no_return),
+        lambda trace: page_of_bug(bug, bug_search.comparison, trace),
     )
     show_result(
         bug_search.document(),

@@ -8,9 +8,7 @@ from pathlib import Path
 from typing import Annotated
 
 from msgspec import structs, to_builtins
-from rich.text import Text
 
-from paxiom.model_check.analyses.point_of_no_return import find_point_of_no_return
 from paxiom.model_check.analyses.record import ResultRecord, record_of
 from paxiom.model_check.cli.app import app
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
@@ -29,12 +27,10 @@ from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import location_of_rules, overriding_layer
 from paxiom.model_check.targets.models import Target, shortest_name
-from paxiom.model_check.targets.search import CI, OUTPUT, CheckOptions, find, make, sweep
+from paxiom.model_check.targets.search import CI, CheckOptions, find, make, sweep
 from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports import baseline as baselines
 from paxiom.model_check.view.reports.suites import Case, CaseOutcome, ReportError, suite_of
-from paxiom.model_check.view.text.layout import hang
-from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.model_check.view.text.progress import progress
 from paxiom.model_check.view.text.result import result_lines
 
@@ -46,7 +42,6 @@ def check(
     options: CheckOptions = CheckOptions(),
     output: TraceOptions = TraceOptions(),
     reports: ReportOptions = ReportOptions(),
-    point_of_no_return: Annotated[bool, OUTPUT] = False,
     baseline: Annotated[Path | None, CI] = None,
     update_baseline: Annotated[bool, CI] = False,
     strict: Strict = False,
@@ -61,8 +56,6 @@ def check(
     Exit codes: 0 HOLDS or PASSED; 1 VIOLATED, UNREACHED, a changed or missing baseline, or (with
     --strict) a warning; 2 invalid command or model; 3 INCOMPLETE or INCONCLUSIVE; 130 interrupted.
 
-    :param point_of_no_return: Find the first step of the counterexample after which a violation
-        stays reachable, whatever steps follow.
     :param baseline: Exit with 1 if a count, such as the number of states, differs from the one
         recorded in this file. With --sweep, repeat exactly the recorded configurations.
     :param update_baseline: Record the counts in the baseline.
@@ -88,16 +81,7 @@ def check(
         instance = make(target, args)
         result = search(instance, options, quiet=quiet, target=target)
     record = record_of(instance, result)
-    point = None
-    if point_of_no_return and result.violation:
-        if record.trace and record.trace.property and record.trace.property.kind.is_temporal:
-            notify(
-                f"{result.violation.name!r} is a temporal property: it has no point of no return"
-            )
-        else:
-            point = find_point_of_no_return(instance, result.violation)
-
-    save_trace(output, record.trace, lambda trace: page_of(trace, point))
+    save_trace(output, record.trace, page_of)
     suite = suite_of(
         name, record, location_of_rules(type(overriding_layer(instance.protocol)), _workspace())
     )
@@ -105,14 +89,11 @@ def check(
     if baseline and (case := _baseline_case(baseline, name, record, update=update_baseline)):
         suite = replace(suite, cases=(*suite.cases, case))
     reports.publish([suite])
-
-    def lines(width: int) -> list[Text]:
-        steps = len(record.trace.steps) if record.trace else 0
-        end = [Text(), *hang("", no_return_text(point, steps), width)] if point else []
-        return [*result_lines(record, width, view_of(output.detail)), *end]
-
-    extra = {"point_of_no_return": point} if point else {}
-    show_result({**to_builtins(record), **extra}, lines, as_json=as_json)
+    show_result(
+        to_builtins(record),
+        lambda width: result_lines(record, width, view_of(output.detail)),
+        as_json=as_json,
+    )
     code = exit_code(result.verdict.value, result.stopped)
     checkpoints = (
         each for each in (options.checkpoint, options.resume) if each and (each / MANIFEST).exists()

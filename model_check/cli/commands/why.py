@@ -7,7 +7,6 @@ from cyclopts import Parameter
 from rich.text import Text
 
 from paxiom.model_check.analyses import rules
-from paxiom.model_check.analyses.point_of_no_return import find_point_of_no_return
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.analyses.replay import compare_replay
 from paxiom.model_check.cli.commands.bugs import show_bug
@@ -72,22 +71,15 @@ def _explain_overrides(
         show(lambda width: [Text(), *result_lines(record, width)])
         return exit_code(result.verdict.value, result.stopped) or VIOLATED
     comparison = compare_replay(original, trace)
-    point = find_point_of_no_return(model, result.violation)
     traces = (
         TitledTrace(title=model.name, document=trace),
         TitledTrace(title="with the rule", document=comparison.document, taken=comparison.taken),
     )
-    save_trace(
-        output,
-        trace,
-        lambda _: page(
-            page_data(traces, diverges_at=comparison.diverges_at, point_of_no_return=point)
-        ),
-    )
+    save_trace(output, trace, lambda _: page(page_data(traces, diverges_at=comparison.diverges_at)))
     show(
         lambda width: [
             Text(),
-            *report.counterexample_lines(trace, comparison, point, width, view_of(output.detail)),
+            *report.counterexample_lines(trace, comparison, width, view_of(output.detail)),
         ]
     )
     return SUCCESS

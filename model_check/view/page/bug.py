@@ -1,6 +1,5 @@
 """The HTML page of a mutant: its counterexample, and the same steps on the unmutated protocol."""
 
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import ReplayComparison
 from paxiom.model_check.model.source import rule_description
 from paxiom.model_check.protocols.bug import Bug
@@ -8,23 +7,11 @@ from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.page.page import TitledTrace, page, page_data
 
 
-def page_of_bug(
-    bug: Bug,
-    comparison: ReplayComparison,
-    trace: TraceDocument,
-    point_of_no_return: PointOfNoReturn | None = None,
-) -> str:
+def page_of_bug(bug: Bug, comparison: ReplayComparison, trace: TraceDocument) -> str:
     """Return the page of a mutant; ``comparison`` is the replay on the unmutated protocol."""
     traces = (
         TitledTrace(title=bug.number, document=trace),
         TitledTrace(title=f"with {bug.rule}", document=comparison.document, taken=comparison.taken),
     )
     rule = f"{bug.rule}: {' '.join(rule_description(bug.original, bug.rule).split())}"
-    return page(
-        page_data(
-            traces,
-            diverges_at=comparison.diverges_at,
-            divergence_reason=rule,
-            point_of_no_return=point_of_no_return,
-        )
-    )
+    return page(page_data(traces, diverges_at=comparison.diverges_at, divergence_reason=rule))

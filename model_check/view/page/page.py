@@ -8,8 +8,7 @@ the contents of a trace are displayed but never executed.
 The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
 
     {"traces": [{"title", "document", "analysis", "headlines", "constraints", "taken"}, ...],
-     "diverges_at": step | null, "divergence_reason": "..." | null,   # where the two differ
-     "no_return": step | null, "no_return_note": "..." | null}
+     "diverges_at": step | null, "divergence_reason": "..." | null}   # where the two differ
 """
 
 import base64
@@ -25,13 +24,11 @@ from itertools import pairwise, zip_longest
 import msgspec
 from rich.text import Text
 
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import outcome_of
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.traces.causal_analysis import analyse_trace
 from paxiom.model_check.traces.files import TraceFileError
 from paxiom.model_check.traces.format import StepRecord, TraceDocument
-from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.model_check.view.text.trace import BAD, NODE_STYLE, event_text, headline, why_fair
 
 IMPORT = re.compile(r'^import \{([\w\s,$]+)\} from "\./([a-z]+\.js)";$', re.MULTILINE)
@@ -71,24 +68,18 @@ def page_data(
     *,
     diverges_at: int | None = None,
     divergence_reason: str | None = None,
-    point_of_no_return: PointOfNoReturn | None = None,
 ) -> dict[str, Json]:
     """Return the data of a page with one trace, or with two to compare.
 
     ``diverges_at`` is the first step at which the two traces differ; by default it is computed
-    here. ``point_of_no_return`` refers to the first trace.
+    here.
     """
-    steps = len(traces[0].document.steps)
     if diverges_at is None and len(traces) > 1:
         diverges_at = _first_difference(*(each.document.steps for each in traces))
     return {
         "traces": [each.data() for each in traces],
         "diverges_at": diverges_at,
         "divergence_reason": divergence_reason,
-        "no_return": point_of_no_return.step
-        if point_of_no_return and point_of_no_return.step != steps
-        else None,
-        "no_return_note": point_of_no_return and no_return_text(point_of_no_return, steps),
     }
 
 
@@ -134,14 +125,9 @@ def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = 
     return re.sub(r"\{\{(\w+)\}\}", lambda match: parts[match[1]], read_asset("page.html"))
 
 
-def page_of(trace: TraceDocument, point_of_no_return: PointOfNoReturn | None = None) -> str:
+def page_of(trace: TraceDocument) -> str:
     """Return the page of one trace, with the name of its model as the title."""
-    return page(
-        page_data(
-            [TitledTrace(title=trace.model.name, document=trace)],
-            point_of_no_return=point_of_no_return,
-        )
-    )
+    return page(page_data([TitledTrace(title=trace.model.name, document=trace)]))
 
 
 def embeddable_json(data: Mapping[str, Json]) -> str:

@@ -67,10 +67,9 @@ export class Viewer {
   #layOut() {
     this.rows = rowsOf(this.traces, this.onlyRelevant);
     this.rowIndices = rowIndicesOf(this.rows);
-    const { no_return: last, diverges_at: divergence } = this.data;
+    const { diverges_at: divergence } = this.data;
     const diagrams = this.traces.map((trace, side) => {
       const notes = new Map();
-      if (last !== null && !side) notes.set(last, "⚑ point of no return");
       if (divergence !== null) notes.set(divergence, "≠ differs");
       if (trace.cycleStart) notes.set(trace.last, `↻ back to step ${trace.cycleStart}`);
       else if (trace.ending)
@@ -197,13 +196,12 @@ function summary({ property, origin, model, confirmed }) {
   );
 }
 
-function reasons({ traces, no_return_note: note, diverges_at: step, divergence_reason: why }) {
+function reasons({ traces, diverges_at: step, divergence_reason: why }) {
   const { why: explanation, ending } = traces[0].analysis;
   const { gst } = traces[0].document;
   const paragraphs = ending ? [`Ending: ${ending}.`, ...explanation] : [...explanation];
   if (typeof gst === "number")
     paragraphs.unshift(gst ? `GST occurs after step ${gst}.` : "GST occurs in the initial state.");
-  if (note) paragraphs.push(`⚑ ${note}`);
   if (traces[1] && step === null) paragraphs.push("≠ The two traces are the same.");
   if (step !== null)
     paragraphs.push(`≠ The traces differ from step ${step} on${why ? `: ${why}` : "."}`);

@@ -14,7 +14,6 @@ from paxiom.model_check.analyses.bug_search import (
     bug_record,
     options,
 )
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import ReplayComparison
 from paxiom.model_check.analyses.rules import Rule, rule_of, rules
 from paxiom.model_check.explore.result import RAISED, Verdict
@@ -25,7 +24,6 @@ from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.text.compare_replay import divergence_lines
 from paxiom.model_check.view.text.layout import count, duration, hang, row
-from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.model_check.view.text.result import distinct_states, result_lines
 from paxiom.model_check.view.text.trace import DEFAULT, View, rule_text, trace_lines
 
@@ -123,28 +121,17 @@ def bug_search_lines(search: BugSearch, width: int, view: View = DEFAULT) -> lis
     states = distinct_states(result.states, result.symmetry)
     cost = f"after visiting {states} in {duration(result.seconds)}"
     assert search.record.trace is not None, "a bug that was found has a violation"
-    lines = counterexample_lines(
-        search.record.trace, search.comparison, search.point_of_no_return, width, view
-    )
+    lines = counterexample_lines(search.record.trace, search.comparison, width, view)
     return [*row("found", cost, width, LABEL), Text(), *lines]
 
 
 def counterexample_lines(
-    trace: TraceDocument,
-    comparison: ReplayComparison,
-    point_of_no_return: PointOfNoReturn | None,
-    width: int,
-    view: View,
+    trace: TraceDocument, comparison: ReplayComparison, width: int, view: View
 ) -> Iterator[Text]:
-    """Show a trace and its point of no return.
-
-    Also show the first step at which a replay of the trace on the original protocol diverges.
-    """
+    """Show a trace, and the first step at which its replay on the original protocol diverges."""
     yield from trace_lines(trace, width, replace(view, rule=False))
     yield Text()
     yield from divergence_lines("With the rule in place", trace, comparison, width)
-    if point_of_no_return:
-        yield from hang("", no_return_text(point_of_no_return, len(trace.steps)), width)
 
 
 def rules_lines(name: str, protocol: type[Protocol[Any, Any]], width: int) -> Iterator[Text]:

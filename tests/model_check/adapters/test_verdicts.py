@@ -441,12 +441,12 @@ def test_reports_state_the_assumptions_and_the_checks(paxiom: Run, adapter: str)
 
 
 @pytest.mark.thorough
-def test_a_saved_trace_is_confirmed_by_replay_and_shrink(paxiom: Run, adapter: str) -> None:
+def test_a_saved_trace_is_confirmed_by_replay(paxiom: Run, adapter: str) -> None:
     model = write("m.py", MODEL), "--adapter", adapter
     found = paxiom("check", *model, "--trace", "t.json", "--workers", "1")
 
-    for ran in (found, *(paxiom("trace", each, "t.json", *model) for each in ("replay", "shrink"))):
+    for ran in (found, paxiom("trace", "replay", "t.json", *model)):
         assert "Confirmed on fresh live nodes." in ran.out
         assert "voted for" in ran.out  # explain gets views too
-    for command in (["check"], ["trace", "replay", "t.json"], ["trace", "shrink", "t.json"]):
+    for command in (["check"], ["trace", "replay", "t.json"]):
         assert "do not confirm" in refused(paxiom(*command, *model, "--live", "Voter"))

@@ -125,19 +125,6 @@ def test_the_trace_is_the_one_that_check_prints(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_the_point_of_no_return_is_shown(paxiom: Run) -> None:
-    """Always for a mutant; for check, only with --point-of-no-return."""
-    words = ("check", "paxos", "--phase1", "1", "--ballots", "2", "--crashes=0")
-    late = "Point of no return: step 12. From there every reachable state can still lead to the"
-
-    assert late in one_line(paxiom("bugs", "P13").out)
-    assert late in one_line(paxiom(*words, "--point-of-no-return").out)
-    assert "Point of no return" not in paxiom(*words).out
-    found = json.loads(paxiom(*words, "--point-of-no-return", "--json").out)["point_of_no_return"]
-    assert (found["step"], found["doomed"]) == (12, 12)
-
-
-@pytest.mark.thorough
 def test_a_mutant_and_its_trace_are_available_as_json(paxiom: Run) -> None:
     ran = paxiom("bugs", "P13", "--json")
     document = json.loads(ran.out)
@@ -378,7 +365,6 @@ def test_why_explains_the_rules_that_a_users_protocol_overrides(
     assert re.search(
         r"With the rule in place, step \d is not enabled: timer timeout fires at n\d", text
     )
-    assert "Point of no return: " in text
 
     assert (tmp_path / "why.json").exists()
     assert (tmp_path / "why.html").exists()

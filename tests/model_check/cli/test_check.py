@@ -279,7 +279,7 @@ def test_a_model_shows_its_ranges_if_it_has_any(paxiom: Run) -> None:
 @pytest.mark.parametrize("flag", ["-h", "--help"])
 @pytest.mark.parametrize(
     "words",
-    [["graph"], ["trace", "replay"], ["trace", "show"], ["trace", "shrink"], ["explore"]],
+    [["graph"], ["trace", "replay"], ["trace", "show"], ["explore"]],
     ids=" ".join,
 )
 def test_help_needs_neither_model_nor_file(paxiom: Run, words: list[str], flag: str) -> None:

@@ -51,7 +51,7 @@ def test_every_command_has_a_help_screen(paxiom: Run, command: str) -> None:
     [
         ("replay", "no command 'replay' (did you mean trace replay?); paxiom -h lists them"),
         ("trace shwo", "no command 'shwo' (did you mean show?); paxiom trace -h lists them"),
-        ("trace example paxos --htlm x", "paxos has no option --htlm (did you mean --html?)"),
+        ("simulate paxos --htlm x", "paxos has no option --htlm (did you mean --html?)"),
         ("cluster chaos --runs 2", "--runs needs --deterministic"),
         ("models paxso", "there is no built-in model 'paxso' (did you mean paxos?)"),
     ],

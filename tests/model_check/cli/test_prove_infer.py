@@ -270,7 +270,7 @@ def test_a_saved_trace_replays_in_its_own_instance(paxiom: Run, fix: Fix) -> Non
     assert "only guests" in Path("t.html").read_text()
     assert "lend(owner, node0)" in paxiom("trace", "show", "t.json").out
     assert paxiom(*replay).code == 1
-    assert "4 steps" in paxiom("trace", "shrink", *replay[2:], "--reference").out
+    assert "4 steps" in paxiom(*replay).out
     assert "fixes the instance: omit --node" in refused(paxiom(*replay, "--node", "3"))
 
     Path("door.py").write_text(SPECS.replace("(m), trusted", "(m), self.invited(n), trusted"))

@@ -9,7 +9,6 @@ from typing import Annotated
 import pytest
 
 from paxiom import Delivery, Faults, Model, Network, UserError, Vary, after_gst
-from paxiom.model_check.analyses.saved_model import family_of
 from paxiom.model_check.model.options import options_of, parse_options
 from paxiom.model_check.model.ranges import ModelFunction, Space
 from paxiom.model_check.targets.models import Target
@@ -151,7 +150,7 @@ def frail(ballots: Annotated[int, Vary(1, 2)] = 1):
         "check m.py --no-symmetry",
         "simulate m.py --seed 1",
         "verify m.py --workers 1",
-        "trace example m.py --detail lanes",
+        "simulate m.py --detail lanes",
     ],
 )
 def test_an_option_of_both_the_command_and_the_model_is_refused(paxiom: Run, command: str) -> None:
@@ -168,13 +167,6 @@ def test_two_dashes_separate_them(paxiom: Run, rest: tuple[str, ...], nodes: lis
     ran = paxiom("check", write("m.py", FILE), *own, "--", *rest)
 
     assert json.loads(ran.out)["model"]["nodes"] == nodes
-
-
-@pytest.mark.usefixtures("paxiom")
-def test_shrinking_starts_from_the_same_model() -> None:
-    family = family_of(None, [f"{write('m.py', FILE)}:fifo", "--capacity=2"])
-
-    assert family.make(family.values).network == Network(delivery=Delivery.FIFO, capacity=2)
 
 
 @pytest.mark.thorough

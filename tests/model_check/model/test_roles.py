@@ -542,7 +542,7 @@ def test_a_trace_shows_the_roles_own_states_and_replays(paxiom: Run) -> None:
     assert "at m.py:22" in ran.out
     assert [node["state"] for node in trace["initial"]["nodes"]] == ["waiting", 0]
     assert paxiom("trace", "replay", "t.json", "m.py").code == 1
-    assert "ZeroDivisionError" in paxiom("trace", "shrink", "t.json", "m.py").out
+    assert "ZeroDivisionError" in paxiom("trace", "replay", "t.json", "m.py").out
 
 
 def test_an_unknown_role_exits_with_a_remedy(paxiom: Run) -> None:

@@ -35,7 +35,7 @@ from paxiom import (
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import ChoiceError, Persist, at_most_one
 from paxiom.impl.service import Replicated
-from paxiom.model_check.analyses.example_trace import example_trace
+from paxiom.model_check.analyses.nearest import nearest
 from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.engine import search
@@ -353,7 +353,10 @@ def test_an_example_may_begin_in_any_initial_state() -> None:
         """Only the last initial state leads here."""
         return state == 30
 
-    assert example_trace(replace(digits(0), properties=(large,))).trace.end.locals[0].state == 30
+    found = nearest(digits(0), large, None).violation
+
+    assert found
+    assert found.trace.end.locals[0].state == 30
 
 
 def test_the_graph_and_the_explorer_offer_every_initial_state() -> None:

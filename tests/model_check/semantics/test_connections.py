@@ -457,11 +457,10 @@ def model(network: Network = Network(delivery=Delivery.FIFO)):
 
 
 @pytest.mark.thorough
-def test_a_saved_trace_is_replayed_shrunk_and_exported(paxiom: Run) -> None:
+def test_a_saved_trace_is_replayed_and_exported(paxiom: Run) -> None:
     target = write("resending.py", MODEL_FILE)
     paxiom("check", target, "--resets", "2", "--trace", "run.json")
 
     assert "violates no duplicate" in paxiom("trace", "replay", "run.json", target).out
-    assert "resets    2 -> 1" in paxiom("trace", "shrink", "run.json", target).out
     for kind in ("mermaid", "itf", "html"):
         assert "loses its connection" in paxiom("trace", "show", "run.json", "--format", kind).out

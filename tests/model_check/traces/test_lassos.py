@@ -202,7 +202,7 @@ def test_the_verdict_describes_how_the_behaviour_continues(
     assert ran.out.startswith(says)
 
 
-def test_a_saved_lasso_is_shown_replayed_and_shrunk(paxiom: Run) -> None:
+def test_a_saved_lasso_is_shown_and_replayed(paxiom: Run) -> None:
     target = f"{write('mine.py', FOR_EVER)}:polite"
     paxiom("check", target, "--trace", "run.json")
 
@@ -212,7 +212,6 @@ def test_a_saved_lasso_is_shown_replayed_and_shrunk(paxiom: Run) -> None:
             in paxiom("trace", "show", "run.json", "--detail", view).out
         )
     assert paxiom("trace", "replay", "run.json", target).code == 1
-    assert paxiom("trace", "shrink", "run.json", target).code == 0
 
 
 def test_a_lasso_exports_as_a_test_that_fails_until_it_is_fixed(
@@ -226,17 +225,6 @@ def test_a_lasso_exports_as_a_test_that_fails_until_it_is_fixed(
     with pytest.raises(AssertionError, match="stuttering after step"):
         require_holds(models["asking"](), document)
     require_holds(models["asking"](patient=False), document)
-
-
-def test_a_lasso_is_shrunk_to_the_smallest_bounds(paxiom: Run) -> None:
-    """One loss instead of two; the shrunk lasso is still closed and fair."""
-    target = f"{write('mine.py', FOR_EVER)}:asking"
-    paxiom("check", target, "--drops=2", "--trace", "run.json")
-    ran = paxiom("trace", "shrink", "run.json", target, "--only=drops", "--trace", "less.json")
-
-    assert ran.code == 0
-    assert "drops  2 -> 1        0: holds" in ran.out
-    assert paxiom("trace", "replay", "less.json", target).code == 1
 
 
 def test_a_trace_that_leaves_the_bounds_replays_with_exit_code_3(paxiom: Run) -> None:

@@ -69,7 +69,7 @@ def test_a_file_that_is_not_a_trace_is_rejected_with_the_reason(
     assert reason in refused(content)
 
 
-@pytest.mark.parametrize("command", ["show", "replay", "shrink"])
+@pytest.mark.parametrize("command", ["show", "replay"])
 def test_a_trace_of_the_previous_version_is_rejected_and_left_untouched(
     paxiom: Run, tmp_path: Path, command: str
 ) -> None:

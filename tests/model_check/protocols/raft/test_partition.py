@@ -1,13 +1,16 @@
 """Raft in a network partition: only a side with a majority makes progress."""
 
+from dataclasses import replace
+
 import pytest
 
+from paxiom import Model, Property
 from paxiom.impl.raft import Leader, Server
-from paxiom.model_check.analyses.example_trace import example_trace
+from paxiom.model_check.analyses.nearest import nearest
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.raft.partition import raft_partition
-from paxiom.model_check.semantics.global_state import GlobalState
-from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.semantics.global_state import GlobalState, state_at_gst
+from paxiom.spec.properties.raft_partition import cut_off_write, majority_side_commits, one_history
 from support.agreement import both_hold
 from support.mutants import assert_holds, explore
 
@@ -38,14 +41,24 @@ def test_engine_and_reference_agree() -> None:
 
 @pytest.mark.thorough
 def test_the_old_leader_cannot_commit_and_then_follows() -> None:
-    """The trace in docs/explanation/split-brain.md: the leader reaches one of four followers."""
-    trace = example_trace(raft_partition(liveness=True)).trace
-    assert trace.gst is not None
-    apart = Trace(trace.initial, trace.steps[: trace.gst]).end
+    """The story in docs/explanation/split-brain.md: the leader reaches one of four followers."""
+    model = raft_partition(liveness=True)
+    partitioned = replace(model, after_gst=None)
+    stuck = reach(partitioned, cut_off_write(2), None)
+    apart = reach(partitioned, majority_side_commits, stuck)
+    assert model.after_gst
+    healed = reach(model.after_gst, one_history, state_at_gst(model, apart))
 
     old, new = [("a", 1)], [("b", 2)]
     assert seen(apart) == [(True, old, 0), (False, old, 0), (True, new, 1), *[(False, new, 0)] * 2]
-    assert seen(trace.end) == [(node == 2, new, 1) for node in range(5)]
+    assert seen(healed) == [(node == 2, new, 1) for node in range(5)]
+
+
+def reach(model: Model, goal: Property, start: GlobalState | None) -> GlobalState:
+    """Return the nearest state that satisfies ``goal``."""
+    found = nearest(model, goal, start).violation
+    assert found
+    return found.trace.end
 
 
 def seen(state: GlobalState) -> list[tuple[bool, list[tuple[object, int]], int]]:

@@ -7,14 +7,12 @@ from typing import Any
 import pytest
 
 from paxiom.impl.protocol import Send, Step
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.analyses.replay import replay_on_correct_protocol
 from paxiom.model_check.explore.check import check
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.traces.recording import trace_document
 from paxiom.model_check.view.page.bug import page_of_bug
-from paxiom.model_check.view.text.point_of_no_return import no_return_text
 from paxiom.spec.property import Kind, Subject
 from support.adapted import ADAPTERS, election
 from support.browser import Reader, now, press, rows
@@ -179,13 +177,6 @@ def test_headlines_stay_readable_beside_a_second_trace(
 
     assert tab.locator(".row .value").count() > 20
     assert cut == []
-
-
-def test_the_point_of_no_return_is_marked(reader: Reader) -> None:
-    tab = reader.show(zoo_run("P03"), more={"point_of_no_return": PointOfNoReturn(12, 12, 99)})
-
-    assert no_return_text(PointOfNoReturn(12, 12, 99), 18) in tab.inner_text("#why")
-    assert "point of no return" in tab.locator("#step-1-12").inner_text()
 
 
 def test_a_violation_at_the_start_and_a_handler_that_raises_are_shown(reader: Reader) -> None:

@@ -5,7 +5,6 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from paxiom.model_check.model.json_values import Json
 from support.browser import Reader, press
 from support.zoo_runs import zoo_run
@@ -55,14 +54,7 @@ def hostile() -> dict[str, Any]:
 
 
 def test_a_hostile_trace_is_shown_and_does_nothing(reader: Reader) -> None:
-    tab = reader.show(
-        hostile(),
-        more={
-            "diverges_at": 2,
-            "divergence_reason": ATTACK,
-            "point_of_no_return": PointOfNoReturn(3, 3, 9),
-        },
-    )
+    tab = reader.show(hostile(), more={"diverges_at": 2, "divergence_reason": ATTACK})
 
     for key in ("Home", *(["ArrowRight"] * 18), "m", "c"):
         press(tab, key)

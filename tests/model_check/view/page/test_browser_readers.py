@@ -2,7 +2,6 @@
 
 import pytest
 
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn
 from support.browser import Reader, Scheme, now, press
 from support.long_runs import ring
 from support.zoo_runs import zoo_run
@@ -91,9 +90,7 @@ CONTRASTS = """() => {
 @pytest.mark.parametrize("number", ["P13", "R01"])
 def test_text_has_enough_contrast(reader: Reader, number: str, scheme: Scheme) -> None:
     """WCAG 2.2, 1.4.3: at least 4.5 to 1; of what is drawn, 1.4.11: at least 3 to 1."""
-    tab = reader.show(
-        zoo_run(number), scheme=scheme, more={"point_of_no_return": PointOfNoReturn(3, 3, 9)}
-    )
+    tab = reader.show(zoo_run(number), scheme=scheme, more={"diverges_at": 3})
     tab.evaluate("document.querySelectorAll('details').forEach((each) => (each.open = true))")
 
     found = tab.evaluate(CONTRASTS)

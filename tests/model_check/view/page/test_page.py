@@ -8,10 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.model_check.analyses import bug_search as finding
-from paxiom.model_check.analyses.point_of_no_return import PointOfNoReturn, find_point_of_no_return
-from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.model import Model
 from paxiom.model_check.traces.files import dumps
 from paxiom.model_check.view.page.page import TitledTrace, page, page_data, page_of
 from support.command import Run, refused
@@ -84,10 +80,7 @@ def test_the_policy_of_a_page_allows_its_own_scripts_and_styles_alone() -> None:
 def test_embedded_data_is_read_back_unchanged() -> None:
     document = zoo_run("R01")
     document["origin"]["bug"]["title"] = "</script><!--<script>\u2028\u2029 & {{js}} \\1 \x00"
-    data = page_data(
-        [TitledTrace(title="{{css}}", document=read(document))],
-        point_of_no_return=PointOfNoReturn(3, 3, 9),
-    )
+    data = page_data([TitledTrace(title="{{css}}", document=read(document))])
     parts = Parts(page(data))
 
     found = json.loads(parts.text("script", id="data"))
@@ -169,36 +162,6 @@ def test_a_mutant_is_written_beside_the_same_schedule_with_the_rule(
     assert data["diverges_at"] == 1
     assert data["divergence_reason"].startswith("wins: ")
     assert len(other["taken"]) == len(other["document"]["steps"])
-
-
-@pytest.mark.thorough
-def test_a_page_shows_the_point_of_no_return(paxiom: Run, tmp_path: Path) -> None:
-    paxiom("bugs", "P13", "-q", "--html", "bug.html")
-    (tmp_path / "broken.py").write_text(
-        "from paxiom.model_check.protocols import zoo\nmodel = zoo.bug('P13').mutant_model()\n"
-    )
-    paxiom("check", "broken.py:model", "-q", "--point-of-no-return", "--html", "check.html")
-
-    for name in ("bug.html", "check.html"):
-        data = json.loads(Parts((tmp_path / name).read_text()).text("script", id="data"))
-        assert data["no_return"] == 12
-        assert data["no_return_note"].startswith("Point of no return: step 12. ")
-
-
-@pytest.mark.thorough
-def test_the_point_of_no_return_of_a_bug_is_computed_once(
-    paxiom: Run, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    asked = []
-
-    def counted(model: Model, violation: Violation) -> PointOfNoReturn:
-        asked.append(model.name)
-        return find_point_of_no_return(model, violation)
-
-    monkeypatch.setattr(finding, "find_point_of_no_return", counted)
-
-    assert paxiom("bugs", "P13", "-q", "--html", "bug.html").code == 0
-    assert asked == ["paxos"]
 
 
 def test_no_page_is_written_if_all_properties_hold(paxiom: Run, tmp_path: Path) -> None:
