@@ -4,7 +4,6 @@ from collections.abc import Mapping
 
 from paxiom.spec.abstract.consensus import Consensus, ReplicatedLog
 from paxiom.spec.abstract.hotstuff import HotStuff
-from paxiom.spec.abstract.lamport_paxos import LamportPaxos
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.abstract.pbft import Pbft
@@ -17,7 +16,6 @@ SPECS: Mapping[str, type[Spec]] = {
     "consensus": Consensus,
     "replicated-log": ReplicatedLog,
     "paxos": FlexiblePaxos,
-    "lamport-paxos": LamportPaxos,
     "multi-paxos": FlexibleMultiPaxos,
     "raft": Raft,
     "raft-membership": RaftMembership,

@@ -8,7 +8,6 @@ from collections.abc import Callable, Mapping
 
 from paxiom.spec.abstract import raft_protocol, view_change
 from paxiom.spec.abstract.consensus import Consensus, Index, ReplicatedLog, Value
-from paxiom.spec.abstract.lamport_paxos import LamportPaxos, Quorum
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos, Round
 from paxiom.spec.abstract.pbft import Node, Pbft, Slot, View
@@ -33,27 +32,6 @@ def consensus(paxos: FlexiblePaxos) -> Abstraction:
         {
             "propose": lambda _r, _q, _highest, v: ("propose", (v,)),
             "decide": lambda _r, v, _q: ("choose", (v,)),
-        },
-    )
-
-
-def consensus_of_votes(paxos: LamportPaxos) -> Abstraction:
-    """A value is chosen if a quorum has voted for it in some round.
-
-    In Lamport's TLA+ specifications, this is how Voting implements Consensus.
-    """
-    abstract = Consensus()
-    chosen = abstract.chosen.becomes(
-        lambda v: exists(Quorum, Round, lambda q, r: paxos.is_chosen(q, r, v))
-    )
-    proposed = abstract.proposed.becomes(lambda v: exists(Round, lambda r: paxos.proposal(r, v)))
-    return Abstraction(
-        abstract.system,
-        (proposed, chosen),
-        {
-            "propose": lambda _r, v, _q, _highest: ("propose", (v,)),
-            "propose_any": lambda _r, v, _q: ("propose", (v,)),
-            "cast": lambda _n, _r, v: ("choose", (v,)),
         },
     )
 
@@ -125,7 +103,6 @@ def log_of_honest(pbft: Pbft) -> Abstraction:
 # Keyed by the same names as SPECS.
 ABSTRACTIONS: Mapping[str, Callable[[], Abstraction]] = {
     "paxos": lambda: consensus(FlexiblePaxos()),
-    "lamport-paxos": lambda: consensus_of_votes(LamportPaxos()),
     "multi-paxos": lambda: log(FlexibleMultiPaxos()),
     "raft": lambda: log_applied(Raft()),
     "view-change": lambda: log_committed(ViewChange()),

@@ -10,8 +10,7 @@ from paxiom.proofs.abstraction import abstraction_obligations
 from paxiom.proofs.counterexample import rows_of
 from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove
 from paxiom.proofs.solving import SatResult
-from paxiom.spec.abstract import SPECS
-from paxiom.spec.abstract.abstractions import ABSTRACTIONS, consensus
+from paxiom.spec.abstract.abstractions import consensus
 from paxiom.spec.abstract.consensus import Consensus, Value
 from paxiom.spec.abstract.paxos import FlexiblePaxos, Node, Round
 from paxiom.spec.abstract.view_change import ViewChange
@@ -20,6 +19,7 @@ from paxiom.spec.logic.formulas import Formula, LogicError, exists
 from paxiom.spec.logic.structure import Scope, State
 from paxiom.spec.logic.system import System
 from support.broken_specs import without_guard
+from support.specs import ABSTRACTIONS, SPECS
 
 
 def proofs(system: System, seen: Abstraction, *, cross_check: bool = False) -> list[Proof]:

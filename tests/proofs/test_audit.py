@@ -7,7 +7,6 @@ import pytest
 from paxiom.proofs.audit import Omission, audit
 from paxiom.proofs.solving import SatResult, SolverLimits
 from paxiom.spec.abstract.hotstuff import HotStuff
-from paxiom.spec.abstract.lamport_paxos import LamportPaxos
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.abstract.pbft import Pbft
@@ -16,6 +15,7 @@ from paxiom.spec.abstract.view_change import ViewChange
 from paxiom.spec.logic.formulas import Formula, forall
 from paxiom.spec.logic.system import Action, Spec, action, axiom, invariant, when
 from support.broken_specs import Lock, Member
+from support.lamport_paxos import LamportPaxos
 
 
 def answers(spec: Spec, kind: str) -> dict[str, SatResult]:

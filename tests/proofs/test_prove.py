@@ -8,13 +8,13 @@ from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove, prove_all
 from paxiom.proofs.solving import SatResult, SolverLimits, each_satisfiable
 from paxiom.spec.abstract.consensus import Consensus
 from paxiom.spec.abstract.hotstuff import HotStuff
-from paxiom.spec.abstract.lamport_paxos import LamportPaxos
 from paxiom.spec.abstract.multi_paxos import FlexibleMultiPaxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.abstract.raft import Raft
 from paxiom.spec.logic.formulas import Relation
 from paxiom.spec.logic.system import Action, Spec, action, when
 from support.broken_specs import CarelessLock, EagerPaxos, Endless, Lock, Member, TakenLock
+from support.lamport_paxos import LamportPaxos
 
 
 def failing(spec: Spec, options: Options | None = None) -> list[Proof]:

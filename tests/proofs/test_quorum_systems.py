@@ -26,10 +26,10 @@ from paxiom.impl.quorum import (
 )
 from paxiom.proofs.quorum import THEOREMS, prove
 from paxiom.proofs.quorum.counting import Instance, Statement
-from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.formulas import LogicError, Rigid
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import ORDER, System
+from support.specs import SPECS
 
 pytestmark = pytest.mark.thorough
 

@@ -13,10 +13,10 @@ from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
-from paxiom.spec.abstract.lamport_paxos import LamportPaxos
 from support.agreement import no_violation
 from support.explorers import Explore, both_explorers
 from support.lamport_by_hand import states, states_of_one_ballot, states_of_two_ballots
+from support.lamport_paxos import LamportPaxos
 
 # (acceptors, values, ballots, quorum size) -> distinct states, by TLC
 Size = tuple[int, int, int, int]

@@ -12,13 +12,13 @@ from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.model_check.view.text.trace import headline
-from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.formulas import Formula, Function, Relation, Rigid, Sort
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import Action, Spec, action, safety, when
 from support.agreement import no_violation
 from support.broken_specs import EagerPaxos, Lock, Member
 from support.command import Run, refused
+from support.specs import SPECS
 
 pytestmark = pytest.mark.thorough
 

@@ -23,7 +23,6 @@ from paxiom.proofs.inference.result import (
 )
 from paxiom.proofs.obligations import obligations
 from paxiom.proofs.prove import Options, prove
-from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.formulas import (
     Formula,
     Function,
@@ -49,6 +48,7 @@ from support.broken_specs import (
     without_guard,
 )
 from support.random.specs import RandomSpec
+from support.specs import SPECS
 
 SIX = ("paxos", "multi-paxos", "lamport-paxos", "pbft", "view-change", "hotstuff")
 

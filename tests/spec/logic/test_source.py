@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 
-from paxiom.spec.abstract import SPECS, paxos
+from paxiom.spec.abstract import paxos
 from paxiom.spec.abstract.consensus import Value
 from paxiom.spec.logic.formulas import (
     LE,
@@ -32,6 +32,7 @@ from paxiom.spec.logic.rewriting import subformulas
 from paxiom.spec.logic.source import WIDTH, lemma_source
 from paxiom.spec.logic.system import Action, Spec, action, safety, when
 from support.random.logic import Case, cases, shadowing_cases, truth
+from support.specs import SPECS
 
 
 def pasted(spec: Spec, lemmas: Iterable[Formula]) -> list[Formula]:
