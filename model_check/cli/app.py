@@ -48,7 +48,6 @@ SUBCOMMANDS = {
         "chaos": "Inject faults into a cluster and check linearizability.",
     },
     "learn": {
-        "claims": "List common claims about consensus, or test one.",
         "compare": "Compare protocols: latency, messages, fault tolerance.",
         "quorums": "Compare quorum systems: intersection and fault tolerance.",
         "generals": "Check the Byzantine generals against every traitor strategy.",

@@ -12,8 +12,6 @@ from pathlib import Path
 import msgspec
 from msgspec import Struct
 
-from paxiom.model_check.model.model import UserError
-
 EXHAUSTIVE = "every case within its bounds"
 SCOPES = {"prove": "any number of nodes", "quorums": EXHAUSTIVE, "compare": "measured"}
 
@@ -69,8 +67,8 @@ class Topic(Struct, frozen=True, forbid_unknown_fields=True):
     claims: tuple[Claim, ...]
 
 
-class ClaimError(UserError):
-    """A claims file is malformed, or no claim matches."""
+class ClaimError(ValueError):
+    """A claims file is malformed."""
 
 
 def read(path: Path) -> Topic:
@@ -86,29 +84,3 @@ def topics() -> tuple[Topic, ...]:
     """Return all claims, by topic, in the order of their numbers."""
     unsorted = (read(path) for path in Path(__file__).parent.glob("*.toml"))
     return tuple(sorted(unsorted, key=lambda topic: topic.claims[0].number))
-
-
-def find(query: str) -> tuple[Topic, ...]:
-    """Return the claims whose statement, reason or tutorial reference contains ``query``."""
-    needle = query.casefold()
-    matches = []
-    for topic in topics():
-        texts = {each: f"{each.statement} {each.why} {each.tutorial}" for each in topic.claims}
-        claims = tuple(each for each, text in texts.items() if needle in text.casefold())
-        if claims:
-            matches.append(Topic(topic.title, claims))
-    if not matches:
-        raise ClaimError(
-            f"no claim mentions {query!r}: try another word, or list all claims with "
-            "`paxiom learn claims`"
-        )
-    return tuple(matches)
-
-
-def claim(number: int) -> Claim:
-    """Return the claim with this number."""
-    for topic in topics():
-        for each in topic.claims:
-            if each.number == number:
-                return each
-    raise ClaimError(f"there is no claim {number}: list the claims with `paxiom learn claims`")
