@@ -127,12 +127,12 @@ constraints:  ## pin new dependencies in .ci/constraints.txt; ARGS=--upgrade upd
 bench: $(INSTALLED)  ## the benchmarks
 	$(BIN)/python benchmarks/run.py
 
-# From inside tests/, where support/ is.
+# From inside tests/, where support/ and claims/ are.
 kill-table: $(INSTALLED)  ## update the tables in docs/reference/zoo.md of which property catches which bug: some minutes
 	cd tests && ../$(BIN)/python -m support.kill_table
 
 claims: $(INSTALLED)  ## update the tables in docs/explanation/claims.md
-	cd tests && ../$(BIN)/python -m support.claims_page
+	cd tests && ../$(BIN)/python -m claims.page
 
 # In a copy: mutants are written over the source.
 mutants: $(INSTALLED)  ## list mutants of impl/raft that the tests miss: half an hour

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
+from claims.loader import topics
 from naive_raft import MISTAKES, NaiveRaft
-from paxiom.model_check.learn.claims import topics
 from paxiom.model_check.model.source import overridden
 from support.checkout import SOURCE
 from support.command import Run, refused

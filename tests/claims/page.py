@@ -4,11 +4,11 @@ import re
 from collections import Counter
 from collections.abc import Iterator
 
-from paxiom.model_check.learn.claims import Claim, ClaimVerdict, topics
+from claims.loader import Claim, ClaimVerdict, topics
 from support.checkout import SOURCE
 
 PAGE = SOURCE / "docs/explanation/claims.md"
-BEGIN = "<!-- claims, from model_check/learn/claims/ -->\n"
+BEGIN = "<!-- claims, from tests/claims/ -->\n"
 END = "<!-- end of claims -->\n"
 HEAD = "| | claim | verdict | shown by | more |\n|---:|---|---|---|---|\n"
 

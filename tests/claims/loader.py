@@ -1,6 +1,6 @@
 """Common claims about consensus, each with a verdict and a command that demonstrates it.
 
-The claims are in this package's TOML files, one per topic. Each claim is backed by a controlled
+The claims are in this directory's TOML files, one per topic. Each claim is backed by a controlled
 experiment: ``run`` demonstrates the verdict, and ``control``, which differs in the relevant
 respect, shows that the outcome could have been different.
 """

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.model_check.learn.claims import Claim, ClaimError, read, topics
+from claims import page
+from claims.loader import Claim, ClaimError, read, topics
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.view.text.bugs import bug_lines
 from paxiom.model_check.view.text.layout import count
-from support import claims_page
 from support.checkout import SOURCE
 from support.command import Run
 
@@ -121,4 +121,4 @@ def test_a_claim_without_a_verdict_is_rejected_by_file_and_row(tmp_path: Path) -
 
 
 def test_the_page_is_up_to_date() -> None:
-    assert claims_page.written() == "".join(claims_page.tables()), "make it again: make claims"
+    assert page.written() == "".join(page.tables()), "make it again: make claims"
