@@ -1,8 +1,8 @@
 """The Byzantine generals with oral messages, as an asynchronous protocol.
 
 Source: Lamport, Shostak, Pease, "The Byzantine Generals Problem", TOPLAS 1982 (cited as LSP), the
-algorithm OM(1). :mod:`paxiom.impl.byzantine.generals` implements OM(m) and SM(m) with synchronous
-rounds.
+algorithm OM(1). Loyal lieutenants must obey the same order (IC1), which must be the commander's
+order if he is loyal (IC2).
 
 Departures. There are no rounds: a general waits for every message. A silent traitor is equivalent
 to one that orders retreat, so silence need not be modelled.
@@ -10,12 +10,19 @@ to one that orders retreat, so silence need not be modelled.
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
+from enum import Enum
 
-from paxiom.impl.byzantine.generals import Order, majority
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Decide, Step, broadcast
 from paxiom.impl.quorum import max_byzantine
+
+
+class Order(Enum):
+    """What the generals must agree on."""
+
+    ATTACK = "attack"
+    RETREAT = "retreat"
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,8 +72,9 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
         return len(general.reported) == len(self.nodes) - 2
 
     def order_of(self, general: General) -> Order:
-        """Obey the majority of the received order and the reports (LSP 3)."""
-        return majority([general.order or Order.RETREAT, *(each for _, each in general.reported)])
+        """Obey the majority of the received order and the reports; in a tie, retreat (LSP 3)."""
+        orders = [general.order, *(each for _, each in general.reported)]
+        return Order.ATTACK if 2 * orders.count(Order.ATTACK) > len(orders) else Order.RETREAT
 
     # Events.
 

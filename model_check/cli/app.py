@@ -32,7 +32,6 @@ COMMANDS = {  # the summary of each command, grouped by its heading in the help
         "bugs": "List the mutants, or show the counterexample for one.",
     },
     "Run": {"cluster": "Run, operate and test a replicated service (POSIX only)."},
-    "Learn": {"learn": "Test claims about consensus; compare protocols and quorums."},
 }
 SUBCOMMANDS = {
     "trace": {
@@ -46,12 +45,6 @@ SUBCOMMANDS = {
         "member": "Add, remove or replace a node.",
         "recover": "Force a new cluster from one node after loss of quorum.",
         "chaos": "Inject faults into a cluster and check linearizability.",
-    },
-    "learn": {
-        "compare": "Compare protocols: latency, messages, fault tolerance.",
-        "quorums": "Compare quorum systems: intersection and fault tolerance.",
-        "generals": "Check the Byzantine generals against every traitor strategy.",
-        "flp": "Demonstrate the FLP impossibility result.",
     },
 }
 

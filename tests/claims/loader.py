@@ -13,7 +13,11 @@ import msgspec
 from msgspec import Struct
 
 EXHAUSTIVE = "every case within its bounds"
-SCOPES = {"prove": "any number of nodes", "quorums": EXHAUSTIVE, "compare": "measured"}
+SCOPES = {
+    "prove": "any number of nodes",
+    "examples/quorums.py": EXHAUSTIVE,
+    "examples/compare.py": "measured",
+}
 
 
 class ClaimVerdict(StrEnum):
@@ -38,7 +42,7 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     source: str = ""
     """Where to read more."""
     run: str
-    """The evidence: a command line, without the leading ``paxiom``."""
+    """The evidence: the arguments of ``paxiom``, or ``python`` and a script in examples/."""
     shows: str
     """A substring of the output of ``run``."""
     control: str = ""
@@ -51,7 +55,7 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         """The cases that the evidence covers."""
         if self.shows.startswith(("HOLDS", "UNREACHED")):
             return EXHAUSTIVE
-        return SCOPES.get(self.run.removeprefix("learn ").split()[0], "one behaviour")
+        return SCOPES.get(self.run.removeprefix("python ").split()[0], "one behaviour")
 
     @property
     def answer(self) -> str:

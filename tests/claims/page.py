@@ -27,7 +27,8 @@ def tables() -> Iterator[str]:
 def _row(claim: Claim) -> str:
     verdict = claim.verdict.value
     answer = f"**{verdict}**{claim.answer[len(verdict) :]}"
-    evidence = f"`paxiom {claim.run}`: {claim.scope}"
+    command = claim.run if claim.run.startswith("python ") else f"paxiom {claim.run}"
+    evidence = f"`{command}`: {claim.scope}"
     more = "; ".join(filter(None, (claim.tutorial, claim.source)))
     more = re.sub(r"docs/([\w-]+)/([\w-]+\.md)", r"[\2](../\1/\2)", more)
     return f"| {claim.number} | {claim.statement} | {answer} | {evidence} | {more} |\n"

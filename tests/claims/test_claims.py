@@ -13,7 +13,7 @@ from paxiom.model_check.protocols import zoo
 from paxiom.model_check.view.text.bugs import bug_lines
 from paxiom.model_check.view.text.layout import count
 from support.checkout import SOURCE
-from support.command import Run
+from support.command import Run, script
 
 CLAIMS = [claim for topic in topics() for claim in topic.claims]
 
@@ -37,7 +37,10 @@ def searched(claim: Claim) -> dict[str, str]:
 def output_of(paxiom: Run, command: str) -> str:
     """Return a command's output on one line."""
     if command not in OUTPUTS:
-        ran = paxiom(*command.replace("examples/", f"{SOURCE}/examples/").split())
+        if command.startswith("python "):
+            ran = script(command.removeprefix("python "))
+        else:
+            ran = paxiom(*command.replace("examples/", f"{SOURCE}/examples/").split())
         assert ran.code in {0, 1}, f"not settled: {ran.err}"
         OUTPUTS[command] = " ".join(ran.out.split())
     return OUTPUTS[command]

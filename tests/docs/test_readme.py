@@ -15,7 +15,7 @@ from paxiom.proofs.inference.infer import DEFAULT_SECONDS, infer
 from paxiom.proofs.inference.result import Inference
 from paxiom.spec.logic.system import System
 from support.checkout import SOURCE
-from support.command import Run
+from support.command import Run, script
 from support.shown import require_shown
 
 # Each command of these pages may need the files that earlier ones wrote.
@@ -43,9 +43,9 @@ PAGES = {
 }
 
 OUTPUT_LINE = r" {4}(?!\$).*\n"
-SHOWN = re.compile(
-    rf"^ {{4}}\$ paxiom (.*)\n((?:{OUTPUT_LINE}|\n(?={OUTPUT_LINE}))*)", re.MULTILINE
-)
+OUTPUT = rf"((?:{OUTPUT_LINE}|\n(?={OUTPUT_LINE}))*)"
+SHOWN = re.compile(rf"^ {{4}}\$ paxiom (.*)\n{OUTPUT}", re.MULTILINE)
+SCRIPTS = re.compile(rf"^ {{4}}\$ python (.*)\n{OUTPUT}", re.MULTILINE)
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 FILE_NAME = re.compile(r"# (\w+\.py)(, continued)?\n")
 COUNTED = re.compile(r"^\| .* \| ([\d,]+) \| `(examples/.*)` \|$", re.MULTILINE)
@@ -139,6 +139,15 @@ def test_a_command_prints_what_is_shown(paxiom: Run, command: str, output: str) 
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("command", "output"),
+    [pytest.param(*each, id=each[0]) for text in PAGES.values() for each in SCRIPTS.findall(text)],
+)
+def test_a_script_prints_what_is_shown(command: str, output: str) -> None:
+    require_shown(output, script(command).out)
+
+
+@pytest.mark.thorough
 @pytest.mark.usefixtures("readers_files")
 @pytest.mark.parametrize(
     ("states", "args"),
@@ -175,6 +184,7 @@ def test_the_patterns_miss_no_example() -> None:
     for text in PAGES.values():
         assert "$ .venv" not in text
         assert text.count("    $ paxiom") == len(SHOWN.findall(text))
+        assert text.count("    $ python") == len(SCRIPTS.findall(text))
 
 
 @pytest.mark.parametrize(("path", "lines"), CORE_LINES.findall(PAGES["README.md"]))

@@ -1,11 +1,14 @@
-"""Helpers for running the ``paxiom`` command in tests."""
+"""Helpers for running the ``paxiom`` command and the example scripts in tests."""
 
 import os
 import subprocess
 import sys
 from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple
+
+from support.checkout import SOURCE
 
 COMMAND = (sys.executable, "-P", "-c", "from paxiom.model_check.cli.main import main; main()")
 
@@ -84,6 +87,20 @@ def spawn(*words: str, cwd: Path, **variables: str) -> CommandResult:
         text=True,
         check=False,
     )
+    return CommandResult(ran.returncode, ran.stdout, ran.stderr)
+
+
+@cache
+def script(command: str) -> CommandResult:
+    """Run a script of the checkout, such as ``examples/generals.py --signed``, once."""
+    ran = subprocess.run(  # noqa: S603 - our own examples
+        [sys.executable, "-X", "utf8", *command.split()],
+        cwd=SOURCE,
+        capture_output=True,
+        encoding="utf-8",
+        check=False,
+    )
+    assert "Traceback" not in ran.stderr, ran.stderr
     return CommandResult(ran.returncode, ran.stdout, ran.stderr)
 
 

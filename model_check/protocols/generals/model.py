@@ -18,9 +18,9 @@ def generals(
     """The Byzantine generals with oral messages, OM(1).
 
     The first node is the commander. A loyal commander decides its own order, so agreement covers
-    both interactive consistency conditions. For more traitors, or for signed messages, use ``paxiom
-    learn generals``. Source: Lamport, Shostak and Pease, The Byzantine Generals Problem, TOPLAS
-    1982.
+    both interactive consistency conditions. For more traitors, or for signed messages, run
+    ``examples/generals.py``. Source: Lamport, Shostak and Pease, The Byzantine Generals Problem,
+    TOPLAS 1982.
 
     Args:
         protocol: The protocol class. Pass a subclass to check a variant or a mutant.

@@ -13,20 +13,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from paxiom.impl.ben_or import BenOr
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.unbounded_rounds import States
-from paxiom.model_check.learn.flp.valency import until_decided
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
 from paxiom.model_check.protocols.hotstuff.liveness_bugs import TwoPhases
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states, satisfied
+from support.coins import until_decided
 from support.random.rounds import counting_models
 
 MODELS: dict[str, Callable[[], Model]] = {
-    "coins": lambda: until_decided(BenOr, max_gap=2),
+    "coins": lambda: until_decided(max_gap=2),
     "elections": lambda: raft_elections(nodes=3, max_gap=2),
     "rivals": lambda: paxos_dueling(max_gap=2),
     "views": lambda: hotstuff_liveness(protocol=TwoPhases),

@@ -1,19 +1,15 @@
-"""Measured delays and message counts, against values derived by hand from the papers."""
+"""examples/compare.py: its measurements, against values derived by hand from the papers."""
 
-import json
 from collections.abc import Callable, Mapping
 from itertools import count
 
 import pytest
 
+from compare import PROTOCOLS, READS, SIZES, Cost, Lockstep, polynomial, read
 from paxiom.impl.byzantine.pbft import Pbft
 from paxiom.impl.names import Value, node_ids
 from paxiom.impl.protocol import Decide, Reply
-from paxiom.model_check.learn.comparison.measure import SIZES, polynomial
-from paxiom.model_check.learn.comparison.protocols import PROTOCOLS
-from paxiom.model_check.learn.comparison.reads import READ_METHODS
-from paxiom.model_check.learn.comparison.rounds import Lockstep, Measurement
-from support.command import Run
+from support.command import script
 
 pytestmark = pytest.mark.thorough
 
@@ -51,12 +47,12 @@ CHANGE: Mapping[str, tuple[Callable[[int], int], Callable[[int], int]]] = {
 
 @pytest.mark.parametrize(
     ("name", "count"),
-    [(name, count) for name, entry in PROTOCOLS.items() for count in SIZES[entry.is_byzantine :]],
+    [(name, count) for name in PROTOCOLS for count in SIZES[name in {"PBFT", "HotStuff"} :]],
 )
 def test_what_a_value_costs(name: str, count: int) -> None:
     delays, messages = VALUE[name]
 
-    assert PROTOCOLS[name].decide(count) == Measurement(delays, messages(count))
+    assert PROTOCOLS[name].decide(count) == Cost(delays, messages(count))
 
 
 @pytest.mark.parametrize("count", SIZES)
@@ -64,7 +60,7 @@ def test_what_a_value_costs(name: str, count: int) -> None:
 def test_what_it_costs_to_lose_a_leader(name: str, count: int) -> None:
     delays, messages = CHANGE[name]
 
-    assert PROTOCOLS[name].failover(count) == Measurement(delays(count), messages(count))
+    assert PROTOCOLS[name].failover(count) == Cost(delays(count), messages(count))
 
 
 @pytest.mark.parametrize("name", ["Multi-Paxos", "Flexible Multi-Paxos, n-1 and 2", "Raft"])
@@ -75,7 +71,7 @@ def test_a_leader_takes_a_round_trip(name: str) -> None:
 
 def test_a_leader_of_zab_takes_two_round_trips_and_a_half() -> None:
     """CEPOCH; NEWEPOCH and ACK-E; NEWLEADER and ACK-LD."""
-    assert PROTOCOLS["Zab"].elect(5)[1] == Measurement(5, 6 * 4)
+    assert PROTOCOLS["Zab"].elect(5)[1] == Cost(5, 6 * 4)
 
 
 @pytest.mark.parametrize("size", [4, 7])
@@ -84,10 +80,9 @@ def test_a_client_of_pbft_waits_for_five_delays(size: int) -> None:
     nodes = node_ids(size)
     protocol = PROTOCOLS["PBFT"].make(nodes)
     assert isinstance(protocol, Pbft)
-    command = PROTOCOLS["PBFT"].command(1)
+    request = protocol.request(protocol.start(nodes[0]).state, PROTOCOLS["PBFT"].command(1))
     answered = {
-        node: Lockstep.booted(protocol).request(nodes[0], command, Reply, at=node).delays
-        for node in nodes
+        node: Lockstep(protocol).run({nodes[0]: request}, node, Reply).delays for node in nodes
     }
     first = next(
         delay
@@ -103,39 +98,41 @@ def test_what_a_read_costs(count: int) -> None:
     """A log entry; a heartbeat round; the same after a follower's request; nothing."""
     others = count - 1
 
-    assert {name: way.measure(count) for name, way in READ_METHODS.items()} == {
-        "through the log": (Measurement(2, 2 * others), count),
-        "ReadIndex, from the leader": (Measurement(2, 2 * others), 0),
-        "ReadIndex, from a follower": (Measurement(4, 2 * others + 2), 0),
-        "from the leader, under a lease": (Measurement(0, 0), 0),
+    assert {name: read(name, count) for name in READS} == {
+        "through the log": (Cost(2, 2 * others), count),
+        "ReadIndex, from the leader": (Cost(2, 2 * others), 0),
+        "ReadIndex, from a follower": (Cost(4, 2 * others + 2), 0),
+        "from the leader, under a lease": (Cost(0, 0), 0),
     }
 
 
 def test_every_protocol_has_expected_figures() -> None:
     assert list(PROTOCOLS) == list(VALUE)
-    assert [name for name, entry in PROTOCOLS.items() if entry.election_timers] == list(CHANGE)
+    assert [name for name, entry in PROTOCOLS.items() if entry.campaign] == list(CHANGE)
 
 
 @pytest.mark.parametrize("name", ["Paxos", "Multi-Paxos", "Raft", "Viewstamped Replication", "Zab"])
 @pytest.mark.parametrize("faults", [1, 2, 3])
 def test_2f_plus_1_nodes_survive_f_crashes(name: str, faults: int) -> None:
     """And 2f do not."""
-    assert PROTOCOLS[name].tolerated_faults(2 * faults + 1) == faults
-    assert PROTOCOLS[name].tolerated_faults(2 * faults) == faults - 1
+    assert PROTOCOLS[name].tolerates(2 * faults + 1) == faults
+    assert PROTOCOLS[name].tolerates(2 * faults) == faults - 1
 
 
 def test_small_phase_2_quorums_survive_one_crash() -> None:
     """All but one must promise, however many there are."""
-    assert [
-        PROTOCOLS["Flexible Multi-Paxos, n-1 and 2"].tolerated_faults(n) for n in (3, 5, 7)
-    ] == [1, 1, 1]
+    assert [PROTOCOLS["Flexible Multi-Paxos, n-1 and 2"].tolerates(n) for n in (3, 5, 7)] == [
+        1,
+        1,
+        1,
+    ]
 
 
 def test_a_run_without_a_decision_has_no_delay() -> None:
     protocol = PROTOCOLS["Paxos"].make(node_ids(3))
-    rounds = Lockstep.booted(protocol, node_ids(3)[1:])
+    rounds = Lockstep(protocol, node_ids(3)[1:])
 
-    assert rounds.request(node_ids(3)[0], Value("a"), Decide) == Measurement(None, 2)
+    assert rounds.request(node_ids(3)[0], Value("a"), Decide) == Cost(None, 2)
 
 
 @pytest.mark.parametrize(
@@ -156,14 +153,13 @@ def test_a_polynomial_goes_through_all_points_or_is_irregular(
     assert polynomial(points) == text
 
 
-def test_the_command_prints_the_measurements(paxiom: Run) -> None:
-    ran = paxiom("learn", "compare", "--json")
-    text = paxiom("learn", "compare")
-    found = {each["name"]: each for each in json.loads(ran.out)["protocols"]}
+def test_the_script_prints_the_measurements() -> None:
+    ran = script("examples/compare.py")
+    rows = [" ".join(line.split()) for line in ran.out.splitlines()]
 
-    assert ran.code == text.code == 0
-    assert found["Paxos"]["value"]["messages"] == "4n-4"
-    assert found["Raft"]["nodes_for_faults"] == [3, 5, 7]
-    assert found["Paxos"]["change"] is None
-    assert found["Viewstamped Replication"]["change"]["messages"] == "n²+3n-7"
-    assert "3n-3" in text.out
+    assert ran.code == 0
+    assert [row for row in rows if row.startswith("Paxos")] == ["Paxos crash 3, 5, 7 4 4n-4"]
+    assert "Raft crash 3, 5, 7 2 2n-2" in rows
+    assert "Zab crash 3, 5, 7 2 3n-3" in rows
+    assert "PBFT Byzantine 4, 7, 10 3 2n²-2n" in rows
+    assert "Viewstamped Replication 0 0 4, 5 n²+3n-7" in rows

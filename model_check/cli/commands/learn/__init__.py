@@ -1,1 +1,0 @@
-"""The subcommands of ``paxiom learn``, which teach consensus."""

@@ -1,1 +1,0 @@
-"""Teaching material. Only the command line imports it."""

@@ -1,1 +1,0 @@
-"""Protocols side by side: message delays, message counts and fault tolerance."""

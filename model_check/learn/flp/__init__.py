@@ -1,1 +1,0 @@
-"""The FLP impossibility result, shown on Ben-Or's protocol."""

@@ -1,1 +1,0 @@
-"""The Byzantine generals problem."""
