@@ -3,6 +3,7 @@
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from enum import Enum
+from functools import partial
 from itertools import chain
 from typing import get_args
 
@@ -61,7 +62,6 @@ def search_after_gst(
             f"model {model.name!r}: no reachable state has an empty network, so GST never occurs; "
             "remove empty_at_gst=True"
         )
-    _require_known_names(search)
 
     def with_prefix(suffix: Trace) -> Trace:
         """Prepend the steps before GST to a trace of the second search."""
@@ -74,6 +74,7 @@ def search_after_gst(
 
     after = search.result(deadlock=False)
     violation, liveness = after.violation, after.liveness
+    _require_known_names(search, is_violated=violation is not None)
     if violation:
         violation = replace(violation, trace=with_prefix(violation.trace))
     if liveness and liveness.exit:
@@ -98,28 +99,31 @@ def search_after_gst(
     )
 
 
-def _require_known_names(search: BreadthFirstSearch) -> None:
+def _require_known_names(search: BreadthFirstSearch, *, is_violated: bool) -> None:
     """Raise ModelError if the name of an election timer or of a heartbeat matches nothing."""
     model = search.model
-    error = _unknown_name(model, search.parents) if model.election_timers else None
+    unknown_in = partial(_unknown_name, model, is_violated=is_violated)
+    error = unknown_in(search.parents) if model.election_timers else None
     if error and search.violations:  # the name may occur in a state that was not yet visited
         limit = len(search.parents) + LOOKAHEAD
         search = BreadthFirstSearch(replace(model, properties=()), search.parents)
         search.visit_all(limit, None)
-        error = _unknown_name(model, search.parents)
+        error = unknown_in(search.parents)
     if error and not (search.stopped or search.violations):
         raise ModelError(f"model {model.name!r}: {error}")
 
 
-def _unknown_name(model: Model, states: Collection[GlobalState]) -> str | None:
+def _unknown_name(
+    model: Model, states: Collection[GlobalState], *, is_violated: bool
+) -> str | None:
     """Describe a name that matches nothing in ``states``.
 
-    A name that the protocol declares may be unused at small bounds, so it passes, unless it names a
-    message that is sent, but never as a heartbeat.
+    A name that the protocol declares may be unused at small bounds, so it passes. The exception is
+    a message that is sent, but never as a heartbeat, unless that may be the bug that was found.
     """
     assert model.synchrony
     timers, messages = set[str](), {*_declared_messages(model)}
-    flights = {state.flight for state in states}
+    flights = set() if is_violated else {state.flight for state in states}
     messages -= {kind_name(each.message) for at in flights for each in envelopes_of(model, at)}
     for node, local in {each for s in states for each in zip(model.nodes, s.locals, strict=True)}:
         set_here = {each.timer for each in local_events(model, local) if isinstance(each, Fire)}

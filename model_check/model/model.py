@@ -547,6 +547,7 @@ class PartialSynchrony:
     empty_at_gst: bool
     undeliverable: Undeliverable
     backlog: int | None
+    limited: frozenset[NodeId] = frozenset()  # nodes whose limit on requests a replay has lifted
 
 
 def observe_nothing(state: Any) -> None:

@@ -20,8 +20,13 @@ def unbounded(model: Model, steps: int) -> Model:
         for fault, limit in model.faults.limits.items()
     }
     resets = model.network.resets and max(steps, model.network.resets)
+    synchrony = model.synchrony
+    if synchrony:  # lifting its limit does not make a client certain to cause heartbeats
+        limited = {node for node, workload in model.requests_at.items() if workload.per_node}
+        synchrony = replace(synchrony, limited=synchrony.limited | limited)
     return replace(
         model,
+        synchrony=synchrony,
         bounds=(),
         timer_budgets=frozendict(),
         faults=replace(model.faults, **limits),

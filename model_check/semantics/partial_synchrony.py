@@ -126,8 +126,9 @@ def periodic_events(model: Model, node: NodeId, local: LocalState) -> Iterator[t
 def _is_periodic(model: Model, node: NodeId, event: Event) -> bool:
     """Whether an event is a fair timer other than an election timer, or a retrying client's."""
     if isinstance(event, ClientRequest):
-        has_heartbeats = model.synchrony and model.synchrony.heartbeats
-        return bool(has_heartbeats) and model.requests_at[node].per_node is None
+        assert model.synchrony
+        is_limited = model.requests_at[node].per_node or node in model.synchrony.limited
+        return bool(model.synchrony.heartbeats and not is_limited)
     if not isinstance(event, Fire) or is_election_timeout(model, event):
         return False
     return timer_fairness(model, node, event.timer) is not Fairness.NONE

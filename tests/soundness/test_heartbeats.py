@@ -189,8 +189,9 @@ def test_a_declared_message_that_only_a_request_sends_is_no_heartbeat() -> None:
         def request(self, state: str, command: Hashable) -> Step[str]:
             return Step(state, (Send(N2, Ping()),))
 
+    assert verdict(stable(Typed(), Ping)) == "VIOLATED"
     with pytest.raises(ModelError, match="'Ping', which no fair timer sends"):
-        verdict(stable(Typed(), Ping))
+        verdict(stable(Typed(), Ping, "ping"))
 
 
 class Mutable(Node):
