@@ -9,15 +9,15 @@ from typing import Any
 from msgspec import Struct, field
 
 from paxiom.model_check.analyses.record import ResultRecord, record_of
-from paxiom.model_check.analyses.replay import ReplayComparison, replay_on_correct_protocol
 from paxiom.model_check.analyses.rules import name_of
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.options import options_of, without_defaults
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.traces.files import BUG_FORMAT
-from paxiom.model_check.traces.format import VERSION, paxiom_version
+from paxiom.model_check.report.trace.files import BUG_FORMAT
+from paxiom.model_check.report.trace.format import VERSION, paxiom_version
+from paxiom.model_check.report.trace.replay import ReplayComparison, replay_on_correct_protocol
 
 Options = dict[str, Json]
 

@@ -7,9 +7,14 @@ from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.explore.sweep.result import SweepResult, SweepSummary
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.traces.files import RESULT_FORMAT
-from paxiom.model_check.traces.format import VERSION, ModelSummary, TraceDocument, paxiom_version
-from paxiom.model_check.traces.recording import (
+from paxiom.model_check.report.trace.files import RESULT_FORMAT
+from paxiom.model_check.report.trace.format import (
+    VERSION,
+    ModelSummary,
+    TraceDocument,
+    paxiom_version,
+)
+from paxiom.model_check.report.trace.recording import (
     behaviour_document,
     inconclusive_document,
     summary_of,

@@ -11,10 +11,10 @@ from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.model.options import option_args
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
+from paxiom.model_check.report.trace.format import Origin, TraceDocument
 from paxiom.model_check.targets import models as load
 from paxiom.model_check.targets import search
 from paxiom.model_check.targets.specs import PREFIX
-from paxiom.model_check.traces.format import Origin, TraceDocument
 from paxiom.spec.abstract import SPECS
 
 

@@ -11,7 +11,7 @@ from paxiom.model_check.cli.exit_codes import INTERRUPTED, SUCCESS, USAGE
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.options import UnknownOptionError, suggestion, taken_by_command
-from paxiom.model_check.traces.format import paxiom_version
+from paxiom.model_check.report.trace.format import paxiom_version
 from paxiom.model_check.view.reports.github import usage_error
 
 COMMANDS = {  # the summary of each command, grouped by its heading in the help
@@ -27,17 +27,14 @@ COMMANDS = {  # the summary of each command, grouped by its heading in the help
         "verify": "Check that code refines a spec, and prove the spec.",
     },
     "Debug": {
-        "trace": "Show or replay a saved trace.",
+        "show": "Print a saved trace, or convert it to another format.",
+        "replay": "Replay a saved counterexample on the current model.",
         "why": "Show the counterexample that a protocol rule prevents.",
         "bugs": "List the mutants, or show the counterexample for one.",
     },
     "Run": {"cluster": "Run, operate and test a replicated service (POSIX only)."},
 }
 SUBCOMMANDS = {
-    "trace": {
-        "show": "Print a saved trace, or convert it to another format.",
-        "replay": "Replay a saved counterexample on the current model.",
-    },
     "cluster": {
         "start": "Start a replicated service.",
         "call": "Execute an operation on a running service.",

@@ -10,9 +10,9 @@ from paxiom.model_check.cli.output import show
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.report.layout import HEAD, hang
 from paxiom.model_check.targets.models import Target
 from paxiom.model_check.targets.search import find
-from paxiom.model_check.view.text.layout import HEAD, hang
 from paxiom.model_check.view.text.sweep import range_lines
 
 PARAMETER = re.compile(r"``(.+?)``")  # a parameter's name in the prose of a docstring

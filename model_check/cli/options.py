@@ -9,8 +9,8 @@ from cyclopts import Parameter
 
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.report.trace.text import Detail
 from paxiom.model_check.targets.search import OUTPUT
-from paxiom.model_check.view.text.trace import Detail
 
 
 def require_writable(_: object, path: Path | None) -> None:

@@ -12,14 +12,14 @@ from paxiom.model_check.cli.options import TraceOptions
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.report.layout import width_of, write
+from paxiom.model_check.report.progress import progress
+from paxiom.model_check.report.trace.files import dumps
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.lanes import ASCII, UNICODE
+from paxiom.model_check.report.trace.text import Detail, View
 from paxiom.model_check.targets import search as searches
 from paxiom.model_check.targets.models import Target
-from paxiom.model_check.traces.files import dumps
-from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.view.text.lanes import ASCII, UNICODE
-from paxiom.model_check.view.text.layout import width_of, write
-from paxiom.model_check.view.text.progress import progress
-from paxiom.model_check.view.text.trace import Detail, View
 
 
 def search(

@@ -16,17 +16,17 @@ from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.model import Model, UserError
 from paxiom.model_check.model.ranges import ModelFunction
+from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
+from paxiom.model_check.report.trace import files as trace_file
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.text import trace_lines
+from paxiom.model_check.report.viewer.page import page_of
 from paxiom.model_check.targets.models import Target, describe_value
 from paxiom.model_check.targets.search import SearchOptions, quantity, search, sweep
-from paxiom.model_check.traces import files as trace_file
-from paxiom.model_check.traces.format import TraceDocument
 from paxiom.model_check.view.display import ResultDisplay
-from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports import baseline
 from paxiom.model_check.view.reports.suites import CaseOutcome, ReportError, suite_of
-from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.view.text.result import verdict_lines
-from paxiom.model_check.view.text.trace import trace_lines
 
 QUANTITY_OPTIONS = ("max_states", "max_memory")  # numbers that may have units: "10M"
 
@@ -186,7 +186,7 @@ def _save(document: TraceDocument, trace: Path, page: Path) -> str:
         page.write_text(page_of(document), encoding="utf-8")
     except OSError as error:
         return f"Not saved: cannot write {error.filename}: {error.strerror}"
-    return f"Saved: paxiom trace show {_relative(trace)}\nIn the browser: {_relative(page)}"
+    return f"Saved: paxiom show {_relative(trace)}\nIn the browser: {_relative(page)}"
 
 
 def _relative(path: Path) -> Path:

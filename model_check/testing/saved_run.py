@@ -6,20 +6,20 @@ from pathlib import Path
 from warnings import warn
 
 from paxiom.model_check.analyses.record import ModelCheckWarning
-from paxiom.model_check.analyses.replay import rerun_recorded
 from paxiom.model_check.analyses.saved_model import as_recorded, model_of
 from paxiom.model_check.explore.coverage import declared
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.report.layout import WIDTH_PIPED, as_text, count
+from paxiom.model_check.report.trace.files import parse
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace.replay import rerun_recorded
+from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.semantics.global_state import network_events, successors
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.model_check.traces.files import parse
-from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.recording import trace_document
-from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text, count
-from paxiom.model_check.view.text.trace import trace_lines
 
 NEARBY_STATES = 2000  # states to search for a message that the replay does not send
 

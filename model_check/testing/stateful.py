@@ -33,13 +33,13 @@ from paxiom.model_check.model.options import option_values
 from paxiom.model_check.model.ranges import Axis, ModelFunction, NothingToVaryError, Point, Space
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
+from paxiom.model_check.report.trace import files as trace_file
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.semantics.hidden_state import requiring_purity
 from paxiom.model_check.targets.models import describe_value, find, recorded_name
-from paxiom.model_check.traces import files as trace_file
-from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.recording import trace_document
-from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
-from paxiom.model_check.view.text.trace import trace_lines
 
 RUNS_PER_EXAMPLE = 20  # these runs share a model, and therefore its handler cache
 MAX_SHRINKS = 50  # maximum number of configurations to test after the first failure
@@ -66,11 +66,11 @@ class Violated(AssertionError):  # noqa: N818 - named after the verdict
         if self.flags is not None:
             lines.append(f"Configuration: {self.flags or 'the defaults'}")
         if self.path:
-            lines.append(f"Saved: paxiom trace show {shlex.quote(str(self.path))}")
+            lines.append(f"Saved: paxiom show {shlex.quote(str(self.path))}")
         if self.path and self.flags is not None:
             target = document.origin and document.origin.target
             words = shlex.join([str(self.path), target or "FILE.py:NAME"])
-            lines.append(f"Replay: paxiom trace replay {words} {self.flags}")
+            lines.append(f"Replay: paxiom replay {words} {self.flags}")
             if not target:
                 lines.append(
                     "  (NAME is a variable in FILE.py that holds what machine() was given)"

@@ -16,8 +16,8 @@ from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.explore.walks import simulate as walks
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.view.page.page import page_of
-from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
+from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
+from paxiom.model_check.report.viewer.page import page_of
 from paxiom.model_check.view.text.result import result_lines, verdict_lines
 
 Options = ParamSpec("Options")

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 from paxiom.model_check.analyses.chain.inference import DEFAULT_SECONDS, Options, infer_spec
 from paxiom.model_check.analyses.chain.records import InferenceRecord, ProofVerdict
+from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.targets.specs import name_of
 from paxiom.model_check.view.text.inference import inference_lines
-from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text
 from paxiom.spec.logic.formulas import LogicError
 from paxiom.spec.logic.system import Spec
 

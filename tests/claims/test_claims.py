@@ -10,8 +10,8 @@ import pytest
 from claims import page
 from claims.loader import Claim, ClaimError, read, topics
 from paxiom.model_check.protocols import zoo
+from paxiom.model_check.report.layout import count
 from paxiom.model_check.view.text.bugs import bug_lines
-from paxiom.model_check.view.text.layout import count
 from support.checkout import SOURCE
 from support.command import Run, script
 

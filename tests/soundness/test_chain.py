@@ -221,7 +221,7 @@ def test_a_violated_property_of_the_model_breaks_the_chain(paxiom: Run) -> None:
         "verify", write("swaps.py", SWAPS), "--no-cross-check", "--json", "--trace", "t.json"
     )
     *others, own = json.loads(ran.out)["links"]
-    replayed = paxiom("trace", "replay", "t.json", "swaps.py")
+    replayed = paxiom("replay", "t.json", "swaps.py")
 
     assert ran.code == 1
     assert {link["verdict"] for link in others} == {"HOLDS"}

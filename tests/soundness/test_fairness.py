@@ -27,9 +27,9 @@ from paxiom import (
 from paxiom.impl.raft import Raft, Timer
 from paxiom.impl.service import Replicated
 from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.view.reports import baseline
 from paxiom.model_check.view.text.result import result_lines
 from paxiom.protocols import raft

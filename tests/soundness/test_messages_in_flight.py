@@ -38,12 +38,12 @@ from paxiom import (
     reachable,
     simulate,
 )
-from paxiom.model_check.analyses.nearest import nearest
-from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.traces.causal_analysis import analyse_trace
-from paxiom.model_check.traces.recording import trace_document
+from paxiom.model_check.report.trace.causal_analysis import analyse_trace
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace.replay import replay
+from paxiom.model_check.report.viewer.nearest import nearest
 from support.agreement import exhausted, summary
 from support.partitions import explore_partitioned
 from support.random.protocols import models_that_read_messages

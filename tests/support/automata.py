@@ -7,8 +7,8 @@ from typing import Any
 from paxiom import Model, NodeId, Send, Step, Subject, node_ids
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.view.text.result import result_lines
 from paxiom.spec.property import Kind, Property
 

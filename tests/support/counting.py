@@ -9,10 +9,10 @@ from paxiom.impl.protocol import Decide, Effect, Persist, Protocol, Send, Step
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Bound, Delivery, Model, Network, Requests
-from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.recording import trace_document
-from paxiom.model_check.view.text.layout import as_text
-from paxiom.model_check.view.text.trace import Detail, View, trace_lines
+from paxiom.model_check.report.layout import as_text
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace.text import Detail, View, trace_lines
 from paxiom.spec.property import Subject, always, step
 from support.traces import as_json, read
 

@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from paxiom import Model, NodeId, Protocol, Step, Subject, always, check, node_ids
-from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.recording import trace_document
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.recording import trace_document
 
 
 @dataclass(frozen=True)

@@ -15,8 +15,8 @@ import pytest
 from paxiom.model_check.explore.rerun import ScheduledStep, rerun, steps_of
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.traces.files import dumps
-from paxiom.model_check.traces.recording import trace_document
+from paxiom.model_check.report.trace.files import dumps
+from paxiom.model_check.report.trace.recording import trace_document
 from support.mutants import explore
 
 SCHEDULES = Path(__file__).with_suffix(".json")

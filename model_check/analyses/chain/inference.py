@@ -7,9 +7,9 @@ from dataclasses import replace
 from paxiom.model_check.analyses.chain.records import InferenceRecord, LemmaRecord, ProofVerdict
 from paxiom.model_check.analyses.chain.specs import prove_spec
 from paxiom.model_check.refinement.spec_model import enumerable, replayed
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.targets.specs import PREFIX, with_origin
-from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.recording import trace_document
 from paxiom.proofs.counterexample import rows_of
 from paxiom.proofs.inference.infer import DEFAULT_SECONDS, infer
 from paxiom.proofs.inference.result import (

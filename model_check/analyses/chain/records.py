@@ -10,7 +10,7 @@ from typing import TypeVar
 from msgspec import Struct
 
 from paxiom.model_check.analyses.record import ResultRecord
-from paxiom.model_check.traces.format import VERSION, TraceDocument, paxiom_version
+from paxiom.model_check.report.trace.format import VERSION, TraceDocument, paxiom_version
 
 
 class ProofVerdict(StrEnum):

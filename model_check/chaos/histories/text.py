@@ -6,7 +6,7 @@ from math import inf
 from rich.text import Text
 
 from paxiom.model_check.model.json_values import plain, short, to_json
-from paxiom.model_check.view.text.layout import HEAD, rows
+from paxiom.model_check.report.layout import HEAD, rows
 from paxiom.spec.properties.histories import NonLinearizable, Recorded
 
 MAX_LENGTH = 60  # characters; longer values are abbreviated

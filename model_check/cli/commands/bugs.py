@@ -14,7 +14,7 @@ from paxiom.model_check.cli.output import save_trace, search, show, show_result,
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.targets.search import SearchOptions
-from paxiom.model_check.view.page.bug import page_of_bug
+from paxiom.model_check.view.bug_page import page_of_bug
 from paxiom.model_check.view.text import bugs as report
 
 

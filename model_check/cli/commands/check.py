@@ -26,12 +26,12 @@ from paxiom.model_check.explore.result import MANIFEST, Result, Verdict
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import location_of_rules, overriding_layer
+from paxiom.model_check.report.progress import progress
+from paxiom.model_check.report.viewer.page import page_of
 from paxiom.model_check.targets.models import Target, shortest_name
 from paxiom.model_check.targets.search import CI, CheckOptions, find, make, sweep
-from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports import baseline as baselines
 from paxiom.model_check.view.reports.suites import Case, CaseOutcome, ReportError, suite_of
-from paxiom.model_check.view.text.progress import progress
 from paxiom.model_check.view.text.result import result_lines
 
 SWEEP_TRACE = Path("sweep-trace.json")  # unless --trace names another file
@@ -118,7 +118,7 @@ def _with_reproduction(
     words = ["check", name, *["--"] * is_ambiguous, *args]
     if not result.sweep.is_reproduced:
         output = replace(output, trace=output.trace or SWEEP_TRACE)
-        words = ["trace", "replay", str(output.trace), name]
+        words = ["replay", str(output.trace), name]
     summary = structs.replace(result.sweep, command=shlex.join(["paxiom", *words]))
     return make(target, args), replace(result, sweep=summary), output
 

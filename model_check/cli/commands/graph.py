@@ -6,8 +6,8 @@ from cyclopts import Parameter
 
 from paxiom.model_check.cli.options import ModelArgs, OutputFile, require_model
 from paxiom.model_check.cli.output import write_out
+from paxiom.model_check.report.export import formats, state_graph
 from paxiom.model_check.targets.search import Quantity, load_model
-from paxiom.model_check.view.export import formats, state_graph
 
 
 def graph(

@@ -25,16 +25,16 @@ from paxiom.model_check.cli.options import AsJson, Quiet, TraceOptions
 from paxiom.model_check.cli.output import save_trace, show_result, view_of
 from paxiom.model_check.cli.reports import ReportOptions
 from paxiom.model_check.model.model import UserError
+from paxiom.model_check.report.progress import counting, inferring
+from paxiom.model_check.report.viewer.page import page_of
 from paxiom.model_check.targets.search import Limits, Workers, within
 from paxiom.model_check.targets.specs import find, find_spec
-from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports.suites import (
     suite_of_inference,
     suite_of_quorums,
     suite_of_spec,
 )
 from paxiom.model_check.view.text.inference import inference_lines, suggestion_lines
-from paxiom.model_check.view.text.progress import counting, inferring
 from paxiom.model_check.view.text.proofs import formula_lines, quorums_lines, specs_lines
 from paxiom.proofs.cross_check import Cvc5MissingError, require_cvc5
 from paxiom.proofs.prove import Options

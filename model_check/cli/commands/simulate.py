@@ -4,8 +4,8 @@ from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.cli.exit_codes import exit_code
 from paxiom.model_check.cli.options import AsJson, ModelArgs, Quiet, TraceOptions, require_model
 from paxiom.model_check.cli.output import save_trace, search, show_result, view_of
+from paxiom.model_check.report.viewer.page import page_of
 from paxiom.model_check.targets.search import SimulationOptions, find, make
-from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.text.result import result_lines
 
 

@@ -29,13 +29,13 @@ from paxiom.model_check.cli.reports import ReportOptions, Strict
 from paxiom.model_check.model.model import NoInstanceError, UserError
 from paxiom.model_check.model.options import parse_options
 from paxiom.model_check.refinement.instance import set_sorts
+from paxiom.model_check.report.layout import count
+from paxiom.model_check.report.progress import counting
+from paxiom.model_check.report.viewer.page import page_of
 from paxiom.model_check.targets.models import Target, built_in
 from paxiom.model_check.targets.search import SearchOptions, find, make
-from paxiom.model_check.view.page.page import page_of
 from paxiom.model_check.view.reports.suites import suite_of_chain
 from paxiom.model_check.view.text.chain import chain_lines
-from paxiom.model_check.view.text.layout import count
-from paxiom.model_check.view.text.progress import counting
 from paxiom.proofs.cross_check import Cvc5MissingError, require_cvc5
 from paxiom.proofs.prove import Options
 from paxiom.spec.logic.structure import Scope

@@ -8,15 +8,15 @@ from rich.text import Text
 
 from paxiom.model_check.analyses import rules
 from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.analyses.replay import compare_replay
 from paxiom.model_check.cli.commands.bugs import show_bug
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import NoSearch, Quiet, TraceOptions
 from paxiom.model_check.cli.output import save_trace, search, show, view_of
 from paxiom.model_check.model.source import overriding_layer
+from paxiom.model_check.report.trace.replay import compare_replay
+from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data
 from paxiom.model_check.targets.models import split_target
 from paxiom.model_check.targets.search import SearchOptions, find, make
-from paxiom.model_check.view.page.page import TitledTrace, page, page_data
 from paxiom.model_check.view.text import bugs as report
 from paxiom.model_check.view.text.result import result_lines
 

@@ -20,13 +20,13 @@ from paxiom.model_check.analyses.record import ResultRecord, SearchCounts
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.source import SourceLocation
+from paxiom.model_check.report.layout import WIDTH_PIPED, as_text, count
+from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.view.text.chain import link_lines
 from paxiom.model_check.view.text.inference import finding_lines, summary_of
-from paxiom.model_check.view.text.layout import WIDTH_PIPED, as_text, count
 from paxiom.model_check.view.text.proofs import failure_lines, theorem_lines
 from paxiom.model_check.view.text.result import adapter_rows, checked, visited
 from paxiom.model_check.view.text.sweep import sections
-from paxiom.model_check.view.text.trace import trace_lines
 
 
 class ReportError(UserError):

@@ -14,18 +14,18 @@ from paxiom.model_check.analyses.bug_search import (
     bug_record,
     options,
 )
-from paxiom.model_check.analyses.replay import ReplayComparison
 from paxiom.model_check.analyses.rules import Rule, rule_of, rules
 from paxiom.model_check.explore.result import RAISED, Verdict
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.options import flags
 from paxiom.model_check.model.source import overridden
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.view.text.compare_replay import divergence_lines
-from paxiom.model_check.view.text.layout import count, duration, hang, row
+from paxiom.model_check.report.layout import count, duration, hang, row
+from paxiom.model_check.report.trace.divergence import divergence_lines
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.replay import ReplayComparison
+from paxiom.model_check.report.trace.text import DEFAULT, View, rule_text, trace_lines
 from paxiom.model_check.view.text.result import distinct_states, result_lines
-from paxiom.model_check.view.text.trace import DEFAULT, View, rule_text, trace_lines
 
 HEAD = "bold"
 DIM = "dim"

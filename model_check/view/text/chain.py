@@ -14,10 +14,10 @@ from paxiom.model_check.analyses.chain.records import (
 )
 from paxiom.model_check.analyses.record import ResultRecord
 from paxiom.model_check.model.json_values import plain
-from paxiom.model_check.view.text.layout import HEAD, Row, count, duration, hang, rows
+from paxiom.model_check.report.layout import HEAD, Row, count, duration, hang, rows
+from paxiom.model_check.report.trace.text import DEFAULT, View, trace_lines
 from paxiom.model_check.view.text.proofs import spec_details
 from paxiom.model_check.view.text.result import checked, visited
-from paxiom.model_check.view.text.trace import DEFAULT, View, trace_lines
 
 STYLES = {ChainVerdict.HOLDS: "bold green", ChainVerdict.FAILED: "bold red"}
 UNDECIDED = "bold yellow"

@@ -7,9 +7,9 @@ from rich.text import Text
 
 from paxiom.model_check.analyses.chain.records import InferenceRecord, ProofVerdict, SpecProofs
 from paxiom.model_check.model.json_values import plain
-from paxiom.model_check.view.text.layout import BAD, HEAD, count, duration, hang, row
+from paxiom.model_check.report.layout import BAD, HEAD, count, duration, hang, row
+from paxiom.model_check.report.trace.text import DEFAULT, View, trace_lines
 from paxiom.model_check.view.text.proofs import specs_lines
-from paxiom.model_check.view.text.trace import DEFAULT, View, trace_lines
 
 
 def inference_lines(record: InferenceRecord, width: int, view: View = DEFAULT) -> Iterator[Text]:

@@ -13,7 +13,7 @@ from paxiom.model_check.analyses.chain.records import (
     Theorem,
 )
 from paxiom.model_check.model.json_values import plain
-from paxiom.model_check.view.text.layout import BAD, DIM, HEAD, count, duration, hang, row, table
+from paxiom.model_check.report.layout import BAD, DIM, HEAD, count, duration, hang, row, table
 from paxiom.spec.logic.system import INITIALLY
 
 PROVED = Text.assemble(("PROVED", "bold green"), "  ")

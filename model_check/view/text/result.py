@@ -14,10 +14,7 @@ from paxiom.model_check.model.json_values import Json, plain, short
 from paxiom.model_check.model.model import BYZANTINE, FAULTS, Delivery
 from paxiom.model_check.model.options import spelling
 from paxiom.model_check.refinement.spec_model import SpecProtocol
-from paxiom.model_check.semantics.assumptions import TIMER_BOUND
-from paxiom.model_check.traces.causal_analysis import ending
-from paxiom.model_check.traces.format import ModelSummary, NetworkSummary
-from paxiom.model_check.view.text.layout import (
+from paxiom.model_check.report.layout import (
     BAD,
     DIM,
     HEAD,
@@ -29,8 +26,11 @@ from paxiom.model_check.view.text.layout import (
     rows,
     size,
 )
+from paxiom.model_check.report.trace.causal_analysis import ending
+from paxiom.model_check.report.trace.format import ModelSummary, NetworkSummary
+from paxiom.model_check.report.trace.text import DEFAULT, View, trace_lines
+from paxiom.model_check.semantics.assumptions import TIMER_BOUND
 from paxiom.model_check.view.text.sweep import reproduction_lines, sweep_lines, totals
-from paxiom.model_check.view.text.trace import DEFAULT, View, trace_lines
 from paxiom.spec.property import Kind
 
 STYLES = {

@@ -6,7 +6,7 @@ from rich.text import Text
 
 from paxiom.model_check.explore.sweep.result import Searched, SweepSummary
 from paxiom.model_check.model.json_values import plain
-from paxiom.model_check.view.text.layout import HEAD, Row, count, rows
+from paxiom.model_check.report.layout import HEAD, Row, count, rows
 
 MAX_ROWS = 3  # per section of configurations
 DEFAULTS = "(the defaults)"

@@ -210,7 +210,7 @@ def test_a_saved_trace_replays_the_very_message(paxiom: Run, tmp_path: Path, fat
     file = model_file(tmp_path, script(tmp_path, looping(body)))
 
     found = paxiom("check", file, "--reference", "--trace", "saved.json")
-    replayed = paxiom("trace", "replay", "saved.json", file)  # with a new adapter and program
+    replayed = paxiom("replay", "saved.json", file)  # with a new adapter and program
 
     assert (found.code, replayed.code) == (1, 1)
     assert "NodeError: fatal" in replayed.out

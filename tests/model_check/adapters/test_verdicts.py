@@ -40,12 +40,12 @@ from paxiom import (
     simulate,
     step,
 )
-from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.distributed.loading import pickled
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.semantics.environment import Lose
 from paxiom.model_check.testing.stateful import Violated, run
-from paxiom.model_check.traces.recording import trace_document
 from support.adapted import ADAPTERS, adapted, election, impersonate, no_leader, one_leader
 from support.command import Run, refused, write
 from support.resuming import explore_in_stages
@@ -445,8 +445,8 @@ def test_a_saved_trace_is_confirmed_by_replay(paxiom: Run, adapter: str) -> None
     model = write("m.py", MODEL), "--adapter", adapter
     found = paxiom("check", *model, "--trace", "t.json", "--workers", "1")
 
-    for ran in (found, paxiom("trace", "replay", "t.json", *model)):
+    for ran in (found, paxiom("replay", "t.json", *model)):
         assert "Confirmed on fresh live nodes." in ran.out
         assert "voted for" in ran.out  # explain gets views too
-    for command in (["check"], ["trace", "replay", "t.json"]):
+    for command in (["check"], ["replay", "t.json"]):
         assert "do not confirm" in refused(paxiom(*command, *model, "--live", "Voter"))

@@ -170,14 +170,14 @@ def test_a_saved_trace_is_shown_like_the_original(paxiom: Run) -> None:
     """From a file, from standard input, and from the JSON of a result."""
     write("mine.py", STUBBORN)
     checked = paxiom("check", "mine.py", "--reference", "--trace", "trace.json")
-    shown = paxiom("trace", "show", "trace.json")
+    shown = paxiom("show", "trace.json")
     result = paxiom("check", "mine.py", "--reference", "--json").out
 
     assert shown.code == 0
     assert shown.out.startswith("Shortest counterexample")
     assert checked.out.endswith("\n\n" + shown.out)
-    assert paxiom("trace", "show", "-", stdin=Path("trace.json").read_bytes()).out == shown.out
-    assert paxiom("trace", "show", "-", stdin=result.encode()).out == shown.out
+    assert paxiom("show", "-", stdin=Path("trace.json").read_bytes()).out == shown.out
+    assert paxiom("show", "-", stdin=result.encode()).out == shown.out
 
 
 @pytest.mark.thorough
@@ -203,16 +203,16 @@ def test_an_unwritable_trace_file_is_rejected(paxiom: Run, place: str) -> None:
     ],
 )
 def test_a_file_that_is_not_a_trace_is_rejected(paxiom: Run, content: bytes, reason: str) -> None:
-    assert reason in refused(paxiom("trace", "show", "-", stdin=content))
+    assert reason in refused(paxiom("show", "-", stdin=content))
 
 
 def test_a_missing_trace_is_rejected(paxiom: Run) -> None:
-    assert "No such file" in refused(paxiom("trace", "show", "nowhere.json"))
-    assert "directory" in refused(paxiom("trace", "show", "."))
+    assert "No such file" in refused(paxiom("show", "nowhere.json"))
+    assert "directory" in refused(paxiom("show", "."))
 
 
 def test_control_characters_in_file_names_are_escaped(paxiom: Run) -> None:
-    ran = paxiom("trace", "show", "\x1b[2J.json")
+    ran = paxiom("show", "\x1b[2J.json")
 
     assert "\x1b" not in ran.err
     assert "\\x1b[2J.json" in refused(ran)
@@ -279,7 +279,7 @@ def test_a_model_shows_its_ranges_if_it_has_any(paxiom: Run) -> None:
 @pytest.mark.parametrize("flag", ["-h", "--help"])
 @pytest.mark.parametrize(
     "words",
-    [["graph"], ["trace", "replay"], ["trace", "show"], ["explore"]],
+    [["graph"], ["replay"], ["show"], ["explore"]],
     ids=" ".join,
 )
 def test_help_needs_neither_model_nor_file(paxiom: Run, words: list[str], flag: str) -> None:

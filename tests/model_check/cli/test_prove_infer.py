@@ -13,8 +13,8 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from paxiom import logic
+from paxiom.model_check.report.progress import inferring
 from paxiom.model_check.targets.specs import find_spec
-from paxiom.model_check.view.text.progress import inferring
 from paxiom.proofs.counterexample import counterexample
 from paxiom.proofs.epr import Edge
 from paxiom.proofs.inference.result import (
@@ -264,11 +264,11 @@ def test_a_violation_is_shown_with_its_instance(paxiom: Run, fix: Fix) -> None:
 def test_a_saved_trace_replays_in_its_own_instance(paxiom: Run, fix: Fix) -> None:
     fix(LENT)
     ran = paxiom("prove", LENDING, "--infer", "--json", "--trace", "t.json", "--html", "t.html")
-    replay = ("trace", "replay", "t.json", f"spec:{LENDING}")
+    replay = ("replay", "t.json", f"spec:{LENDING}")
 
     assert json.loads(ran.out)["trace"] == json.loads(Path("t.json").read_text())
     assert "only guests" in Path("t.html").read_text()
-    assert "lend(owner, node0)" in paxiom("trace", "show", "t.json").out
+    assert "lend(owner, node0)" in paxiom("show", "t.json").out
     assert paxiom(*replay).code == 1
     assert "4 steps" in paxiom(*replay).out
     assert "fixes the instance: omit --node" in refused(paxiom(*replay, "--node", "3"))
@@ -285,14 +285,14 @@ def test_the_real_search_gives_a_minimal_trace_with_a_chosen_relation(paxiom: Ru
     assert ran.code == 1
     assert "Node: owner\n" in ran.out
     assert steps_in(ran.out) == ["copy({owner})", "enter(owner)"]
-    assert paxiom("trace", "replay", "t.json", "spec:door.py:Leaky").code == 1
+    assert paxiom("replay", "t.json", "spec:door.py:Leaky").code == 1
 
 
 @pytest.mark.thorough
 def test_a_trace_replays_although_its_choices_cannot_be_enumerated(paxiom: Run) -> None:
     """With two nodes, each of the chosen relations has 2 ** 16 values."""
     ran = paxiom("prove", "door.py:Tangled", "--infer", "--trace", "t.json")
-    replay = ("trace", "replay", "t.json", "spec:door.py:Tangled")
+    replay = ("replay", "t.json", "spec:door.py:Tangled")
     options = json.loads(Path("t.json").read_text())["origin"]["options"]
     choices = json.loads(options["interpretation"])["choices"]
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.traces import files as trace_file
+from paxiom.model_check.report.trace import files as trace_file
 from support.command import ENDLESS, Run, refused, spawn, write
 from support.lassos import FOR_EVER
 
@@ -177,7 +177,7 @@ def test_progress_is_printed_when_standard_error_is_not_a_terminal(tmp_path: Pat
 
 
 SLOW = """
-from paxiom.model_check.view.text import progress
+from paxiom.model_check.report import progress
 from paxiom.model_check.protocols.paxos.model import paxos
 
 progress.PLAIN_SECONDS = 0.3

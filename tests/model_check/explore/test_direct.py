@@ -41,8 +41,8 @@ from paxiom.model_check.explore.liveness.check import check_labels
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, RAISED
-from paxiom.model_check.view.explorer.find import find
-from paxiom.model_check.view.explorer.session import Session
+from paxiom.model_check.report.viewer.find import find
+from paxiom.model_check.report.viewer.session import Session
 from paxiom.spec.property import Kind
 from paxiom.testing import machine
 from support.checkout import SOURCE
@@ -394,8 +394,8 @@ def test_an_interrupted_liveness_check_is_incomplete(*, reference: bool) -> None
 def test_a_lasso_is_shown_replayed_and_exported_without_distributed_terms(paxiom: Run) -> None:
     target = RING, "--machines=4", "--values=2"
     found = paxiom("check", *target, "--trace", "found.json")
-    replayed = paxiom("trace", "replay", "found.json", *target)
-    exported = paxiom("trace", "show", "found.json", "--format", "mermaid")
+    replayed = paxiom("replay", "found.json", *target)
+    exported = paxiom("show", "found.json", "--format", "mermaid")
     assert (found.code, replayed.code, exported.code) == (1, 1, 0)
     for ran in (found, replayed, exported):
         assert "move(0)" in ran.out

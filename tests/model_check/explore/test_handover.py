@@ -12,7 +12,6 @@ from typing import Any
 import pytest
 
 from paxiom import Delivery, Faults, Model, ModelError, Network, Subject, Verdict, check
-from paxiom.model_check.analyses.nearest import nearest
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import handover, limits
@@ -23,6 +22,7 @@ from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.model import paxos
+from paxiom.model_check.report.viewer.nearest import nearest
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.trace import ReplayError
 from support.adapted import election

@@ -16,7 +16,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.sweep.trials import Runner
 from paxiom.model_check.model.model import UserError
-from paxiom.model_check.traces.recording import trace_document
+from paxiom.model_check.report.trace.recording import trace_document
 from support.adapted import election
 from support.command import refused, spawn
 from support.fault_free import paxos, raft

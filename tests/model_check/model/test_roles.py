@@ -38,8 +38,8 @@ from paxiom import (
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.report.viewer.session import Session
 from paxiom.model_check.testing.stateful import Violated, run
-from paxiom.model_check.view.explorer.session import Session
 from paxiom.spec.property import Kind, Role
 from support.command import Run, refused, write
 from support.explorers import Explore, both_explorers
@@ -541,8 +541,8 @@ def test_a_trace_shows_the_roles_own_states_and_replays(paxiom: Run) -> None:
 
     assert "at m.py:22" in ran.out
     assert [node["state"] for node in trace["initial"]["nodes"]] == ["waiting", 0]
-    assert paxiom("trace", "replay", "t.json", "m.py").code == 1
-    assert "ZeroDivisionError" in paxiom("trace", "replay", "t.json", "m.py").out
+    assert paxiom("replay", "t.json", "m.py").code == 1
+    assert "ZeroDivisionError" in paxiom("replay", "t.json", "m.py").out
 
 
 def test_an_unknown_role_exits_with_a_remedy(paxiom: Run) -> None:

@@ -4,7 +4,6 @@ from inspect import signature
 
 import pytest
 
-from paxiom.model_check.analyses.replay import compare_with_recorded, rerun_recorded
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
@@ -12,6 +11,7 @@ from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.zoo import BUGS, OMITTED, SURVIVORS
+from paxiom.model_check.report.trace.replay import compare_with_recorded, rerun_recorded
 from support.agreement import no_violation
 from support.causal_cone import replay_causal_cone
 from support.kill_table import RAFT

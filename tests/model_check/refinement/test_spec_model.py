@@ -11,7 +11,7 @@ from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model, ModelError
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
-from paxiom.model_check.view.text.trace import headline
+from paxiom.model_check.report.trace.text import headline
 from paxiom.spec.logic.formulas import Formula, Function, Relation, Rigid, Sort
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import Action, Spec, action, safety, when
@@ -254,7 +254,7 @@ def test_a_violation_of_a_user_spec_is_replayed(paxiom: Run, tmp_path: Path) -> 
     (tmp_path / "eager.py").write_text(EAGER)
     target = (f"spec:{tmp_path / 'eager.py'}:Eager", "--node=1", "--round=3")
     ran = paxiom("check", *target, "--reference", "--trace", "found.json")
-    again = paxiom("trace", "replay", "found.json", *target)
+    again = paxiom("replay", "found.json", *target)
 
     assert (ran.code, again.code) == (1, 1)
     assert "VIOLATED" in ran.out.splitlines()[0]

@@ -15,6 +15,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import RAISED, Result
 from paxiom.model_check.model.model import Delivery, Faults, Model, ModelError, Network, Status
 from paxiom.model_check.model.monitors import ConsensusMonitor
+from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.semantics.environment import Envelope
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -23,7 +24,6 @@ from paxiom.model_check.semantics.global_state import (
     successors,
 )
 from paxiom.model_check.testing.stateful import run as run_at_random
-from paxiom.model_check.traces.recording import trace_document
 from paxiom.spec.properties.consensus import agreement, some_decision
 from paxiom.spec.property import Subject, always
 from support.random.protocols import TableProtocol, random_models

@@ -35,22 +35,22 @@ from paxiom import (
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import ChoiceError, Persist, at_most_one
 from paxiom.impl.service import Replicated
-from paxiom.model_check.analyses.nearest import nearest
-from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.engine import search
 from paxiom.model_check.explore.engine.tables import steps
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.report.export.state_graph import state_graph
+from paxiom.model_check.report.layout import as_text
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace.replay import replay
+from paxiom.model_check.report.trace.text import trace_lines
+from paxiom.model_check.report.viewer.nearest import nearest
+from paxiom.model_check.report.viewer.session import PathError, Session
 from paxiom.model_check.semantics import purity
 from paxiom.model_check.semantics.global_state import initial_states
-from paxiom.model_check.traces.format import TraceDocument
-from paxiom.model_check.traces.recording import trace_document
-from paxiom.model_check.view.explorer.session import PathError, Session
-from paxiom.model_check.view.export.state_graph import state_graph
-from paxiom.model_check.view.text.layout import as_text
-from paxiom.model_check.view.text.trace import trace_lines
 from paxiom.spec.property import Property
 from support.agreement import summary
 from support.explorers import Explore, both_explorers

@@ -36,9 +36,9 @@ from paxiom import (
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.walks.schedule import Move, Schedule
-from paxiom.model_check.traces.causes import causes_of
-from paxiom.model_check.traces.messages import messages_of
-from paxiom.model_check.traces.recording import trace_document
+from paxiom.model_check.report.trace.causes import causes_of
+from paxiom.model_check.report.trace.messages import messages_of
+from paxiom.model_check.report.trace.recording import trace_document
 from support.agreement import exhausted, summary
 from support.causal_cone import replay_causal_cone
 from support.command import Run, write
@@ -461,6 +461,6 @@ def test_a_saved_trace_is_replayed_and_exported(paxiom: Run) -> None:
     target = write("resending.py", MODEL_FILE)
     paxiom("check", target, "--resets", "2", "--trace", "run.json")
 
-    assert "violates no duplicate" in paxiom("trace", "replay", "run.json", target).out
+    assert "violates no duplicate" in paxiom("replay", "run.json", target).out
     for kind in ("mermaid", "itf", "html"):
-        assert "loses its connection" in paxiom("trace", "show", "run.json", "--format", kind).out
+        assert "loses its connection" in paxiom("show", "run.json", "--format", kind).out

@@ -71,7 +71,7 @@ def test_a_draft_works_with_the_other_commands(paxiom: Run) -> None:
 
     assert paxiom("simulate", draft).out.startswith("VIOLATED  Draft: small")
     assert paxiom("check", draft, "--trace", "trace.json").code == 1
-    assert "violates small" in paxiom("trace", "replay", "trace.json", draft).out
+    assert "violates small" in paxiom("replay", "trace.json", draft).out
 
 
 @pytest.mark.parametrize(

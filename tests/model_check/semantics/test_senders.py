@@ -6,12 +6,12 @@ import pytest
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.analyses.replay import replay
 from paxiom.model_check.model.model import Delivery, Model, ModelError, Network
+from paxiom.model_check.report.trace.causal_analysis import analyse_trace
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace.replay import replay
+from paxiom.model_check.report.trace.text import headline
 from paxiom.model_check.testing.stateful import Violated, run
-from paxiom.model_check.traces.causal_analysis import analyse_trace
-from paxiom.model_check.traces.recording import trace_document
-from paxiom.model_check.view.text.trace import headline
 from paxiom.spec.property import Subject, always
 from support.explorers import Explore, both_explorers
 

@@ -62,12 +62,12 @@ def test_a_violation_fails_with_the_trace_and_without_internals(pytester: pytest
     ran = run(pytester, FALLS)
     text = ran.stdout.str()
     (saved,) = (pytester.path / ".paxiom").glob("*.json")
-    shown = spawn("trace", "show", str(saved), cwd=pytester.path).out
+    shown = spawn("show", str(saved), cwd=pytester.path).out
 
     ran.assert_outcomes(failed=1)
     assert shown.startswith("Shortest counterexample to tiny: 3 steps of counter\n")
     page = saved.with_suffix(".html")
-    assert f"\n{shown}\nSaved: paxiom trace show .paxiom/{saved.name}\n" in text
+    assert f"\n{shown}\nSaved: paxiom show .paxiom/{saved.name}\n" in text
     assert f"\nIn the browser: .paxiom/{page.name}\n" in text
     assert page.read_text().startswith("<!doctype html>")
     assert "Traceback" not in text
@@ -190,7 +190,7 @@ def test_artifacts_are_deleted_when_the_test_passes(
     ran = run(pytester, FALLS, "--paxiom-artifacts", "kept/here")
     saved, page = sorted((pytester.path / "kept" / "here").iterdir(), reverse=True)
 
-    assert f"paxiom trace show kept/here/{saved.name}" in ran.stdout.str()
+    assert f"paxiom show kept/here/{saved.name}" in ran.stdout.str()
     run(pytester, HOLDS, "--paxiom-artifacts", "kept/here").assert_outcomes(passed=1)
     assert not saved.exists()
     assert not page.exists()

@@ -15,8 +15,8 @@ from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.analyses.record import ModelCheckWarning
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.protocols import zoo
+from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.testing.saved_run import check_saved_run, require_holds
-from paxiom.model_check.view.export.pytest_file import to_pytest
 from support.command import Run, refused
 from support.counting import Count, Counter, counting, silence, violation_of
 from support.fault_free import paxos
@@ -142,7 +142,7 @@ def test_a_users_protocol_fails_its_test_until_it_is_fixed(paxiom: Run, tmp_path
     Path("mine.py").write_text(MINE)
     Path("tests").mkdir()
     paxiom("check", "mine.py:mine", "--trace=found")
-    ran = paxiom("trace", "show", "found", "--format=test", "-o", "tests/test_mine.py")
+    ran = paxiom("show", "found", "--format=test", "-o", "tests/test_mine.py")
     test = tmp_path / "tests" / "test_mine.py"
 
     assert (ran.code, ran.err) == (0, "")
@@ -175,6 +175,6 @@ def test_a_trace_without_a_violation_cannot_be_exported_as_a_test(paxiom: Run) -
     Path("run").write_text(json.dumps(document))
 
     assert "this trace violates nothing" in refused(
-        paxiom("trace", "show", "run", "--format=test", "-o", "test_it.py")
+        paxiom("show", "run", "--format=test", "-o", "test_it.py")
     )
     assert not Path("test_it.json").exists()

@@ -37,6 +37,7 @@ from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
 from paxiom.model_check.protocols.paxos.model import paxos
+from paxiom.model_check.report.trace import files as trace_file
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -46,7 +47,6 @@ from paxiom.model_check.semantics.global_state import (
 )
 from paxiom.model_check.semantics.trace import Trace, replay
 from paxiom.model_check.testing.stateful import RUNS_PER_EXAMPLE, RunStats, Violated, machine, run
-from paxiom.model_check.traces import files as trace_file
 from paxiom.spec.property import Subject, always
 from support.command import Run
 from support.random.protocols import random_models
@@ -167,14 +167,14 @@ def test_a_test_case_fails_with_the_trace_and_saves_it(tmp_path: Path) -> None:
     (path,) = (tmp_path / "new").glob("paxos-*.json")
     command = "from paxiom.model_check.cli.main import main; main()"
     shown = subprocess.run(  # noqa: S603 - our own interpreter
-        [sys.executable, "-P", "-c", command, "trace", "show", str(path)],
+        [sys.executable, "-P", "-c", command, "show", str(path)],
         capture_output=True,
         text=True,
         check=True,
     ).stdout
 
     assert not outcome.errors
-    assert f"Saved: paxiom trace show {path}" in failure
+    assert f"Saved: paxiom show {path}" in failure
     assert "ExampleFailedError" not in failure
     steps = [line for line in shown.splitlines() if re.match(r" *\d+\. ", line)]
     assert len(steps) >= 18
@@ -236,7 +236,7 @@ def test_a_handler_that_raises_is_reported_with_its_trace() -> None:
 
 FIND = """
 import sys
-from paxiom.model_check.traces import files as trace_file
+from paxiom.model_check.report.trace import files as trace_file
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.testing.stateful import Violated, run
 
@@ -358,7 +358,7 @@ def test_a_failure_names_the_smallest_configuration_and_replays(
     assert "Configuration: --laps 20 --nodes 2\n" in str(caught.value)
     assert str(caught.value).endswith("test_stateful.py:race --laps 20 --nodes 2")
     assert len(caught.value.violation.trace) == 20
-    assert paxiom("trace", "replay", path, f"{__file__}:race").code == 1
+    assert paxiom("replay", path, f"{__file__}:race").code == 1
 
 
 @pytest.mark.thorough

@@ -16,7 +16,7 @@ from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
 from paxiom.model_check.cli.options import AsJson
 from paxiom.model_check.cli.output import show_result
-from paxiom.model_check.view.text.layout import table
+from paxiom.model_check.report.layout import table
 
 HEADINGS = "node", "", "term", "applied", "lag", "pending", "last sync", "elections won", "uptime"
 UNREACHABLE = "unreachable"

@@ -19,9 +19,9 @@ from paxiom.model_check.explore.sweep.tally import Tally
 from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.protocols.raft.bugs.elections import ForgetsVote
+from paxiom.model_check.report.progress import ProgressLine
 from paxiom.model_check.targets.search import find, make
 from paxiom.model_check.view.display import ResultDisplay
-from paxiom.model_check.view.text.progress import ProgressLine
 from paxiom.protocols import raft
 from support.command import Run, refused
 from support.junit_schema import properties
@@ -282,7 +282,7 @@ def test_a_bug_beyond_every_search_is_found_by_walks_shrunk_and_replayed(paxiom:
     again = paxiom(*words)
     trace = json.loads(Path(words[2]).read_text())
 
-    assert words[:2] == ["trace", "replay"]
+    assert words[:2] == ["replay"]
     assert ran.code == again.code == 1
     assert "Shortest" not in ran.out
     assert "Counterexample to small" in again.out

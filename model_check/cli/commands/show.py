@@ -1,0 +1,69 @@
+"""The command ``paxiom show``."""
+
+import sys
+from pathlib import Path
+from typing import Annotated
+
+from cyclopts import Parameter
+
+from paxiom.model_check.cli import output
+from paxiom.model_check.cli.options import DetailOption, OutputFile
+from paxiom.model_check.cli.output import view_of, write_out
+from paxiom.model_check.model.model import UserError
+from paxiom.model_check.report.export.formats import FORMATS, choose, save
+from paxiom.model_check.report.trace.files import load
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.text import Detail, trace_lines
+from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data
+
+TraceFile = Annotated[
+    Path,
+    Parameter(
+        name="FILE",
+        allow_leading_hyphen=True,
+        help='A saved trace or result, or "-" for standard input.',
+    ),
+]
+
+
+def show(
+    file: TraceFile,
+    /,
+    *,
+    form: Annotated[str | None, Parameter(name="--format")] = None,
+    out: Annotated[OutputFile | None, Parameter(alias="-o")] = None,
+    diff: Path | None = None,
+    detail: DetailOption = Detail.LANES,
+) -> None:
+    """Print the trace in FILE, or convert it to another format.
+
+    The "test" format writes a pytest test and a JSON trace. The test replays the trace, and fails
+    until the bug is fixed.
+
+    :param form: text, html, test, json, mermaid or itf; default: inferred from the name of OUT.
+    :param out: Write to this file instead of standard output.
+    :param diff: A second trace to show beside the first (html format only).
+    """
+    document = read_trace(file)
+    if form is None and out is None:
+        output.show(lambda width: trace_lines(document, width, view_of(detail)))
+        return
+    name = choose(form, out, {name: each.suffix for name, each in FORMATS.items()})
+    if diff:
+        if name != "html":
+            raise UserError(f"--diff is for html, not for {name}")
+        title = document.model.name if str(file) == "-" else file.name
+        traces = [
+            TitledTrace(title=title, document=document),
+            TitledTrace(title=diff.name, document=read_trace(diff)),
+        ]
+        write_out(page(page_data(traces)).encode(), out)
+    elif out:
+        save(document, name, out)
+    else:
+        write_out(FORMATS[name].write(document), None)
+
+
+def read_trace(file: Path) -> TraceDocument:
+    """Read a trace from a file, or from standard input if its name is ``-``."""
+    return load(None if str(file) == "-" else file, sys.stdin.buffer)

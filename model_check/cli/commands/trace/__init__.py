@@ -1,1 +1,0 @@
-"""The subcommands of ``paxiom trace``, which work on traces."""

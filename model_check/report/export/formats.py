@@ -1,0 +1,88 @@
+"""The formats that a trace can be written in.
+
+``FORMATS`` lists the formats that the command line offers. ``choose`` finds a format by its name or
+by the suffix of the file to write, ``Format.write`` returns the content for standard output, and
+``save`` writes a file::
+
+    name = choose(requested, out, {name: each.suffix for name, each in FORMATS.items()})
+    FORMATS[name].write(trace)  # bytes
+    save(trace, name, out)
+
+To add a format, add an entry to ``FORMATS``.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from paxiom.model_check.model.model import UserError
+from paxiom.model_check.report.export.itf import to_itf
+from paxiom.model_check.report.export.mermaid import to_mermaid
+from paxiom.model_check.report.export.pytest_file import to_pytest
+from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
+from paxiom.model_check.report.trace.files import dumps
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.text import trace_lines
+from paxiom.model_check.report.viewer.page import page_of
+
+
+class ExportError(UserError):
+    """A trace or graph cannot be written in the requested format or location."""
+
+
+@dataclass(frozen=True, slots=True)
+class Format:
+    """A format: the suffix of its files, and the function that writes it."""
+
+    suffix: str
+    write: Callable[[TraceDocument], bytes]
+    companion: str | None = None  # the format of a companion file with the same stem
+
+
+def _text(trace: TraceDocument) -> bytes:
+    return f"{as_text(trace_lines(trace, WIDTH_PIPED))}\n".encode()
+
+
+FORMATS: Mapping[str, Format] = {
+    "text": Format(".txt", _text),
+    "html": Format(".html", lambda trace: page_of(trace).encode()),
+    "test": Format(".py", to_pytest, companion="json"),
+    "json": Format(".json", lambda trace: dumps(trace).encode()),
+    "mermaid": Format(".mmd", to_mermaid),
+    "itf": Format(".itf.json", lambda trace: dumps(to_itf(trace)).encode()),
+}
+
+
+def choose(name: str | None, out: Path | None, suffixes: Mapping[str, str]) -> str:
+    """Return the format called ``name``, or else the one with the suffix of ``out``."""
+    known = ", ".join(suffixes)
+    if name is not None:
+        if name.lower() not in suffixes:
+            raise ExportError(f"there is no format {name!r}; choose from {known}")
+        return name.lower()
+    if out is None:
+        raise ExportError(
+            f"no format given: use --format with one of {known}, or -o with a file name"
+        )
+    for each in sorted(suffixes, key=lambda each: -len(suffixes[each])):  # .itf.json before .json
+        if out.name.lower().endswith(suffixes[each]):
+            return each
+    raise ExportError(f"no format has the suffix of {out}; give --format with one of {known}")
+
+
+def save(trace: TraceDocument, name: str, out: Path) -> None:
+    """Write ``trace`` to ``out``, and its companion file if the format has one."""
+    trace_format = FORMATS[name]
+    save_bytes(trace_format.write(trace), out)
+    if trace_format.companion:
+        save(trace, trace_format.companion, out.with_suffix(FORMATS[trace_format.companion].suffix))
+
+
+def save_bytes(content: bytes, out: Path) -> None:
+    """Write a file; raise ExportError if that is not possible."""
+    try:
+        out.write_bytes(content)
+    except OSError as error:
+        raise ExportError(f"cannot write {out}: {error.strerror}") from None
+    except ValueError as error:  # a path with a null byte
+        raise ExportError(f"cannot write {out}: {error}") from None

@@ -1,0 +1,74 @@
+"""The happened-before relation between the steps of a trace.
+
+The causes of a step are its immediate predecessors (Lamport, "Time, Clocks, and the Ordering of
+Events in a Distributed System", CACM 21(7), 1978): the last step that changed the same node; the
+step that sent the received message; and, on a FIFO channel, the step that removed the previous
+message from the channel. A node notices a broken connection after the other end has closed it.
+"""
+
+from collections.abc import Iterable, Mapping
+
+from paxiom.model_check.model.json_values import Json
+from paxiom.model_check.model.model import Delivery
+from paxiom.model_check.report.trace.format import LocalRecord, TraceDocument
+from paxiom.model_check.report.trace.messages import END_OF_STREAM, Message, TransitEnd, closed_peer
+
+
+def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[int, set[int]]:
+    """Return the immediate predecessors of each step.
+
+    The loss of a message does not count as a step of its receiver, so it is not ordered after the
+    receiver's earlier steps.
+    """
+    message_at = {end.step: message for message in messages for end in message.ends}
+    is_fifo = document.model.network.delivery is Delivery.FIFO
+    predecessors = _predecessor_ends(messages) if is_fifo else {}
+    contents = {each.node: _content(each) for each in document.initial.nodes}
+    last_change: dict[str, int] = {}
+    by_step: dict[int, set[int]] = {}
+    for step in document.steps:
+        causes = by_step[step.number] = set()
+        if message := message_at.get(step.number):
+            causes |= set(message.sent[:1]) - {0}
+            causes |= {end.step for end in predecessors.get(message.number, ())}
+        if step.event.get("$") != "Lose":
+            causes |= {last_change[step.node]} if step.node in last_change else set()
+            if step.after and _content(step.after) != contents.get(step.node):
+                contents[step.node], last_change[step.node] = _content(step.after), step.number
+        if peer := closed_peer(step):
+            last_change[step.node] = step.number
+            # Both ends close their connections in the same order.
+            earlier = sum(each < step.number for each in _closings(messages, step.node, peer))
+            matching = _closings(messages, peer, step.node)[earlier : earlier + 1]
+            causes |= {each for each in matching if each < step.number}
+    return by_step
+
+
+def _closings(messages: tuple[Message, ...], node: str, peer: str) -> list[int]:
+    """Return the steps at which ``node`` closes a connection to ``peer``."""
+    wanted = node, peer, END_OF_STREAM
+    return [each.sent[0] for each in messages if (each.source, each.to, each.body) == wanted]
+
+
+def _predecessor_ends(messages: tuple[Message, ...]) -> dict[int, tuple[TransitEnd, ...]]:
+    """Map each message to the deliveries or losses of its predecessor on the same channel."""
+    last: dict[tuple[str, str], Message] = {}
+    ends = {}
+    for each in messages:
+        before = last.get((each.source, each.to))
+        ends[each.number] = before.ends if before else ()
+        last[each.source, each.to] = each
+    return ends
+
+
+def _content(node: LocalRecord) -> tuple[Json, ...]:
+    return node.status, node.state, node.disk
+
+
+def causal_past(steps: Iterable[int], causes: Mapping[int, set[int]]) -> set[int]:
+    """Return the causal past of ``steps``, including those steps themselves."""
+    closure, frontier = set[int](), set(steps)
+    while frontier:
+        closure |= frontier
+        frontier = set().union(*(causes[each] for each in frontier)) - closure
+    return closure

@@ -1,0 +1,85 @@
+"""The first difference between a replay and the recorded trace, as text."""
+
+from collections.abc import Iterator
+
+from rich.text import Text
+
+from paxiom.model_check.model.json_values import Change, Json, changes, plain, short
+from paxiom.model_check.report.layout import hang
+from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
+from paxiom.model_check.report.trace.replay import ReplayComparison
+from paxiom.model_check.report.trace.text import headline
+
+DIFFERENCES_MAX = 3  # the maximum number of differences to list for a step
+
+
+def divergence_lines(
+    prefix: str, recorded: TraceDocument, comparison: ReplayComparison, width: int
+) -> Iterator[Text]:
+    """Describe the first difference; ``prefix`` is a phrase that introduces the replay."""
+    line = Text(f"{prefix}, ", "bold")
+    if comparison.changed:
+        line.append(f"the steps are the same, but {comparison.changed}.")
+    elif comparison.diverges_at is None:
+        line.append("the trace is the same.")
+    elif comparison.diverges_at == 0:
+        line.append("the initial state differs.")
+    else:
+        line += _difference(recorded.steps[comparison.diverges_at - 1], comparison.replacement)
+    yield from hang("", line, width)
+
+
+def _difference(step: StepRecord, replayed: StepRecord | None) -> Text:
+    # If a delivery is disabled, the node ignores the message. That does not follow if a fault
+    # interrupted the delivery: the step is also disabled if the effects before the fault changed.
+    if replayed is None and step.event.get("$") == "Deliver" and not step.fault:
+        source = "itself" if step.source == step.node else short(step.source)
+        text = f"{plain(step.node)} ignores {short(step.message)} from {source}"
+        return Text(f"{text} at step {step.number}.")
+    if replayed is None:
+        return Text.assemble(f"step {step.number} is not enabled: ", headline(step), ".")
+    items = _differences(step, replayed)
+    more = "; ..." if len(items) > DIFFERENCES_MAX else "."
+    differences = "; ".join(items[:DIFFERENCES_MAX])
+    return Text.assemble(f"at step {step.number} ", headline(step), f", and {differences}{more}")
+
+
+def _differences(step: StepRecord, replayed: StepRecord) -> list[str]:
+    """List what differs: the effects, then the state and disk of the node."""
+    if replayed.error:
+        return [f"its handler raises {plain(replayed.error)}"]
+    old, new = step.effects, replayed.effects
+    differences = _effects([each for each in new if each not in old], "sends", "emits")
+    differences += _effects(
+        [each for each in old if each not in new], "does not send", "does not emit"
+    )
+    for name in ("state", "disk"):
+        before, after = (getattr(each.after, name, None) for each in (step, replayed))
+        differences += map(_change, changes(before, after, name))
+    orders = [", ".join(plain(str(each.get("$"))) for each in effects) for effects in (new, old)]
+    return differences or [f"the order is {orders[0]}, not {orders[1]}"]
+
+
+def _effects(effects: list[Json], send_verb: str, other_verb: str) -> list[str]:
+    """Describe effects other than writes to disk, whose results are compared separately."""
+    receivers: dict[str, list[str]] = {}
+    phrases = []
+    for each in effects:
+        match each:
+            case {"$": "Send", "to": to, "message": message}:
+                receivers.setdefault(short(message), []).append(short(to))
+            case {"$": "Persist"}:
+                pass
+            case _:
+                phrases.append(f"{other_verb} {short(each)}")
+    return [*(f"{send_verb} {body} to {', '.join(to)}" for body, to in receivers.items()), *phrases]
+
+
+def _change(change: Change) -> str:
+    path = plain(change["path"])
+    if "added" in change:
+        added = [f"has {short(each)}" for each in change["added"]]
+        removed = [f"lacks {short(each)}" for each in change["removed"]]
+        return f"{path} {' and '.join([*added, *removed])}"
+    old, new = (short(change[key]) if key in change else "nothing" for key in ("before", "after"))
+    return f"{path} is {new}, not {old}"

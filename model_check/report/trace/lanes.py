@@ -1,0 +1,150 @@
+"""Lanes: a sequence diagram to the left of a trace's text, with one column per node.
+
+A message is drawn at the step that delivers it, as an arrow from the sender's lane.
+"""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+
+from rich.text import Text
+
+from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.model.model import Status
+from paxiom.model_check.report.layout import hang
+from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
+from paxiom.model_check.report.trace.messages import discards
+
+Cell = tuple[str, str]  # a character and its style
+
+SPACING_MIN, SPACING_MAX = 4, 10
+SHARE_MAX = 0.55  # the largest fraction of a line that lanes may take
+INDENT = "  "
+LANE = "cyan"
+FAULT = "bold red"
+
+
+@dataclass(frozen=True, slots=True)
+class Glyphs:
+    """The characters that lanes are drawn with."""
+
+    up: str = "│"
+    down: str = "┆"
+    shaft: str = "─"
+    crossing: str = "┼"
+    tails: str = "├┤"  # for a rightward and a leftward arrow
+    heads: str = "►◄"
+    step: str = "●"
+    fault: str = "✗"  # a fault or a lost message
+    restart: str = "○"
+    skipped: str = "⋮"
+
+
+UNICODE = Glyphs()
+ASCII = Glyphs("|", ":", "-", "+", "++", "><", "*", "x", "o", ":")
+
+
+class Lanes:
+    """The lanes of a trace, drawn step by step."""
+
+    def __init__(self, document: TraceDocument, width: int, glyphs: Glyphs) -> None:
+        """Assign a lane to each node; ``fits`` is False if too little width is left for text."""
+        nodes = [each.node for each in document.initial.nodes]
+        actors = [each.node for each in document.steps]
+        senders = [each.source for each in document.steps if each.source]
+        self.columns = {
+            name: at for at, name in enumerate(dict.fromkeys([*nodes, *actors, *senders]))
+        }
+        self.names = [plain(name) for name in self.columns]
+        self.up = {each.node: each.status is Status.UP for each in document.initial.nodes}
+        self.glyphs = glyphs
+        self.digits = len(str(len(document.steps)))
+        name_width = max((len(name) for name in self.names), default=0) + 2
+        available = int(width * SHARE_MAX) - self.digits - 2
+        max_spacing = available // max(len(self.names), 1)
+        self.spacing = max(SPACING_MIN, min(name_width + 1, SPACING_MAX, max_spacing))
+        self.fits = max_spacing >= SPACING_MIN
+        self.width = width
+
+    @property
+    def text_width(self) -> int:
+        """The width available beside the lanes for a step's indented detail lines."""
+        return self.width - self.digits - 2 - len(self._idle()) - len(INDENT)
+
+    def heading(self) -> Iterator[Text]:
+        """Yield a row with the node names, then the first row of the lanes."""
+        line = Text(" " * (self.digits + 2))
+        for name in self.names:
+            line.append(name[: self.spacing - 1].ljust(self.spacing), "bold cyan")
+        line.rstrip()
+        yield line
+        line = self._row(Text(" " * (self.digits + 2)), self._idle())
+        line.rstrip()
+        yield line
+
+    def step(self, step: StepRecord, text: Iterable[Text]) -> Iterator[Text]:
+        """Draw a step beside its text."""
+        step_cells = self._draw(step)
+        if step.after:
+            self.up[step.node] = step.after.status is Status.UP
+        yield from self._beside(Text(f"{step.number:>{self.digits}}. ", "bold"), step_cells, text)
+
+    def note(self, text: Text) -> Iterator[Text]:
+        """Write a note between two steps."""
+        cells = [(self.glyphs.skipped, "dim") for _ in self.names]
+        yield from self._beside(Text(" " * (self.digits + 2)), self._spread(cells), [text])
+
+    def _beside(self, head: Text, step_cells: list[Cell], text: Iterable[Text]) -> Iterator[Text]:
+        margin = Text(" " * (self.digits + 2))
+        available = self.text_width + len(INDENT)
+        for number, line in enumerate(text):
+            indent = INDENT if number else ""
+            for wrapped in hang(indent, line, available):
+                yield self._row(head, step_cells) + wrapped
+                head, step_cells = margin, self._idle()
+
+    def _row(self, head: Text, cells: list[Cell]) -> Text:
+        return Text.assemble(head, *cells)  # head.copy() would apply its style to the whole row
+
+    def _spread(self, marks: list[Cell]) -> list[Cell]:
+        cells: list[Cell] = []
+        for mark in marks:
+            cells += [mark, *[(" ", "")] * (self.spacing - 1)]
+        return cells[: len(cells) - self.spacing + 3]
+
+    def _idle(self) -> list[Cell]:
+        shapes = (
+            self.glyphs.up if self.up.get(name, True) else self.glyphs.down for name in self.columns
+        )
+        return self._spread([(shape, "dim") for shape in shapes])
+
+    def _draw(self, step: StepRecord) -> list[Cell]:
+        """Draw the arrow of a step and the mark of its node."""
+        cells, glyphs = self._idle(), self.glyphs
+        column = self.columns[step.node] * self.spacing
+        kind = step.event.get("$")
+        lost = kind == "Lose"
+        if step.source in self.columns and kind in ("Deliver", "Lose"):
+            self._arrow(cells, self.columns[step.source] * self.spacing, column, lost=lost)
+        if step.fault is not None or step.error is not None or kind == "Reset":
+            cells[column] = glyphs.fault, FAULT
+        elif kind == "Recover":
+            cells[column] = glyphs.restart, LANE
+        elif not lost and not discards(step):
+            cells[column] = glyphs.step, LANE
+        return cells
+
+    def _arrow(self, cells: list[Cell], source: int, to: int, *, lost: bool) -> None:
+        glyphs, leftward = self.glyphs, to < source
+        if source == to:
+            if lost:
+                cells[to + 1] = glyphs.fault, FAULT
+            return
+        style = FAULT if lost else LANE
+        first, last = min(source, to), max(source, to)
+        for at in range(first + 1, last):
+            cells[at] = (glyphs.shaft if at % self.spacing else glyphs.crossing), style
+        cells[source] = glyphs.tails[leftward], style
+        cells[to + (1 if leftward else -1)] = (
+            (glyphs.fault if lost else glyphs.heads[leftward]),
+            style,
+        )

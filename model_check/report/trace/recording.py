@@ -1,0 +1,560 @@
+"""Convert a trace to a :class:`~paxiom.model_check.report.trace.format.TraceDocument`.
+
+Besides the steps, a document records the observations that properties read, the properties that
+each step violates or first satisfies, and the quorums that each handler found.
+"""
+
+import copy
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass, field, replace
+from typing import Any, Literal, NamedTuple
+
+import msgspec
+from msgspec import UNSET
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Fairness, Send
+from paxiom.impl.quorum import QuorumSystem
+from paxiom.impl.roles import Roles
+from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.explore.confirmation import confirm
+from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
+from paxiom.model_check.explore.result import RAISED, Violation
+from paxiom.model_check.model.json_values import Change, Json, changes, sort_key, to_json
+from paxiom.model_check.model.model import FAULTS, Delivery, Model, ModelError, Status
+from paxiom.model_check.report.trace.format import (
+    VERSION,
+    CycleRecord,
+    EvidenceRecord,
+    FairnessRecord,
+    FoundQuorumRecord,
+    InFlightRecord,
+    InitialRecord,
+    LocalRecord,
+    ModelSummary,
+    NetworkSummary,
+    NodeRecord,
+    Origin,
+    PropertySummary,
+    RequestsSummary,
+    RoleSummary,
+    StepRecord,
+    TraceDocument,
+    ViolatedProperty,
+    paxiom_version,
+)
+from paxiom.model_check.semantics.adapter import Adapter, adapters, with_views
+from paxiom.model_check.semantics.assumptions import assumptions
+from paxiom.model_check.semantics.environment import (
+    Deliver,
+    Envelope,
+    Forward,
+    LocalState,
+    Lose,
+    Outcome,
+    is_adapted,
+    outcomes,
+)
+from paxiom.model_check.semantics.global_state import (
+    Flight,
+    GlobalState,
+    Transition,
+    add_messages,
+    boots_of,
+    consume,
+    evaluate_property,
+    named,
+    network_events,
+    observation,
+    satisfied,
+    shown,
+    step_argument,
+    step_group,
+    violated_by_state,
+    violated_by_step,
+)
+from paxiom.model_check.semantics.in_flight import (
+    envelopes_of,
+    message_arguments,
+    observed_messages,
+)
+from paxiom.model_check.semantics.purity import call_user_code
+from paxiom.model_check.semantics.trace import Trace, gst_suffix
+from paxiom.spec.property import Kind, Property, Subject
+
+
+def trace_document(model: Model, violation: Violation, *, shortest: bool = True) -> TraceDocument:
+    """Return a counterexample as a trace document; with adapters, confirm it first."""
+    confirm(model, violation)
+    return _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
+
+
+def inconclusive_document(model: Model, pending: Violation) -> TraceDocument:
+    """Return the document of a trace that exceeds a bound while a temporal property is pending."""
+    return _document(model, pending.trace, "INCONCLUSIVE", pending, shortest=False)
+
+
+def behaviour_document(model: Model, trace: Trace) -> TraceDocument:
+    """Return the document of a trace that violates nothing."""
+    return _document(model, trace, "EXAMPLE", None, shortest=True)
+
+
+def _document(
+    model: Model,
+    trace: Trace,
+    verdict: Literal["VIOLATED", "INCONCLUSIVE", "EXAMPLE"],
+    violation: Violation | None,
+    *,
+    shortest: bool,
+) -> TraceDocument:
+    initial, steps = record(model, trace)
+    end_model, end = gst_suffix(model, trace)
+    prop = next(
+        (each for each in model.all_properties if violation and each.name == violation.name), None
+    )
+    return TraceDocument(
+        version=VERSION,
+        paxiom=paxiom_version(),
+        model=summary_of(model),
+        origin=msgspec.convert(model._origin, Origin) if model._origin else None,
+        verdict=verdict,
+        shortest=shortest and trace.cycle_start is None,
+        property=_property(end_model, end, violation, prop) if violation else None,
+        properties=msgspec.convert(
+            model.all_properties, list[PropertySummary], from_attributes=True
+        ),
+        initial=initial,
+        steps=steps,
+        evidence=_evidence(end_model, end, prop) if violation else [],
+        cycle=None if end.cycle_start is None else _cycle(end_model, end, len(trace) - len(end)),
+        bound=trace.steps[-1].pruned_by if trace.steps else None,
+        gst=trace.gst,
+        confirmed=True if verdict == "VIOLATED" and adapters(model) else UNSET,
+    )
+
+
+def _property(
+    model: Model, trace: Trace, violation: Violation, prop: Property | None
+) -> ViolatedProperty:
+    explanation, parts = _explanation(model, trace, prop)
+    return ViolatedProperty(
+        name=violation.name,
+        description=violation.description,
+        kind=prop.kind if prop else Kind.STEP,
+        subject=prop.subject if prop else Subject.NODE,
+        explanation=explanation,
+        parts=parts,
+        message=_offending_message(model, trace, prop),
+    )
+
+
+def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> ModelSummary:
+    """Summarize a model and its bounds; see :func:`assumptions` for ``timers``."""
+    network = msgspec.convert(
+        replace(model.network, partitioned=()), NetworkSummary, from_attributes=True
+    )
+    partitioned = to_json(model.network.partitioned)
+    return ModelSummary(
+        name=model.name,
+        protocol=model.protocol_name,
+        roles=[
+            RoleSummary(name=name, protocol=type(each).__name__, nodes=to_json(each.nodes))
+            for name, each in model.roles.items()
+        ],
+        nodes=to_json(model.nodes),
+        network=msgspec.structs.replace(
+            network, newest=model.replaces_older_rounds, partitioned=partitioned
+        ),
+        faults={each.plural: getattr(model.faults, each.plural) for each in FAULTS},
+        fallible=to_json(model.fallible) if model.faults.nodes else None,
+        skew=model.skew,
+        requests=[
+            RequestsSummary(
+                nodes=to_json(model.select(each.nodes)),
+                commands=to_json(each.commands),
+                per_node=each.per_node,
+            )
+            for each in model.workloads
+        ],
+        scope=list(model.assumptions),
+        bounds=list(model.bound_names),
+        symmetry=to_json(model.symmetry_sets),
+        empty_at_gst=model.empty_at_gst,
+        transition_system=isinstance(model.protocol, TransitionSystem),
+        assumptions=assumptions(model, timers),
+    )
+
+
+# --- states and steps --------------------------------------------------------------------------
+
+
+def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]:
+    """Return the initial state and the steps of a trace as records."""
+    unreached = [prop for prop in model.properties if prop.kind is Kind.REACHABLE]
+    trace = trace if model.message_properties else _without_undelivered(trace)
+    boots = boots_of(model, trace.initial)
+    routes = _routes(model, trace, boots)
+    _, flight = next(routes)
+    initial = InitialRecord(
+        nodes=[
+            NodeRecord(
+                node=str(node),
+                status=local.status,
+                state=to_json(local.state),
+                disk=to_json(local.disk),
+                shows=to_json(shown(model, local)),
+                alternative=boots[at].alternative if boots else None,
+            )
+            for at, (node, local) in enumerate(zip(model.nodes, trace.initial.locals, strict=True))
+        ],
+        flight=_flight(model, flight),
+        history=to_json(trace.initial.history),
+        violates=[prop.name for prop in violated_by_state(model, trace.initial)],
+        examples=_first_satisfied(model, trace.initial, unreached),
+    )
+    state, steps, phases = trace.initial, list[StepRecord](), [model]
+    for number, (step, (source, flight)) in enumerate(
+        zip(trace.steps, routes, strict=True), start=1
+    ):
+        if number - 1 == trace.gst and model.after_gst:
+            unreached += [
+                prop for prop in model.after_gst.properties if prop.kind is Kind.REACHABLE
+            ]
+            # After GST the network drops messages, so the properties that read them do not apply.
+            unreached = [prop for prop in unreached if not prop.subject.reads_messages]
+            kept = tuple(prop for prop in model.properties if not prop.subject.reads_messages)
+            phases = [replace(model, properties=kept), model.after_gst]
+        outcome, after = step.outcome, step.target
+        local = state.locals[model.nodes.index(step.node)]
+        both_up = local.state is not None and outcome.local.state is not None
+        before, state = state, after or state
+        steps.append(
+            StepRecord(
+                **{**_event(step), "source": to_json(source)},
+                number=number,
+                effects=to_json(outcome.executed_effects),
+                fault=outcome.fault.phrase if outcome.fault else None,
+                error=outcome.error,
+                raised_at=outcome.raised_at,
+                alternative=outcome.alternative,
+                changes=_changes(model, local, outcome.local) if both_up else [],
+                after=_local(outcome.local) if after else None,
+                flight=_flight(model, flight),
+                history=to_json(state.history),
+                shows=to_json(shown(model, outcome.local)),
+                quorums=_quorums(model, local, step),
+                violates=_violated(phases, before, step),
+                examples=_first_satisfied(model, state, unreached),
+                untrusted=source in model.nodes
+                and before.locals[model.nodes.index(source)].status is Status.BYZANTINE,
+            )
+        )
+    return initial, steps
+
+
+def _without_undelivered(trace: Trace) -> Trace:
+    """Omit the messages that Byzantine nodes send but that are never delivered."""
+    outcomes = [step.outcome for step in trace.steps]
+    byzantine = [each for each in outcomes if each.local.status is Status.BYZANTINE]
+    if not byzantine:
+        return trace
+    honest = {envelope for envelope, _ in trace.initial.flight}
+    honest.update(*(each.sent for each in outcomes if each not in byzantine))
+    delivered = {step.event.envelope for step in trace.steps if isinstance(step.event, Deliver)}
+    undelivered = {envelope for each in byzantine for envelope in each.sent} - honest - delivered
+    steps = []
+    for step, outcome in zip(trace.steps, outcomes, strict=True):
+        state, done = step.target, outcome.executed_effects
+        if state:
+            flight = frozenset(each for each in state.flight if each[0] not in undelivered)
+            state = replace(state, flight=flight)
+        if outcome in byzantine:
+            used = {(each.source, each.to, each.message) for each in delivered - honest}
+            done = tuple(
+                each
+                for each in done
+                if isinstance(each, Send | Forward)
+                and (getattr(each, "source", step.node), each.to, each.message) in used
+            )
+        steps.append(replace(step, outcome=replace(outcome, executed_effects=done), target=state))
+    return Trace(trace.initial, tuple(steps))
+
+
+def _routes(
+    model: Model, trace: Trace, boots: tuple[Outcome, ...] | None
+) -> Iterator[tuple[NodeId | None, Flight]]:
+    """Yield (sender, messages in flight) for the initial state and then for each step.
+
+    If the network does not track senders, they are reconstructed for display. If several nodes have
+    sent equal messages, the one from the first of those nodes is taken to arrive first. The senders
+    of initial messages are known only if the trace starts in an initial state, after ``boots``.
+    """
+    flight, is_anonymous = trace.initial.flight, not model.network.senders
+    if is_anonymous and boots:
+        flight = frozenset()
+        for node, boot in zip(model.nodes, boots, strict=True):
+            flight = add_messages(model, flight, _with_sender(node, boot.sent))
+    yield None, flight
+    for step in trace.steps:
+        event, source = step.event, None
+        if isinstance(event, Deliver | Lose):
+            if is_anonymous:
+                event = next(
+                    each
+                    for each in network_events(model, flight, step.node)
+                    if isinstance(each, type(event))
+                    and type(each.envelope) is type(event.envelope)
+                    and each.envelope.message == event.envelope.message
+                )
+            source = event.envelope.source
+        if step.target and is_anonymous:
+            sent = _with_sender(step.node, step.outcome.sent)
+            flight = add_messages(model, consume(model, flight, event, step.outcome), sent)
+        elif step.target:
+            flight = step.target.flight
+        yield source, flight
+
+
+def _with_sender(node: NodeId, envelopes: Iterable[Envelope]) -> tuple[Envelope, ...]:
+    return tuple(replace(each, source=node) for each in envelopes)
+
+
+def _first_satisfied(model: Model, state: GlobalState, unreached: list[Property]) -> list[str]:
+    """Remove from ``unreached`` the properties that ``state`` satisfies; return their names."""
+    reached = [prop for prop in unreached if satisfied(model, state, prop)]
+    for prop in reached:
+        unreached.remove(prop)
+    return [prop.name for prop in reached]
+
+
+def _violated(phases: Iterable[Model], before: GlobalState, step: Transition) -> list[str]:
+    """Return the properties that a step violates, including those that apply only after GST."""
+    if step.target is None:
+        return [RAISED]
+    return [
+        prop.name
+        for model in phases
+        for prop in (
+            *violated_by_state(model, step.target),
+            *violated_by_step(model, before, step),
+        )
+    ]
+
+
+def _changes(model: Model, before: LocalState, after: LocalState) -> list[Change]:
+    """Compare two states, or their views if those are values: the rest is then opaque."""
+    protocol, states = model.protocols[before.role], [before.state, after.state]
+    if isinstance(protocol, Adapter) and protocol.has_immutable_views:
+        states = [*map(protocol.view, states)]
+    return changes(*map(to_json, states))
+
+
+def _local(local: LocalState) -> LocalRecord:
+    return LocalRecord(status=local.status, state=to_json(local.state), disk=to_json(local.disk))
+
+
+def _flight(model: Model, flight: Flight) -> list[InFlightRecord]:
+    if model.network.delivery is Delivery.FIFO:
+        return [  # the messages of each channel stay in queue order
+            InFlightRecord(source=str(pair[0]), to=str(pair[1]), message=to_json(message), copies=1)
+            for pair, queue in sorted(flight, key=lambda each: sort_key(to_json(each[0])))
+            for message in queue
+        ]
+    records = [
+        InFlightRecord(source=str(source), to=str(to), message=to_json(message), copies=copies)
+        for source, to, message, copies in {(e.source, e.to, e.message, n) for e, n in flight}
+    ]
+    return sorted(records, key=lambda e: sort_key([e.source, e.to, e.message, e.copies]))
+
+
+# --- lassos ------------------------------------------------------------------------------------
+
+
+def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
+    """Record the cycle of a lasso; ``trace`` is the suffix after its first ``offset`` steps."""
+    assert trace.cycle_start is not None
+    before = trace.steps[trace.cycle_start - 1].target if trace.cycle_start else trace.initial
+    return CycleRecord(
+        first=offset + trace.cycle_start + 1,
+        raises=before != trace.end,
+        constraints=[
+            FairnessRecord(
+                **_event(each.step),
+                fairness=each.fairness,
+                taken=each.taken and offset + each.taken,
+                disabled=None if each.disabled is None else offset + each.disabled,
+            )
+            for each in fairness_constraints(model, trace)
+        ],
+    )
+
+
+def _event(step: Transition) -> dict[str, Any]:
+    """Return the fields of the EventRecord for ``step``."""
+    event = step.event
+    envelope = event.envelope if isinstance(event, Deliver | Lose) else None
+    return {
+        "node": str(step.node),
+        "action": step.outcome.action,
+        "event": to_json(event),
+        "source": envelope and to_json(envelope.source),
+        "message": envelope and to_json(envelope.message),
+    }
+
+
+# --- quorums -----------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, eq=False)
+class _RecordingQuorums:
+    """Wraps a quorum system to record every set that it accepts as a quorum."""
+
+    name: str
+    system: QuorumSystem
+    found: dict[tuple[str, frozenset[NodeId]], None] = field(default_factory=dict)
+
+    def is_quorum(self, nodes: AbstractSet[NodeId]) -> bool:
+        """Delegate to the wrapped system."""
+        if self.system.is_quorum(nodes):
+            self.found[self.name, frozenset(nodes)] = None
+            return True
+        return False
+
+
+def _quorums(model: Model, local: LocalState, step: Transition) -> list[FoundQuorumRecord]:
+    """Call the handler once more, and record the quorums that it finds."""
+    if is_adapted(model, local):
+        return []
+    found: dict[tuple[str, frozenset[NodeId]], None] = {}
+    protocol = copy.copy(model.protocols[local.role])
+    for name, system in _quorum_systems(protocol):
+        # Avoid dataclasses.replace, which would run __post_init__ and its validation again.
+        object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
+    if model.roles:
+        protocol = Roles(**{**model.roles, [*model.roles][local.role]: protocol})
+    instrumented = replace(model, protocol=protocol)
+    for _ in outcomes(instrumented, step.node, local, step.event):
+        break
+    return [
+        FoundQuorumRecord(
+            field=name, members=[str(node) for node in model.nodes if node in members]
+        )
+        for name, members in found
+    ]
+
+
+def _quorum_systems(protocol: object) -> Iterator[tuple[str, QuorumSystem]]:
+    for name in getattr(protocol, "__dataclass_fields__", ()):
+        system = getattr(protocol, name)
+        if callable(getattr(system, "is_quorum", None)):
+            yield name, system
+
+
+# --- evidence ----------------------------------------------------------------------------------
+
+
+def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[EvidenceRecord]:
+    """Return the values that violate ``prop``.
+
+    If ``prop`` is None, a handler raised an exception; return the state of that handler's node.
+    """
+    before, after = _last_two_states(trace)
+    if prop is None:
+        node = trace.steps[-1].node
+        state = after.locals[model.nodes.index(node)].state
+        return [EvidenceRecord(of=str(node), value=to_json(state))]
+
+    def read(of: str, old: Hashable, new: Hashable) -> EvidenceRecord:
+        is_step = prop.kind is Kind.STEP
+        return EvidenceRecord(of=of, value=to_json(new), before=to_json(old) if is_step else UNSET)
+
+    indexes: Iterable[int | None]
+    if prop.kind.is_liveness:
+        indexes = failing_group(model, trace, prop)
+    else:
+        indexes = _falsification(model, trace, prop).nodes
+    evidence = [
+        read(
+            str(model.nodes[index]),
+            shown(model, before.locals[index]),
+            shown(model, after.locals[index]),
+        )
+        for index in sorted({each for each in indexes if each is not None})
+    ]
+    return evidence + (
+        [read("history", before.history, after.history)] if prop.subject.reads_history else []
+    )
+
+
+def _explanation(
+    model: Model, trace: Trace, prop: Property | None
+) -> tuple[str | None, list[Json]]:
+    """Return why ``prop`` is false at the end of ``trace``, and the conflicting history entries."""
+    if prop is None or prop.explain is None:
+        return None, []
+    indexes, arguments, _ = _falsification(model, trace, prop)
+    nodes = tuple(None if index is None else model.nodes[index] for index in indexes)
+    names = () if prop.subject is Subject.HISTORY else (nodes,)
+    explanation = call_user_code(
+        lambda: f"explain of {prop.name!r}",
+        prop.explain,
+        *names,
+        *with_views(model, named(model, prop, arguments)),
+    )
+    return explanation.description, to_json(explanation.parts)
+
+
+def _offending_message(model: Model, trace: Trace, prop: Property | None) -> InFlightRecord | None:
+    """Return the message that violates a ``Subject.MESSAGE`` property, as the trace shows it."""
+    if prop is None or prop.subject is not Subject.MESSAGE:
+        return None
+    (envelope,) = _falsification(model, trace, prop).messages
+    *_, (_, flight) = _routes(model, trace, boots_of(model, trace.initial))
+    return next(
+        each
+        for each in _flight(model, flight)
+        if (each.to, each.message) == (str(envelope.to), to_json(envelope.message))
+        and (envelope.source is None or each.source == str(envelope.source))
+    )
+
+
+class _Falsification(NamedTuple):
+    """The arguments for which a property is false, and the nodes and messages that they cover."""
+
+    nodes: tuple[int | None, ...]  # None stands for the unknown sender of a message
+    arguments: tuple[Hashable, ...]
+    messages: tuple[Envelope, ...] = ()
+
+
+def _falsification(model: Model, trace: Trace, prop: Property) -> _Falsification:
+    """Return the nodes and the arguments for which ``prop`` is false."""
+    before, after = _last_two_states(trace)
+    if prop.kind is Kind.STEP:
+        group = step_group(model, prop, model.nodes.index(trace.steps[-1].node)) or ()
+        pair = (step_argument(model, prop, group, each) for each in (before, after))
+        return _Falsification(group, tuple(pair))
+    nodes = [observation(model, local) for local in after.locals]
+    if prop.subject.reads_messages:
+        messages = observed_messages(model, envelopes_of(model, after.flight))
+        for read, arguments in message_arguments(model, prop, nodes, messages):
+            if not evaluate_property(model, prop, *arguments):
+                is_one = prop.subject is Subject.MESSAGE
+                seen = (model.nodes[at] for group in model.groups(prop) for at in group)
+                ends = (read[0].source, read[0].to) if is_one else seen
+                positions = tuple(None if end is None else model.nodes.index(end) for end in ends)
+                return _Falsification(positions, arguments, read)
+    for group in () if prop.subject.reads_messages else model.groups(prop):
+        candidates = prop.arguments(tuple(nodes[at] for at in group), after.history)
+        for indexes, arguments in zip((group, group[::-1]), candidates, strict=False):
+            if not evaluate_property(model, prop, *arguments):
+                return _Falsification(indexes, arguments)
+    raise ModelError(
+        f"{model.name}: {prop.name!r} was violated, but holds when it is evaluated again; "
+        "a property must be a pure function of its arguments"
+    )
+
+
+def _last_two_states(trace: Trace) -> tuple[GlobalState, GlobalState]:
+    global_states = [trace.initial, *(each.target for each in trace.steps if each.target)]
+    return global_states[-2:][0], global_states[-1]

@@ -1,0 +1,163 @@
+"""Replay a recorded trace on the current version of its model, or on another model.
+
+Replaying on the same model is a regression test for a bug. Replaying a mutant's counterexample on
+the correct protocol shows the purpose of the mutated rule.
+"""
+
+from dataclasses import dataclass, replace
+
+from paxiom.model_check.explore.confirmation import confirm
+from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
+from paxiom.model_check.explore.rerun import Rerun, ScheduledStep, TraceMismatchError, rerun
+from paxiom.model_check.explore.result import RAISED, Verdict, Violation
+from paxiom.model_check.model.model import Model, Status
+from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.protocols.bug import Bug
+from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
+from paxiom.model_check.report.trace.messages import discards
+from paxiom.model_check.report.trace.recording import behaviour_document
+from paxiom.model_check.semantics.trace import gst_suffix
+from paxiom.spec.property import Kind, Property
+
+
+@dataclass(frozen=True, slots=True)
+class ReplayComparison:
+    """A replayed trace, compared with the recorded one.
+
+    Attributes:
+        document: The replayed trace.
+        taken: For each replayed step, its number in the recorded trace.
+        diverges_at: The first recorded step whose outcome differs; 0 if the initial states differ,
+            and None if nothing differs.
+        replacement: The replayed step at ``diverges_at``; None if the recorded event is disabled or
+            the node ignores it.
+        changed: Why the trace is no longer a fair lasso although all steps agree, or None.
+    """
+
+    document: TraceDocument
+    taken: tuple[int, ...]
+    diverges_at: int | None
+    replacement: StepRecord | None = None
+    changed: str | None = None
+
+
+def replay(model: Model, recorded: TraceDocument) -> Violation | None:
+    """Replay the recorded steps; return the violation if the same property is violated.
+
+    A result of None means that every step was taken and the property held. An exception in a
+    handler ends the trace and is always a violation. The model's bounds apply; to remove them, use
+    :func:`~paxiom.model_check.model.unbounded.unbounded`.
+
+    Raises:
+        TraceMismatchError: A recorded step is not enabled.
+    """
+    result = rerun_recorded(model, recorded)
+    if result.mismatch:
+        raise TraceMismatchError(mismatch_text(model, recorded, result.mismatch))
+    if result.changed:
+        raise TraceMismatchError(result.changed)
+    confirm(model, result.violation)
+    return result.violation
+
+
+def rerun_recorded(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> Rerun:
+    """Replay the recorded steps; with ``exactly``, stop at the first step that is not enabled."""
+    name = recorded.property.name if recorded.property else RAISED
+    if name not in {RAISED, *(prop.name for prop in model.all_properties)}:
+        raise TraceMismatchError(f"{model.name} has no property {name!r}")
+    steps = [
+        ScheduledStep(
+            each.node,
+            each.event,
+            each.fault,
+            each.effects,
+            each.alternative,
+            each.after and each.after.state,
+        )
+        for each in recorded.steps
+    ]
+    start = [
+        ScheduledStep(each.node, None, alternative=each.alternative, state=each.state)
+        for each in recorded.initial.nodes
+    ]
+    model = model.with_discards() if any(map(discards, recorded.steps)) else model
+    result = rerun(model, steps, name, exactly=exactly, gst=recorded.gst, start=start)
+    prop = next((prop for prop in model.all_properties if prop.name == name), None)
+    if prop is None or not prop.kind.is_temporal or result.violation or result.mismatch:
+        return result
+    return _check_lasso(model, recorded, result, prop)
+
+
+def _check_lasso(model: Model, recorded: TraceDocument, result: Rerun, prop: Property) -> Rerun:
+    """Check that the replayed trace is still a fair lasso, and evaluate a temporal property."""
+    if prop.kind is Kind.STAYS_REACHABLE:
+        raise TraceMismatchError(
+            f"{prop.name!r} depends on all successors of a state, so it cannot be replayed: "
+            "use `paxiom check`"
+        )
+    cycle = recorded.cycle
+    first = None if cycle is None else sum(number < cycle.first for number in result.taken)
+    trace = replace(result.trace, cycle_start=first)
+    suffix = gst_suffix(model, trace)
+    if cycle is None:
+        return replace(result, is_pending=verdict_on(*suffix, prop) is Verdict.INCONCLUSIVE)
+    if not closes(*suffix):
+        last = len(recorded.steps)
+        steps = f"steps {cycle.first} to {last} do" if cycle.first < last else f"step {last} does"
+        reason = f"{steps} not lead back to the start of the cycle"
+        return replace(result, changed=f"{reason}: the trace is no longer a lasso")
+    if starved := next((each for each in fairness_constraints(*suffix) if each.is_starved), None):
+        reason = f"{starved.step.outcome.action!r} at {starved.step.node} is enabled"
+        return replace(result, changed=f"the cycle is not fair: {reason}, but never taken")
+    is_violated = verdict_on(*suffix, prop) is Verdict.VIOLATED
+    return replace(
+        result, trace=trace, violation=Violation.of(prop, trace) if is_violated else None
+    )
+
+
+def mismatch_text(model: Model, recorded: TraceDocument, number: int) -> str:
+    """Describe a recorded step that is not enabled."""
+    step = recorded.steps[number - 1]
+    fault = f" after {len(step.effects)} of its effects" if step.fault else ""
+    return (
+        f"step {number} of {len(recorded.steps)} is not enabled in {model.name}: "
+        f"{step.action} at {step.node}{fault}"
+    )
+
+
+def compare_with_recorded(model: Model, recorded: TraceDocument, result: Rerun) -> ReplayComparison:
+    """Find the first difference between a replayed trace and the recorded one."""
+    document = behaviour_document(model, result.trace)
+    states = [[(n.status, n.state, n.disk) for n in d.initial.nodes] for d in (recorded, document)]
+    if states[0] != states[1] or recorded.initial.flight != document.initial.flight:
+        return ReplayComparison(document, result.taken, 0)
+    steps = dict(zip(result.taken, document.steps, strict=True))
+    for old in recorded.steps[: max([*result.taken, result.first_skipped or 0])]:
+        new = steps.get(old.number)
+        if new is None or outcome_of(old) != outcome_of(new):
+            return ReplayComparison(document, result.taken, old.number, new)
+    return ReplayComparison(document, result.taken, None, changed=result.changed)
+
+
+def outcome_of(step: StepRecord) -> tuple[object, ...]:
+    """Return the parts of a step to compare.
+
+    The sends of a Byzantine node are excluded, because a trace records such a node's messages only
+    if they are delivered.
+    """
+    is_byzantine = step.after is not None and step.after.status is Status.BYZANTINE
+    effects = None if is_byzantine else step.effects
+    return step.node, step.event, step.fault, step.error, effects, step.after
+
+
+def compare_replay(model: Model, recorded: TraceDocument) -> ReplayComparison:
+    """Replay the recorded steps that are enabled in ``model``, ignoring its bounds."""
+    unbounded_model = unbounded(model, len(recorded.steps))
+    return compare_with_recorded(
+        unbounded_model, recorded, rerun_recorded(unbounded_model, recorded, exactly=False)
+    )
+
+
+def replay_on_correct_protocol(bug: Bug, recorded: TraceDocument) -> ReplayComparison:
+    """Replay a mutant's counterexample on the correct protocol."""
+    return compare_replay(bug.correct_model(), recorded)

@@ -1,0 +1,501 @@
+"""Traces as text: numbered steps, each with its node, event and state changes."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from enum import Enum
+from itertools import groupby
+
+from msgspec import UNSET
+from rich.text import Text
+
+from paxiom.impl.protocol import Fairness
+from paxiom.model_check.model.json_values import Change, Json, changes, plain, short
+from paxiom.model_check.model.model import Status
+from paxiom.model_check.report.layout import count, hang, packed, rows
+from paxiom.model_check.report.trace.causal_analysis import (
+    CausalAnalysis,
+    CausalStep,
+    analyse_trace,
+)
+from paxiom.model_check.report.trace.files import TraceFileError
+from paxiom.model_check.report.trace.format import (
+    CycleRecord,
+    EventRecord,
+    FairnessRecord,
+    InFlightRecord,
+    NodeRecord,
+    StepRecord,
+    TraceDocument,
+    ViolatedProperty,
+)
+from paxiom.model_check.report.trace.lanes import UNICODE, Glyphs, Lanes
+from paxiom.model_check.report.trace.messages import END_OF_STREAM, discards
+from paxiom.model_check.semantics.environment import Alternative
+from paxiom.spec.property import Kind
+
+# If a change replaces a value longer than this many characters, only its class name is shown.
+ABBREVIATION_THRESHOLD = 40
+NODE_STYLE = "bold cyan"
+BAD = "bold red"
+DIM = "dim"
+
+
+class Detail(Enum):
+    """How much of a trace to show."""
+
+    LANES = "lanes"  # the steps that the violation depends on, with their state changes
+    ALL = "all"  # every step
+    DETAILS = "details"  # no lanes, but every effect and state
+
+
+@dataclass(frozen=True, slots=True)
+class View:
+    """How to show a trace."""
+
+    detail: Detail = Detail.LANES
+    rule: bool = True  # whether to quote the rule that a mutant removes
+    glyphs: Glyphs = UNICODE
+
+
+DEFAULT = View()
+
+
+def trace_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> list[Text]:
+    """Render a trace; raise TraceFileError if its values are nested too deeply."""
+    try:
+        return list(_sections(document, width, view))
+    except RecursionError:
+        raise TraceFileError("the values of this trace are nested too deeply to be shown") from None
+
+
+def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]:
+    yield from _title(document, width)
+    yield Text()
+    analysis = analyse_trace(document)
+    lanes = Lanes(document, width, view.glyphs)
+    has_lanes = lanes.fits and analysis.causal_steps and not document.model.transition_system
+    if view.detail is Detail.DETAILS or not has_lanes:
+        yield from _initial_state(document, width)
+        yield from _steps(document, _notes(document, analysis), width)
+    else:
+        yield from _lane_lines(document, analysis, lanes, view)
+    if document.property:
+        yield Text()
+        yield from _explanation(document, document.property, analysis, width, view)
+    if (
+        document.cycle
+        and document.property
+        and document.property.kind is not Kind.AT_TERMINAL_STATES
+    ):
+        yield Text()
+        yield from _constraints(document, document.cycle, width)
+    if view.rule and document.origin and (bug := document.origin.bug):
+        yield Text()
+        yield Text(f"Without {plain(bug.rule)}, as in {plain(bug.number)}: {plain(bug.place)}")
+        yield from rule_text(bug.rule_doc, "  ", width)
+
+
+def _title(document: TraceDocument, width: int) -> Iterator[Text]:
+    prop, steps = document.property, count(len(document.steps), "step")
+    name = plain(document.model.name)
+    if prop is None:
+        yield from hang("", f"Trace: {steps} of {name}", width)
+        return
+    violated = plain(prop.name)
+    kind = "Shortest counterexample to " if document.shortest else "Counterexample to "
+    title = Text.assemble(
+        kind if document.verdict == "VIOLATED" else "Inconclusive trace for ",
+        (f'"{violated}"' if " " in violated else violated, "bold"),
+        f": {steps} of {name}",
+    )
+    yield from hang("", title, width)
+    if prop.description:
+        yield from hang("  ", Text(plain(prop.description), "italic"), width)
+    if document.confirmed:
+        yield from hang("  ", "Confirmed on fresh live nodes.", width)
+
+
+def _initial_state(document: TraceDocument, width: int) -> Iterator[Text]:
+    margin = _margin(document)
+    yield from _starts(document.initial.nodes, margin, width)
+    yield from _flight(document, margin, width)
+    if document.steps:
+        yield Text()
+
+
+def _starts(nodes: Iterable[NodeRecord], margin: str, width: int) -> Iterator[Text]:
+    for each in nodes:
+        head = Text.assemble(margin, (plain(each.node), NODE_STYLE), " starts as ")
+        state = short(each.state) if each.status is Status.UP else each.status.value
+        yield from hang(head, state + _alternative(each.alternative), width)
+
+
+def _flight(document: TraceDocument, margin: str, width: int) -> Iterator[Text]:
+    if flight := document.initial.flight:
+        yield from hang(f"{margin}in flight: ", ", ".join(map(_in_flight, flight)), width)
+
+
+def _margin(document: TraceDocument) -> str:
+    return " " * (len(str(len(document.steps))) + 2)
+
+
+def _notes(document: TraceDocument, analysis: CausalAnalysis) -> dict[int, Text]:
+    """Return the notes between steps, keyed by the number of the step that follows."""
+    notes: dict[int, str] = {}
+    if document.verdict == "EXAMPLE":  # only example traces name the goals they reach
+        example_steps = (each for each in document.steps if each.examples)
+        notes |= {each.number + 1: ", ".join(each.examples) for each in example_steps}
+    if document.gst is not None:
+        at = document.gst + 1
+        before = f"{notes[at]}; " if at in notes else ""
+        notes[at] = f"{before}GST: the network is synchronous from here on"
+    if analysis.ending:
+        end = len(document.steps) + 1
+        at = document.cycle.first if document.cycle else end
+        before = f"{notes[at]}; " if at in notes else ""
+        notes[at] = f"{before}{analysis.ending}{':' if at < end else ''}"
+    return {number: Text(plain(note), "bold") for number, note in notes.items()}
+
+
+def _steps(document: TraceDocument, notes: dict[int, Text], width: int) -> Iterator[Text]:
+    """List the steps, each with all its effects and state changes."""
+    margin = _margin(document)
+    disks = {each.node: each.disk for each in document.initial.nodes}
+    for step in document.steps:
+        if note := notes.get(step.number):
+            yield from hang(margin, note, width)
+        head = Text(f"{step.number:>{len(margin) - 2}}. ", "bold")
+        yield from hang(head, headline(step), width)
+        lines = [*map(_change, step.changes), *_effects(step, disks), *_outcome(step)]
+        for line in lines:
+            yield from hang(margin + "  ", line, width)
+        if step.after:
+            disks[step.node] = step.after.disk
+    if note := notes.get(len(document.steps) + 1):
+        yield from hang(margin, note, width)
+
+
+# --- lanes -------------------------------------------------------------------------------------
+
+
+def _lane_lines(
+    document: TraceDocument, analysis: CausalAnalysis, lanes: Lanes, view: View
+) -> Iterator[Text]:
+    """Draw the relevant steps beside their lanes."""
+    chosen = (each for each in document.initial.nodes if each.alternative)
+    yield from _starts(chosen, _margin(document), lanes.width)
+    yield from _flight(document, _margin(document), lanes.width)
+    yield from lanes.heading()
+    pairs, notes = (
+        zip(document.steps, analysis.causal_steps, strict=True),
+        _notes(document, analysis),
+    )
+    for is_relevant, group in groupby(
+        pairs, key=lambda each: each[1].relevant or view.detail is Detail.ALL
+    ):
+        if is_relevant:
+            for step, causal_step in group:
+                if note := notes.get(step.number):
+                    yield from lanes.note(note)
+                yield from lanes.step(
+                    step, _step_lines(step, causal_step, analysis, lanes.text_width)
+                )
+        else:
+            numbers = [causal_step.number for _, causal_step in group]
+            yield from lanes.note(_omitted(numbers))
+    if note := notes.get(len(document.steps) + 1):
+        yield from lanes.note(note)
+
+
+def _omitted(numbers: list[int]) -> Text:
+    first, last = numbers[0], numbers[-1]
+    subject = f"step {first} is" if first == last else f"steps {first} to {last} are"
+    return Text(f"{subject} not relevant (--detail all)", DIM)
+
+
+def _step_lines(
+    step: StepRecord, causal_step: CausalStep, analysis: CausalAnalysis, width: int
+) -> Iterator[Text]:
+    """Describe a step and its changes; list the sent messages that do not arrive exactly once."""
+    sent = analysis.messages[causal_step.received - 1].sent[0] if causal_step.received else 0
+    is_delayed = sent not in (0, causal_step.number - 1) and not step.untrusted
+    yield headline(step, sent if is_delayed else None)
+    yield from packed(map(_change, step.changes), width)
+    for kind, group in groupby(step.effects, key=_group_key):
+        effects = list(group)
+        if kind[0] not in ("send", "Persist"):
+            yield from _effect(effects)
+    yield from _irregular_deliveries(causal_step, analysis)
+    yield from _outcome(step)
+    for name in step.violates:
+        yield Text.assemble(("violates ", BAD), (plain(name), BAD))
+
+
+def _irregular_deliveries(causal_step: CausalStep, analysis: CausalAnalysis) -> Iterator[Text]:
+    """Describe messages that do not arrive, or arrive more than once."""
+    sent = (analysis.messages[number - 1] for number in causal_step.sent)
+    messages = [each for each in sent if each.body != END_OF_STREAM]
+    irregular = [
+        each for each in messages if each.sent[0] == causal_step.number and each.fate != "delivered"
+    ]
+    for (body, fate), group in groupby(irregular, key=lambda each: (short(each.body), each.fate)):
+        receivers = ", ".join(short(each.to) for each in group)
+        fate_text = {
+            "lost": "is lost",
+            "duplicated": "arrives more than once",
+            "discarded": "is discarded",
+        }.get(fate, "stays in flight")
+        yield Text.assemble((body, "bold"), (f" to {receivers} {fate_text}", DIM))
+
+
+def _in_flight(entry: InFlightRecord) -> str:
+    return f"{short(entry.message)} from {plain(entry.source)} to {plain(entry.to)}"
+
+
+# --- one step ----------------------------------------------------------------------------------
+
+
+def headline(step: StepRecord, sent: int | None = None) -> Text:
+    """Describe a step on one line; ``sent`` is the step that sent its message."""
+    line = event_text(step)
+    if step.event.get("$") == "Fail" and step.fault is not None:
+        line = Text.assemble((plain(step.node), NODE_STYLE), " ", (plain(step.fault), BAD))
+    if step.untrusted:
+        line.append(" (Byzantine)", BAD)
+    if sent is not None:
+        line.append(f" (step {sent})", DIM)
+    if step.alternative:
+        line.append(_alternative(step.alternative), DIM)
+    if step.error is not None:
+        line.append(", and its handler raises", BAD)
+    elif step.fault is not None and step.event.get("$") != "Fail":
+        completed = len(step.effects)
+        when = f"after {count(completed, 'effect')}" if completed else "before any effect"
+        line.append(f", but {plain(step.fault)} {when}", BAD)
+    return line
+
+
+def _alternative(alternative: Alternative | None) -> str:
+    return f" (alternative {alternative.number} of {alternative.of})" if alternative else ""
+
+
+def event_text(step: EventRecord) -> Text:
+    """Describe the event that a node handles."""
+    node = (plain(step.node), NODE_STYLE)
+    message = (short(step.message), "bold")
+    match step.event:
+        case {"$": "ClientRequest", "command": command}:
+            return Text.assemble(node, " receives client request ", (short(command), "bold"))
+        case {"$": "Deliver"} if step.message == END_OF_STREAM:
+            return Text.assemble(node, f" has drained its old connection to {short(step.source)}")
+        case {"$": "Deliver"}:
+            sender = "itself" if step.source == step.node else short(step.source)
+            verb = "discards" if discards(step) else "receives"
+            return Text.assemble(node, f" {verb} ", message, f" from {sender}")
+        case {"$": "Lose"}:
+            route = f" from {short(step.source)} to {plain(step.node)}"
+            return Text.assemble("the network loses ", message, route)
+        case {"$": "Fire", "timer": {"$": name} as instance} if step.action == name:
+            return Text.assemble((short(instance), "bold"))  # an action of a transition system
+        case {"$": "Fire", "timer": {"$": _} as record}:  # a structured timer names its own action
+            return Text.assemble(node, ": ", (short(record), "bold"))
+        case {"$": "Fire", "timer": timer}:
+            return Text.assemble("timer ", (short(timer), "bold"), " fires at ", node)
+        case {"$": "Reset", "peer": peer}:
+            return Text.assemble(node, " ", (f"loses its connection to {short(peer)}", BAD))
+        case {"$": "Notice", "peer": peer}:
+            return Text.assemble(node, f" notices that its connection to {short(peer)} is broken")
+        case {"$": "Recover"}:
+            return Text.assemble(node, " restarts")
+        case _:
+            return Text.assemble(node, " ", plain(step.action))
+
+
+def _effects(step: StepRecord, disks: dict[str, Json]) -> Iterator[Text]:
+    """List the effects in order; a message to several nodes takes one line."""
+    disk = disks.get(step.node)
+    reported_changes = [(change["path"], change.get("after")) for change in step.changes]
+    for _, group in groupby(step.effects, key=_group_key):
+        effects = list(group)
+        match effects[0]:
+            case {"$": "Persist", "record": record}:
+                yield _persist(disk, effects[-1].get("record", record), reported_changes)
+                disk = effects[-1].get("record", record)
+            case {"$": "Send", "to": _, "message": message}:
+                receivers = ", ".join(short(each["to"]) for each in effects)
+                yield Text.assemble(("send ", DIM), (short(message), "bold"), f" to {receivers}")
+            case _:
+                yield from _effect(effects)
+
+
+def _effect(effects: list[Json]) -> Iterator[Text]:
+    """Render a group of identical effects that are neither sends nor disk writes."""
+    match effects[0]:
+        case {"$": "Decide", "value": value}:
+            line = Text.assemble(("decide ", DIM), (short(value), "bold green"))
+            yield from [line] * len(effects)
+        case _:
+            yield from (Text.assemble(("emit ", DIM), short(each)) for each in effects)
+
+
+def _group_key(effect: Json) -> tuple[Json, ...]:
+    match effect:
+        case {"$": "Send", "message": message, "to": _}:
+            return ("send", short(message))
+        case {"$": str(name)}:
+            return (name, short(effect))
+        case _:
+            return ("", short(effect))
+
+
+def _persist(disk: Json, record: Json, reported_changes: list[tuple[str, Json]]) -> Text:
+    """Describe the changes on disk; for a change in ``reported_changes``, show only its path."""
+    verb = ("persist ", DIM)
+    if disk is None:
+        return Text.assemble(verb, short(record))
+    disk_changes = changes(disk, record)
+    if not disk_changes:
+        return Text.assemble(verb, "the same record again")
+    parts = [
+        plain(each["path"])
+        if (each["path"], each.get("after")) in reported_changes
+        else _change(each).plain
+        for each in disk_changes
+    ]
+    return Text.assemble(verb, ", ".join(parts))
+
+
+def _outcome(step: StepRecord) -> Iterator[Text]:
+    """Describe the node after an exception, a fault or a restart."""
+    if step.error is not None:
+        yield Text(plain(step.error), BAD)
+        if step.raised_at:
+            yield Text(f"at {plain(step.raised_at)}")
+    elif step.after is None:
+        return
+    elif step.after.status is Status.DOWN:
+        disk = step.after.disk
+        yield Text.assemble(("left on disk: ", DIM), "nothing" if disk is None else short(disk))
+    elif step.after.status is Status.UP and step.event.get("$") == "Recover":
+        yield Text.assemble(("now: ", DIM), short(step.after.state))
+
+
+def _change(change: Change) -> Text:
+    path = plain(change["path"]) or "state"
+    match change:
+        case {"added": list(added), "removed": list(removed)}:
+            signs = [f"+ {short(each)}" for each in added] + [
+                f"- {short(each)}" for each in removed
+            ]
+            return Text.assemble((f"{path}: ", DIM), ", ".join(signs))
+        case {"before": before, "after": after}:
+            return Text.assemble((f"{path}: {_abbreviated(before)} -> ", DIM), short(after))
+        case {"after": after}:
+            return Text.assemble((f"{path}: ", DIM), f"+ {short(after)}")
+        case {"before": before}:
+            return Text.assemble((f"{path}: ", DIM), f"- {_abbreviated(before)}")
+        case _:
+            return Text(path)
+
+
+def _abbreviated(value: Json) -> str:
+    text = short(value)
+    match value:
+        case {"$": str(name)} if len(text) > ABBREVIATION_THRESHOLD:
+            return f"{plain(name)}(...)"
+    return text
+
+
+# --- the violation -----------------------------------------------------------------------------
+
+
+def _explanation(
+    document: TraceDocument,
+    prop: ViolatedProperty,
+    analysis: CausalAnalysis,
+    width: int,
+    view: View,
+) -> Iterator[Text]:
+    """Explain the violation; if there is no explanation, show the values that the property read."""
+    yield from hang("", _violation_heading(document, prop), width)
+    for description in analysis.why:
+        yield from hang("  ", plain(description), width)
+    if view.detail is Detail.DETAILS or not prop.explanation:
+        yield from _evidence(document, width)
+
+
+def _violation_heading(document: TraceDocument, prop: ViolatedProperty) -> str:
+    last = len(document.steps)
+    where = f"after step {last}" if last else "in the initial state"
+    if last and document.steps[-1].error is not None:
+        return "The state in which the handler raised"
+    match prop.kind:
+        case Kind.EVENTUALLY | Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
+            return f"Still pending, {where}"
+        case Kind.EVENTUALLY_ALWAYS:
+            return f"Still not stable, {where}"
+        case Kind.STAYS_REACHABLE if document.verdict == "VIOLATED":
+            return f"No longer reachable, {where}"
+        case Kind.STAYS_REACHABLE:
+            return f"Not reachable within the bounds, {where}"
+        case Kind.AT_TERMINAL_STATES:
+            return f"Deadlock, {where}"
+        case _:
+            return f"Violation, {where}"
+
+
+def _constraints(document: TraceDocument, cycle: CycleRecord, width: int) -> Iterator[Text]:
+    """Show that a lasso is fair: each constrained action is taken in the cycle, or disabled."""
+    yield from hang("", "This behaviour satisfies every fairness constraint", width)
+    if not cycle.constraints and document.model.transition_system:
+        yield Text("  No action is enabled.")
+    elif not cycle.constraints:
+        yield Text("  No message has to arrive, and no timer can fire.")
+    yield from rows([(why_fair(each), event_text(each)) for each in cycle.constraints], width)
+
+
+def why_fair(constraint: FairnessRecord) -> str:
+    """Return the reason why a lasso satisfies a fairness constraint."""
+    if constraint.taken:
+        return f"step {constraint.taken}"
+    if constraint.fairness is Fairness.NONE:
+        return "no fairness assumed"
+    if constraint.fairness is Fairness.STRONG:
+        return "strongly fair, never enabled in the cycle"
+    return f"weakly fair, disabled after step {constraint.disabled}"
+
+
+def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:
+    states = {each.node: each.state for each in document.initial.nodes}
+    states |= {step.node: step.after.state for step in document.steps if step.after}
+    for each in document.evidence:
+        name = (plain(each.of), "" if each.of == "history" else NODE_STYLE)
+        if each.before is UNSET:
+            yield from _value_lines(Text.assemble("  ", name, "  "), each.value, width)
+            # A bare True or False does not say what it is about.
+            state = states.get(each.of)
+            if isinstance(each.value, bool) and not isinstance(state, bool | None):
+                yield from _value_lines(Text("      in state  ", DIM), state, width)
+        else:
+            yield from _value_lines(Text.assemble("  ", name, " before  "), each.before, width)
+            yield from _value_lines(Text.assemble("  ", name, " after   "), each.value, width)
+
+
+def rule_text(text: str, indent: str, width: int) -> Iterator[Text]:
+    """Render a rule's docstring, paragraph by paragraph."""
+    for paragraph in text.split("\n\n"):
+        yield from hang(indent, Text(plain(" ".join(paragraph.split())), "italic"), width)
+
+
+def _value_lines(head: Text, value: Json, width: int) -> Iterator[Text]:
+    """Show a record with one field per line, and any other value on one line."""
+    parts = {}
+    if isinstance(value, dict) and "$" in value and "$text" not in value:
+        parts = {name: each for name, each in value.items() if not name.startswith("$")}
+    if not parts:
+        yield from hang(head, short(value), width)
+        return
+    indent = " " * head.cell_len
+    for number, (name, each) in enumerate(parts.items()):
+        label = Text.assemble(indent if number else head, (f"{plain(name)} = ", DIM))
+        yield from hang(label, short(each), width)

@@ -1,0 +1,178 @@
+"""Explain a violation in terms of the conflicting events and the quorums that led to them.
+
+A violated property identifies the entries of the history variable that contradict each other. Each
+entry was recorded by some step. If that step's handler reached a quorum, the explanation lists its
+members and the message from each of them. It also shows which members two such quorums share.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from itertools import pairwise
+
+from paxiom.model_check.model.json_values import Json, message_class, short
+from paxiom.model_check.model.model import Status
+from paxiom.model_check.report.trace.causes import causal_past
+from paxiom.model_check.report.trace.format import (
+    FoundQuorumRecord,
+    InFlightRecord,
+    StepRecord,
+    TraceDocument,
+)
+from paxiom.model_check.report.trace.messages import Message, offending_sends
+from paxiom.spec.property import Subject
+
+
+@dataclass(frozen=True, slots=True)
+class _FoundQuorum:
+    """A step at which a node reached a quorum, and the message it counted from each member."""
+
+    step: int
+    node: str
+    quorum: str
+    members: tuple[str, ...]
+    messages_from: Mapping[str, Message]
+
+    def description(self) -> str:
+        """Describe the messages that the node counted, and their senders."""
+        senders: dict[str, list[str]] = {}
+        for member, message in self.messages_from.items():
+            senders.setdefault(short(message.body), []).append(self._display_name(member))
+        reasons = [f"has {body} from {_join_with_and(names)}" for body, names in senders.items()]
+        without_message = [
+            self._display_name(member)
+            for member in self.members
+            if member not in self.messages_from
+        ]
+        reasons += [f"counts {_join_with_and(without_message)}"] if without_message else []
+        return (
+            f"At step {self.step}, {self.node} reaches {self.quorum}: it {_join_with_and(reasons)}."
+        )
+
+    def reason(self, member: str) -> str:
+        """Describe why a member was counted."""
+        if member not in self.messages_from:
+            counted = "counted itself" if member == self.node else f"was counted by {self.node}"
+            return f"{counted} at step {self.step}"
+        message = self.messages_from[member]
+        to = "itself" if message.to == member else message.to
+        when = f"at step {message.sent[0]}" if message.sent[0] else "before the first step"
+        return f"sent {to} {short(message.body)} {when}"
+
+    def _display_name(self, member: str) -> str:
+        return "itself" if member == self.node else member
+
+
+def why(
+    document: TraceDocument,
+    messages: tuple[Message, ...],
+    causes: Mapping[int, set[int]],
+) -> Iterator[str]:
+    """Yield the property's own explanation, then describe the messages and quorums involved."""
+    prop = document.property
+    if prop is None:
+        return
+    if prop.explanation:
+        yield prop.explanation
+    if prop.message:
+        sends = [
+            f"at step {at}" if at else "at the start" for at in offending_sends(document, messages)
+        ]
+        when = f", sent {_join_with_and(sends)}" if sends else ""
+        yield f"The offending message is {_in_flight(prop.message)}{when}."
+    elif prop.subject is Subject.NETWORK and not prop.explanation:
+        flight = document.steps[-1].flight if document.steps else document.initial.flight
+        yield f"In flight: {'; '.join(map(_in_flight, flight)) or 'no message'}."
+    steps = [_step_of(document, part) for part in prop.parts]
+    by_number = {step.number: step for step in steps if step and step.quorums}
+    quorums = [_found_quorum(document, messages, step) for _, step in sorted(by_number.items())]
+    yield from (each.description() for each in quorums)
+    for first, second in pairwise(quorums):
+        yield from _intersection(first, second)
+        for quorum, other in ((first, second), (second, first)):
+            yield from _disjoint_quorums(
+                document, quorum, causal_past([other.step], causes) - {other.step}
+            )
+
+
+def _in_flight(record: InFlightRecord) -> str:
+    copies = f" ({record.copies} copies)" if record.copies > 1 else ""
+    return f"{short(record.message)} from {record.source} to {record.to}{copies}"
+
+
+def _intersection(first: _FoundQuorum, second: _FoundQuorum) -> Iterator[str]:
+    """Describe the intersection of two quorums, and what its members did."""
+    common_members = [member for member in first.members if member in second.members]
+    if not common_members:
+        yield f"The quorums {_set(first.members)} and {_set(second.members)} share no node."
+    for member in common_members:
+        reasons = f"{first.reason(member)} and {second.reason(member)}"
+        yield f"Both quorums contain {member}, which {reasons}."
+
+
+def _disjoint_quorums(
+    document: TraceDocument, quorum: _FoundQuorum, steps: set[int]
+) -> Iterator[str]:
+    """Describe the quorums reached in ``steps`` that share no member with ``quorum``."""
+    for step in document.steps:
+        for each in step.quorums if step.number in steps else ():
+            if not set(each.members) & set(quorum.members):
+                yield (
+                    f"{_quorum(each).capitalize()} that {step.node} reached at step "
+                    f"{step.number}, {_set(each.members)}, shares no node with "
+                    f"{_set(quorum.members)}."
+                )
+
+
+def _quorum(record: FoundQuorumRecord) -> str:
+    return "a quorum" if record.field == "quorum" else f"a quorum ({record.field})"
+
+
+def _set(members: Iterable[str]) -> str:
+    return f"{{{', '.join(members)}}}"
+
+
+def _step_of(document: TraceDocument, part: Json) -> StepRecord | None:
+    """Find the step that put ``part`` into the history."""
+    if _contains(document.initial.history, part):
+        return None
+    return next((step for step in document.steps if _contains(step.history, part)), None)
+
+
+def _contains(value: Json, part: Json) -> bool:
+    inner = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    return bool(value == part or any(_contains(each, part) for each in inner))
+
+
+def _found_quorum(
+    document: TraceDocument, messages: tuple[Message, ...], step: StepRecord
+) -> _FoundQuorum:
+    """Return the quorum found in ``step``, with the message that was counted from each member.
+
+    Only messages of the same class as the one received in ``step`` are considered.
+    """
+    node, number, received = step.node, step.number, step.message
+    last_crash = max(
+        (
+            each.number
+            for each in document.steps[: number - 1]
+            if each.node == node and each.after and each.after.status is not Status.UP
+        ),
+        default=0,
+    )
+    quorum, messages_from = step.quorums[-1], {}
+    for member in quorum.members:
+        candidates = [
+            (each.body == received, end.step, each)
+            for each in messages
+            if (each.source, each.to) == (member, node)
+            and message_class(each.body) == message_class(received)
+            for end in each.ends
+            if last_crash < end.step <= number and end.outcome == "delivered"
+        ]
+        if candidates:
+            messages_from[member] = max(candidates, key=lambda each: each[:2])[2]
+    return _FoundQuorum(number, node, _quorum(quorum), tuple(quorum.members), messages_from)
+
+
+def _join_with_and(names: list[str]) -> str:
+    return " and ".join([", ".join(names[:-1]), names[-1]] if len(names) > 1 else names)

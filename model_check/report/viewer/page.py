@@ -1,0 +1,180 @@
+"""A trace as a self-contained HTML file, which needs no network access and no server.
+
+The page is page.html with the style sheet, the scripts and the data inserted. The scripts are ES
+modules, so that they can be tested under Node.js; here they are bundled into one script. The page's
+content security policy allows only that script and the style sheet, identified by their hashes, so
+the contents of a trace are displayed but never executed.
+
+The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
+
+    {"traces": [{"title", "document", "analysis", "headlines", "constraints", "taken"}, ...],
+     "diverges_at": step | null, "divergence_reason": "..." | null}   # where the two differ
+"""
+
+import base64
+import hashlib
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cache
+from importlib.resources import files
+from itertools import pairwise, zip_longest
+
+import msgspec
+from rich.text import Text
+
+from paxiom.model_check.model.json_values import Json
+from paxiom.model_check.report.trace.causal_analysis import analyse_trace
+from paxiom.model_check.report.trace.files import TraceFileError
+from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
+from paxiom.model_check.report.trace.replay import outcome_of
+from paxiom.model_check.report.trace.text import BAD, NODE_STYLE, event_text, headline, why_fair
+
+IMPORT = re.compile(r'^import \{([\w\s,$]+)\} from "\./([a-z]+\.js)";$', re.MULTILINE)
+EXPORT = re.compile(r"^export (?:const|function|class) ([\w$]+)", re.MULTILINE)
+CLASSES = {NODE_STYLE: "node", BAD: "bad", "bold": "value"}  # CSS classes, by headline style
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TitledTrace:
+    """A trace and its title.
+
+    If this trace is a replay of another trace with the disabled steps skipped, ``taken`` gives each
+    step's number in the original trace.
+    """
+
+    title: str
+    document: TraceDocument
+    taken: Sequence[int] | None = None
+
+    def data(self) -> dict[str, Json]:
+        """Return the trace and its derived data, for the page's scripts."""
+        return {
+            "title": self.title,
+            "document": msgspec.to_builtins(self.document),
+            "analysis": msgspec.to_builtins(analyse_trace(self.document)),
+            "headlines": [spans_of(headline(step)) for step in self.document.steps],
+            "constraints": [
+                [spans_of(event_text(each)), why_fair(each)]
+                for each in (self.document.cycle.constraints if self.document.cycle else ())
+            ],
+            "taken": None if self.taken is None else list(self.taken),
+        }
+
+
+def page_data(
+    traces: Sequence[TitledTrace],
+    *,
+    diverges_at: int | None = None,
+    divergence_reason: str | None = None,
+) -> dict[str, Json]:
+    """Return the data of a page with one trace, or with two to compare.
+
+    ``diverges_at`` is the first step at which the two traces differ; by default it is computed
+    here.
+    """
+    if diverges_at is None and len(traces) > 1:
+        diverges_at = _first_difference(*(each.document.steps for each in traces))
+    return {
+        "traces": [each.data() for each in traces],
+        "diverges_at": diverges_at,
+        "divergence_reason": divergence_reason,
+    }
+
+
+def _first_difference(first: list[StepRecord], second: list[StepRecord]) -> int | None:
+    for number, steps in enumerate(zip_longest(first, second), start=1):
+        left, right = (step and outcome_of(step) for step in steps)
+        if left != right:
+            return number
+    return None
+
+
+def spans_of(line: Text) -> list[Json]:
+    """Split a headline into spans, each with its CSS class."""
+    styles = {span.start: CLASSES.get(str(span.style), "") for span in line.spans}
+    edges = {0, len(line), *styles, *(span.end for span in line.spans)}
+    return [
+        [line.plain[start:end], styles.get(start, "")] for start, end in pairwise(sorted(edges))
+    ]
+
+
+def page(data: Mapping[str, Json], *, start: str = "start.js", connects: bool = False) -> str:
+    """Return the page that shows ``data``; ``start`` is its JavaScript entry module.
+
+    With ``connects``, the page's scripts may send same-origin requests.
+    """
+    style, script = read_asset("page.css"), bundle(start)
+    policy = [
+        "default-src 'none'",
+        f"script-src {_hash(script)}",
+        f"style-src {_hash(style)}",
+        "img-src data:",
+        "base-uri 'none'",
+        "form-action 'none'",
+        *(["connect-src 'self'"] if connects else []),
+    ]
+    parts = {
+        "csp": "; ".join(policy),
+        "title": "paxiom",
+        "css": style,
+        "js": script,
+        "data": embeddable_json(data),
+    }
+    return re.sub(r"\{\{(\w+)\}\}", lambda match: parts[match[1]], read_asset("page.html"))
+
+
+def page_of(trace: TraceDocument) -> str:
+    """Return the page of one trace, with the name of its model as the title."""
+    return page(page_data([TitledTrace(title=trace.model.name, document=trace)]))
+
+
+def embeddable_json(data: Mapping[str, Json]) -> str:
+    """Return data as JSON with HTML's special characters escaped."""
+    try:
+        text = json.dumps(data, ensure_ascii=True, allow_nan=False, separators=(",", ":"))
+    except ValueError:
+        raise TraceFileError(
+            "this trace contains a number that JSON cannot represent, such as NaN or Infinity"
+        ) from None
+    return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
+
+
+def _hash(text: str) -> str:
+    digest = hashlib.sha256(text.encode()).digest()
+    return f"'sha256-{base64.b64encode(digest).decode()}'"
+
+
+@cache
+def read_asset(name: str) -> str:
+    """Return the content of a file in this package."""
+    return files(__package__).joinpath(name).read_text(encoding="utf-8")
+
+
+@cache
+def bundle(start: str) -> str:
+    """Join a module and its imports into one script, in dependency order."""
+    return "\n".join(_as_function(name) for name in _dependency_order(start, set()))
+
+
+def _dependency_order(name: str, visited: set[str]) -> Iterator[str]:
+    if name in visited:
+        return
+    visited.add(name)
+    for _, needed in IMPORT.findall(read_asset(name)):
+        yield from _dependency_order(needed, visited)
+    yield name
+
+
+def _as_function(name: str) -> str:
+    """Wrap a module in a function that returns its exports, so that other names stay local."""
+    source = read_asset(name)
+    exports = ", ".join(EXPORT.findall(source))
+    body = EXPORT.sub(lambda match: match[0].removeprefix("export "), source)
+    body = IMPORT.sub(lambda match: f"const {{{match[1]}}} = {_variable(match[2])};", body)
+    return f"const {_variable(name)} = (() => {{\n{body}return {{ {exports} }};\n}})();\n"
+
+
+def _variable(name: str) -> str:
+    return "module_" + name.removesuffix(".js")

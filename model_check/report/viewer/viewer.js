@@ -1,0 +1,213 @@
+// The viewer: tracks the selected trace and step.
+
+import { diagram, rowIndicesOf, rowsOf, select, ROW } from "./diagram.js";
+import { $, h, linked, put } from "./dom.js";
+import { panelOf } from "./panel.js";
+import { Trace } from "./trace.js";
+import { isObject, plain, short } from "./values.js";
+
+// The other settings of a model do not apply to a transition system.
+const SYSTEM_SETTINGS = ["name", "scope", "bounds", "symmetry", "assumptions"];
+
+const KEYS = {
+  ArrowRight: (viewer) => viewer.move(1),
+  ArrowDown: (viewer) => viewer.move(1),
+  j: (viewer) => viewer.move(1),
+  ArrowLeft: (viewer) => viewer.move(-1),
+  ArrowUp: (viewer) => viewer.move(-1),
+  k: (viewer) => viewer.move(-1),
+  Home: (viewer) => viewer.go(0),
+  End: (viewer) => viewer.go(Infinity),
+  m: (viewer) => viewer.filter(!viewer.onlyRelevant),
+  c: (viewer) => viewer.go(viewer.step, viewer.traces.length - 1 - viewer.side),
+  "?": () => $("help").togglePopover(),
+};
+
+/** Shows page data (see paxiom.model_check.report.viewer.page) in the elements of page.html. */
+export class Viewer {
+  constructor(data) {
+    Object.assign(this, { step: 0, side: 0, onlyRelevant: false });
+    this.load(data);
+    $("previous").addEventListener("click", () => this.move(-1));
+    $("next").addEventListener("click", () => this.move(1));
+    $("matters").addEventListener("change", ({ target }) => this.filter(target.checked));
+    document.addEventListener("click", ({ target }) => {
+      const { step, side } = target.closest("[data-step]")?.dataset ?? {};
+      if (step) this.go(Number(step), Number(side ?? this.side));
+    });
+    document.addEventListener("keydown", (event) => this.#pressed(event));
+    // Use the event's URL: render() may have overwritten location.hash since the event was queued.
+    window.addEventListener("hashchange", ({ newURL }) => this.follow(new URL(newURL).hash));
+  }
+
+  #pressed(event) {
+    const { key, target, altKey, ctrlKey, metaKey } = event;
+    if (altKey || ctrlKey || metaKey || !Object.hasOwn(KEYS, key)) return;
+    if (target.closest("select, .wide")) return; // these handle keys themselves
+    event.preventDefault();
+    KEYS[key](this);
+  }
+
+  /** Replace the page data. */
+  load(data) {
+    this.data = data;
+    this.traces = data.traces.map((each) => new Trace(each));
+    const { document: traceDocument } = this.traces[0];
+    document.title = titleOf(traceDocument);
+    $("title").textContent = document.title;
+    const isSystem = Boolean(traceDocument.model.transition_system);
+    $("symbols").hidden = isSystem;
+    $("matters").parentElement.hidden =
+      isSystem || !traceDocument.property || Boolean(this.traces[0].ending);
+    put($("why"), summary(traceDocument), reasons(data));
+    this.#layOut();
+  }
+
+  /** Draw the diagrams: they depend on the filter, not on the step. */
+  #layOut() {
+    this.rows = rowsOf(this.traces, this.onlyRelevant);
+    this.rowIndices = rowIndicesOf(this.rows);
+    const { diverges_at: divergence } = this.data;
+    const diagrams = this.traces.map((trace, side) => {
+      const notes = new Map();
+      if (divergence !== null) notes.set(divergence, "≠ differs");
+      if (trace.cycleStart) notes.set(trace.last, `↻ back to step ${trace.cycleStart}`);
+      else if (trace.ending)
+        notes.set(trace.last, trace.document.bound ? "leaves the bounds" : "stutters forever");
+      return diagram(trace, this.rows, { title: this.traces[1] && trace.title, notes, side });
+    });
+    put($("stage"), diagrams);
+  }
+
+  /** Show the state after `step` in the trace at `side`. */
+  go(step, side = this.side) {
+    this.step = Math.max(0, Math.min(step, this.rowIndices.length - 1));
+    this.side = side;
+    if (this.rows[this.rowIndices[this.step]].hidden) this.filter(false);
+    else this.render();
+  }
+
+  /** Go to the next step that is not hidden, or to the previous; a lasso wraps around. */
+  move(direction) {
+    let at = this.rowIndices[this.step] + direction;
+    while (this.rows[at]?.hidden) at += direction;
+    const { last, cycleStart } = this.traces[this.side];
+    if (direction > 0 && this.step === last && cycleStart) this.go(cycleStart);
+    else if (this.rows[at]) this.go(this.rows[at].to);
+  }
+
+  /** Show only the relevant steps, or all. */
+  filter(onlyRelevant) {
+    this.onlyRelevant = onlyRelevant;
+    this.#layOut();
+    if (this.rows[this.rowIndices[this.step]].hidden) this.move(1);
+    else this.render();
+  }
+
+  /** Draw what depends on the step. */
+  render() {
+    const { traces, step, side } = this;
+    const stage = $("stage");
+    const rows = [...stage.children].map((each, at) => {
+      each.classList.toggle("active", at === side);
+      return select(each, step);
+    });
+    const { offsetTop: top } = rows[side];
+    const isInSight = top > stage.scrollTop && top < stage.scrollTop + stage.clientHeight - 3 * ROW;
+    if (!isInSight) stage.scrollTop = top - stage.clientHeight / 2;
+    const panel = $("panel");
+    const focused = panel.contains(document.activeElement) ? document.activeElement : null;
+    put(panel, panelOf(traces[side], step, { other: traces[1 - side], extra: this.extra() }));
+    if (focused) ((focused.id && $(focused.id)) || panel).focus({ preventScroll: true });
+    $("position").value = `${step} of ${this.rowIndices.length - 1}`;
+    $("matters").checked = this.onlyRelevant;
+    // A page embedded in a notebook has no URL of its own.
+    if (location.protocol !== "about:") history.replaceState(null, "", `#${this.address()}`);
+  }
+
+  /** More sections for the panel. */
+  extra() {
+    return null;
+  }
+
+  /** The current view as a URL fragment. */
+  address() {
+    const parts = new URLSearchParams({ step: this.step });
+    if (this.side) parts.set("trace", 2);
+    if (this.onlyRelevant) parts.set("only", "matters");
+    return parts;
+  }
+
+  /** Restore the view from a URL fragment; by default the last step. */
+  follow(fragment) {
+    const parts = new URLSearchParams(fragment.slice(1));
+    const onlyRelevant = parts.get("only") === "matters";
+    if (onlyRelevant !== this.onlyRelevant) this.filter(onlyRelevant);
+    const step = parts.get("step") ?? "";
+    const side = parts.get("trace") === "2" ? this.traces.length - 1 : 0;
+    this.go(/^\d+$/.test(step) ? Number(step) : Infinity, side);
+  }
+
+  /** Show an error, or hide it. */
+  showError(text) {
+    $("problem").textContent = text ?? "";
+    $("problem").hidden = !text;
+  }
+}
+
+// --- the top of the page -------------------------------------------------------------------------
+
+function titleOf({ property, steps, model, shortest, verdict }) {
+  const subject = `${steps.length} ${steps.length === 1 ? "step" : "steps"} of ${plain(model.name)}`;
+  if (!property) return `Trace: ${subject}`;
+  if (verdict === "INCONCLUSIVE")
+    return `Inconclusive trace for ${plain(property.name)}: ${subject}`;
+  const kind = shortest === false ? "Counterexample" : "Shortest counterexample";
+  return `${kind} to ${plain(property.name)}: ${subject}`;
+}
+
+function summary({ property, origin, model, confirmed }) {
+  const bug = origin?.bug;
+  const text = (value) => plain(String(value).replace(/\s+/g, " "));
+  const isShown = ([name]) =>
+    model.transition_system ? SYSTEM_SETTINGS.includes(name) : name !== "transition_system";
+  const shownSettings = Object.entries(model).filter(isShown);
+  const settings = shownSettings.map(([name, value]) => [
+    h("dt", {}, plain(name)),
+    h(
+      "dd",
+      {},
+      isObject(value)
+        ? Object.entries(value)
+            .map(([key, each]) => `${plain(key)}: ${short(each)}`)
+            .join(", ")
+        : short(value),
+    ),
+  ]);
+  return h(
+    "div",
+    {},
+    property && h("p", { class: "description" }, plain(property.description)),
+    confirmed && h("p", {}, "Confirmed on fresh live nodes."),
+    bug && h("p", {}, h("b", {}, text(bug.number)), ` ${text(bug.title)} (${text(bug.source)})`),
+    bug &&
+      h("p", {}, "It mutates the rule ", h("code", {}, text(bug.rule)), `: ${text(bug.rule_doc)}`),
+    h("details", {}, h("summary", {}, "The model"), h("dl", {}, settings)),
+  );
+}
+
+function reasons({ traces, diverges_at: step, divergence_reason: why }) {
+  const { why: explanation, ending } = traces[0].analysis;
+  const { gst } = traces[0].document;
+  const paragraphs = ending ? [`Ending: ${ending}.`, ...explanation] : [...explanation];
+  if (typeof gst === "number")
+    paragraphs.unshift(gst ? `GST occurs after step ${gst}.` : "GST occurs in the initial state.");
+  if (traces[1] && step === null) paragraphs.push("≠ The two traces are the same.");
+  if (step !== null)
+    paragraphs.push(`≠ The traces differ from step ${step} on${why ? `: ${why}` : "."}`);
+  return h(
+    "div",
+    {},
+    paragraphs.map((each) => h("p", {}, linked(each))),
+  );
+}

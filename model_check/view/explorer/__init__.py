@@ -1,1 +1,0 @@
-"""``paxiom explore``: stepping through a model interactively in the trace viewer."""

@@ -1,0 +1,118 @@
+"""Traces in other formats: every mutant's counterexample, read by other tools."""
+
+import copy
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom.model_check.model.model import UserError
+from paxiom.model_check.report.export.formats import FORMATS
+from paxiom.model_check.report.export.mermaid import MAX_TEXT, to_mermaid
+from paxiom.model_check.report.trace.format import TraceDocument
+from support.checkout import SOURCE
+from support.tools import missing, tool
+from support.traces import read
+from support.zoo_runs import EACH_BUG, SAMPLE_THEN_ALL, zoo_run
+
+pytestmark = pytest.mark.thorough
+
+PARSER = Path(__file__).parents[2] / "support" / "mermaid_parse.mjs"
+HOSTILE = '\x1b[2J;end\n%%{init}%% "#lt;" <script>alert(1)</script>--> ]]>&amp; \u202e\ud800 é'
+
+
+def hostile(number: str) -> TraceDocument:
+    """A mutant's counterexample, with names that a format might parse as syntax."""
+    names = {"n1": f"end {HOSTILE}", "n2": f"loop {HOSTILE}", "n3": "a b", "a": HOSTILE, "b": "#"}
+    words = {"RequestVote": "end", "Prepare": "end\nend", "Leader": "<b>"}
+
+    def renamed(value: Any) -> Any:
+        match value:
+            case str():
+                return names.get(value, words.get(value, value))
+            case list():
+                return [renamed(each) for each in value]
+            case dict():
+                return {key: renamed(each) for key, each in value.items()}
+            case _:
+                return value
+
+    found: dict[str, Any] = renamed(zoo_run(number))
+    return read(found)
+
+
+@pytest.mark.parametrize("number", EACH_BUG)
+def test_every_mutant_is_written_in_every_format(number: str) -> None:
+    """The same every time, and whatever its names are."""
+    document, renamed = read(zoo_run(number)), hostile(number)
+
+    for name, form in FORMATS.items():
+        written = form.write(document)
+        assert written, name
+        assert written == form.write(copy.deepcopy(document)), name
+        assert form.write(renamed), name
+
+
+@pytest.mark.parametrize("form", FORMATS)
+def test_no_format_contains_control_characters(form: str) -> None:
+    written = FORMATS[form].write(hostile("R07")).decode()
+
+    assert written.replace("\n", "").isprintable()
+
+
+# --- Mermaid -----------------------------------------------------------------------------------
+
+
+def parsed(*diagrams: bytes) -> list[str]:
+    """The result of Mermaid's own parser for each: its kind, or an error."""
+    packages = SOURCE / "build" / "node_modules"
+    if not (packages / "mermaid").is_dir():
+        missing("mermaid is not installed: make tools")
+    texts = json.dumps([each.decode() for each in diagrams]).encode()
+    found: list[str] = json.loads(tool("node", str(PARSER), str(packages), stdin=texts))
+    return found
+
+
+@pytest.mark.parametrize("numbers", SAMPLE_THEN_ALL)
+def test_mermaid_parses_every_bug(numbers: list[str]) -> None:
+    traces = [each for number in numbers for each in (read(zoo_run(number)), hostile(number))]
+    diagrams = [to_mermaid(each) for each in traces]
+
+    assert set(parsed(*diagrams)) == {"sequence"}
+    assert parsed(b"sequenceDiagram\n  a->>b") != ["sequence"]
+
+
+def long_run(steps: int) -> dict[str, Any]:
+    """A counterexample that is padded with stuttering timer steps."""
+    document = zoo_run("R29")
+    initial, (*_, last) = document["initial"], document["steps"]
+    node = initial["nodes"][0]
+    idle = last | {
+        "node": node["node"],
+        "event": {"$": "Fire", "timer": "x" * 50},
+        "effects": [],
+        "after": node,
+        "shows": node["shows"],
+        "history": initial["history"],
+    }
+    many = [idle | {"number": number} for number in range(1, steps)]
+    return document | {"steps": [*many, last | {"number": steps}]}
+
+
+def test_a_diagram_that_is_too_long_omits_irrelevant_steps() -> None:
+    text = to_mermaid(read(long_run(1000))).decode()
+
+    assert len(text) <= MAX_TEXT
+    assert "999 steps omitted as irrelevant" in text
+
+
+def test_a_diagram_that_is_still_too_long_is_rejected() -> None:
+    document: dict[str, Any] = long_run(2000) | {
+        "property": None,
+        "verdict": "EXAMPLE",
+        "evidence": [],
+    }
+
+    with pytest.raises(UserError, match=r"a trace of 2,000 steps exceeds Mermaid's size limit"):
+        to_mermaid(read(document))

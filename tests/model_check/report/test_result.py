@@ -1,0 +1,322 @@
+"""The result of a search as text, and its warnings."""
+
+from dataclasses import dataclass, replace
+from typing import Any
+
+import pytest
+
+from paxiom import Subject, check, eventually
+from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.protocol import Protocol, Step
+from paxiom.model_check.analyses.record import record_of
+from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.result import Result, Verdict
+from paxiom.model_check.model.model import Faults, Model, Network
+from paxiom.model_check.report.layout import count, duration, hang, rate, size
+from paxiom.model_check.report.progress import progress
+from paxiom.model_check.view.text.result import result_lines
+from support.command import Run
+from support.fault_free import paxos
+from support.journal import Journal, Writer, journal
+
+EVERY_STEP = dict.fromkeys(
+    ["request", "receive Prepare", "receive Promise", "receive Accept", "receive Accepted"], 5
+)
+
+
+def result_of(model: Model, verdict: Verdict = Verdict.HOLDS, **changes: Any) -> Result:
+    """Return a result with full coverage, except for the given fields."""
+    usual: dict[str, Any] = {
+        "states": 20_000,
+        "transitions": 40_000,
+        "depth": 7,
+        "examples": {"some decision": True},
+        "actions": EVERY_STEP,
+        "seconds": 2.0,
+        "compile_seconds": 1.0,
+        "memory": 640_000,
+    }
+    return Result(model=model.name, explorer="engine", verdict=verdict, **usual | changes)
+
+
+def text_of(model: Model, result: Result, width: int = 80) -> str:
+    return "\n".join(line.plain for line in result_lines(record_of(model, result), width))
+
+
+def warnings_of(model: Model, result: Result) -> list[str]:
+    return record_of(model, result).warnings
+
+
+# --- text --------------------------------------------------------------------------------------
+
+
+def test_the_verdict_comes_first_and_names_its_bounds() -> None:
+    model = paxos(nodes=3, ballots=2)
+    lines = text_of(model, result_of(model, pruned={"ballots <= 2": 9})).splitlines()
+
+    assert lines[0].startswith("HOLDS  paxos")
+    assert "within these bounds" in lines[0]
+    assert any(line.split()[:4] == ["bound", "ballots", "<=", "2"] for line in lines)
+    assert "pruned 9 transitions" in "\n".join(lines)
+
+
+def test_every_property_is_listed_with_its_sentence() -> None:
+    model = paxos()
+    lines = text_of(model, result_of(model), width=120).splitlines()
+
+    for prop in model.properties:
+        (line,) = [line for line in lines if line.strip().startswith(prop.name)]
+        assert prop.description in line
+
+
+def test_rates_exclude_compilation() -> None:
+    """20,000 states in 2 seconds, before which one was spent compiling: 10,000 a second."""
+    model = paxos()
+    output = text_of(model, result_of(model))
+
+    assert "10k states/s, 20k transitions/s" in output
+    assert "32.0 bytes per state" in output  # 640,000 / 20,000
+
+
+def test_counts_up_to_symmetry_are_marked() -> None:
+    model = paxos()
+    output = text_of(model, result_of(model, symmetry=2))
+
+    assert "a and b interchangeable: 2 perm" in " ".join(output.split())
+    assert "20,000 distinct states (up to symmetry)" in output
+    assert "up to symmetry" not in text_of(model, result_of(model))
+
+
+def test_an_incomplete_search_claims_nothing() -> None:
+    model = paxos()
+    result = result_of(model, Verdict.INCOMPLETE, stopped="reached 10 states", examples={})
+    output = text_of(model, result)
+
+    assert output.startswith("INCOMPLETE  paxos: reached 10 states")
+    assert "HOLDS" not in output
+    verdicts = {each.name: each.verdict for each in record_of(model, result).properties}
+    assert verdicts["agreement"] == "holds so far"
+    assert verdicts["some decision"] == "not reached yet"
+
+
+def test_the_environment_is_described_in_words() -> None:
+    network = Network(lossy=True, drops=2)
+    model = paxos(network=network, faults=Faults(crashes=1, disk_losses=2))
+    output = " ".join(text_of(model, result_of(model)).split())
+
+    assert "in any order, each message at most once, up to 2 lost" in output
+    assert "up to 1 crash, 2 disk losses" in output
+    assert "each of n1 and n2: up to 1 request for a or b" in output
+
+
+@pytest.mark.parametrize("width", [60, 80, 120])
+def test_no_line_is_too_wide_or_ends_in_blanks(width: int) -> None:
+    model = paxos(network=Network(lossy=True), faults=Faults(crashes=1))
+
+    for line in text_of(model, result_of(model), width).splitlines():
+        assert len(line) <= width
+        assert line == line.rstrip()
+
+
+def test_hostile_names_reach_no_terminal() -> None:
+    model = replace(paxos(), name="\x1b]0;owned\x07[bold]")
+
+    assert "\x1b" not in text_of(model, result_of(model))
+    assert "[bold]" in text_of(model, result_of(model))
+
+
+# --- warnings ----------------------------------------------------------------------------------
+
+
+def test_a_result_without_gaps_has_no_warning() -> None:
+    model = paxos()
+
+    assert warnings_of(model, result_of(model)) == []
+
+
+def test_a_property_never_reached_is_the_verdict() -> None:
+    model = paxos()
+    output = text_of(model, result_of(model, Verdict.UNREACHED, examples={"some decision": False}))
+
+    assert output.startswith(
+        "UNREACHED  paxos: some decision, satisfied by no state within these bounds"
+    )
+    assert "HOLDS" not in output
+
+
+@pytest.mark.parametrize(
+    ("environment", "missing"),
+    [
+        ({"faults": Faults(crashes=1)}, ["crashes", "restarted"]),
+        ({"faults": Faults(crash_stops=1)}, ["crash stops"]),
+        ({"faults": Faults(disk_losses=1)}, ["disk losses", "restarted"]),
+        ({"network": Network(lossy=True)}, ["lose"]),
+    ],
+)
+def test_a_fault_that_is_allowed_and_never_happens_is_a_warning(
+    environment: dict[str, Any], missing: list[str]
+) -> None:
+    model = paxos(**environment)
+    found = warnings_of(model, result_of(model))
+
+    assert len(found) == len(missing)
+    for word, warning in zip(missing, found, strict=True):
+        assert word in warning
+
+
+def test_faults_that_happen_cause_no_warning() -> None:
+    model = paxos(network=Network(lossy=True), faults=Faults(crashes=1))
+    steps = EVERY_STEP | {"request, crash": 1, "recover": 1, "lose Prepare": 1}
+
+    assert warnings_of(model, result_of(model, actions=steps)) == []
+
+
+def test_an_expected_step_that_no_node_survives_is_a_warning() -> None:
+    model = replace(paxos(faults=Faults(crashes=1)), expected_actions=("fire retry",))
+    steps = EVERY_STEP | {"crash": 1, "recover": 1, "fire retry, crash": 8}
+
+    (warning,) = warnings_of(model, result_of(model, actions=steps))
+    assert "fire retry" in warning
+
+
+def test_an_incomplete_search_has_no_warning_about_coverage() -> None:
+    model = paxos(faults=Faults(crashes=1))
+    result = result_of(model, Verdict.INCOMPLETE, stopped="reached 1 second", actions={})
+
+    assert warnings_of(model, result) == []
+
+
+@dataclass(frozen=True)
+class Idle(Protocol[int, str]):
+    """Does nothing."""
+
+    nodes: tuple[NodeId, ...] = node_ids(1)
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0)
+
+    def receive(self, state: int, source: NodeId, message: str) -> None:
+        """Ignore the message."""
+
+
+def test_a_model_without_properties_is_a_warning() -> None:
+    model = Model(name="idle", protocol=Idle(), properties=())
+    result = result_of(model, states=1, transitions=0, depth=0, actions={}, examples={})
+
+    assert any("no property" in warning for warning in warnings_of(model, result))
+    assert "1 distinct state, depth 0\n  transitions   0\n" in text_of(model, result)
+
+
+# --- numbers -----------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        (count(1, "state"), "1 state"),
+        (count(1225, "state"), "1,225 states"),
+        (count(2, "crash", "crashes"), "2 crashes"),
+        (duration(0.4921), "0.49 s"),
+        (duration(12.34), "12.3 s"),
+        (duration(59.99), "1 min 00 s"),
+        (duration(125), "2 min 05 s"),
+        (duration(11_220), "3 h 07 min"),
+        (size(0), "0 bytes"),
+        (size(999), "999 bytes"),
+        (size(4_890_000), "4.9 MB"),
+        (size(312_400_000), "312.4 MB"),
+        (size(6e9), "6.0 GB"),
+        (rate(3_600_000, "states"), "3.6M states/s"),
+        (rate(1_260, "states"), "1.3k states/s"),
+    ],
+)
+def test_numbers_are_formatted_with_units(text: str, expected: str) -> None:
+    assert text == expected
+
+
+def test_further_lines_hang_below_the_first() -> None:
+    lines = [line.plain for line in hang("  label  ", "one two three four five six", 30)]
+
+    assert lines == ["  label  one two three four", "         five six"]
+
+
+# --- progress ----------------------------------------------------------------------------------
+
+
+class Clock:
+    """A clock set by the test."""
+
+    now = 0.0
+
+    def __call__(self) -> float:
+        return self.now
+
+
+def test_compiling_is_announced_and_then_a_line_comes_every_ten_seconds(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    clock = Clock()
+    with progress(quiet=False, clock=clock) as watch:
+        watch(SearchProgress("compiling"))
+        for second in range(1, 26):
+            clock.now = float(second)
+            watch(SearchProgress("exploring", 1000 * second, 3, 50, memory=2_000_000))
+    output = capsys.readouterr()
+
+    lines = output.err.splitlines()
+    assert output.out == ""
+    assert len(lines) == 3
+    assert "compiling" in lines[0]
+    assert "not yet cached" in lines[0]
+    assert lines[1].split("  ") == [
+        "10.0 s", "10,000 states", "1k states/s", "depth 3", "frontier 50", "2.0 MB",
+    ]  # fmt: skip
+    assert "20,000 states" in lines[2]
+
+
+def test_quiet_suppresses_progress(capsys: pytest.CaptureFixture[str]) -> None:
+    clock = Clock()
+    with progress(quiet=True, clock=clock) as watch:
+        watch(SearchProgress("compiling"))
+        clock.now = 60.0
+        watch(SearchProgress("exploring"))
+
+    assert capsys.readouterr() == ("", "")
+
+
+@pytest.mark.parametrize(
+    ("command", "has_note"),
+    [
+        ("paxos --nodes 2 --ballots 1 --crashes 0", True),
+        ("paxos --nodes 2 --ballots 2 --values 1 --crashes 0 --crash-stops 1", False),
+        ("paxos --nodes 2 --ballots 1 --crashes 0 --lossy", False),
+        ("paxos --nodes 1 --ballots 1 --crashes 0", False),
+        ("spec:consensus", False),
+    ],
+)
+def test_holds_without_faults_says_so(paxiom: Run, command: str, *, has_note: bool) -> None:
+    """The note is not a warning, so --strict accepts it."""
+    ran = paxiom("check", *command.split(), "--reference", "--strict")
+    below_verdict = ran.out.splitlines()[1]
+
+    assert ran.code == 0
+    assert ("no node failed" in below_verdict and "--sweep" in below_verdict) is has_note
+
+
+def test_a_boolean_observation_is_shown_with_its_state() -> None:
+    model = journal(lambda state: bool(state.log), lambda one, other: not (one and other))
+
+    end = str(check(model, reference=True)).partition("Violation, after step 2")[2]
+
+    assert " ".join(end.split()) == "n1 True in state log = (7,) n2 True in state log = (7,)"
+
+
+def test_a_result_with_only_temporal_properties_counts_no_evaluations() -> None:
+    @eventually(Subject.NODE)
+    def written(state: Writer) -> bool:
+        return bool(state.log)
+
+    text = str(check(Model(protocol=Journal(node_ids(1)), properties=(written,))))
+
+    assert "handler call" in text
+    assert "evaluation" not in text

@@ -1,0 +1,391 @@
+"""Replaying saved traces."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+from hypothesis import assume, given
+
+from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.explore.result import RAISED, Result
+from paxiom.model_check.explore.walks.simulate import simulate
+from paxiom.model_check.model.model import Faults, Model
+from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.protocols import zoo
+from paxiom.model_check.report.trace.files import dumps, parse
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace.replay import (
+    ReplayComparison,
+    compare_with_recorded,
+    replay,
+    rerun_recorded,
+)
+from support.command import Run, refused
+from support.random.protocols import random_models
+from support.traces import as_json, read
+from support.zoo_runs import EACH_BUG, zoo_run
+
+pytestmark = pytest.mark.thorough
+
+# Crashes between steps and within them, lost disks, losses, queues; a bug in the configuration.
+SLOW = pytest.param("P07", marks=pytest.mark.slow)  # millions of states
+BUGS = ("P01", SLOW, "R05", "R07", "R09", "R13b", "R25", "R29", "R31b")
+
+
+def saved(model: Model, result: Result) -> TraceDocument:
+    """Return the counterexample after a round trip through a file."""
+    assert result.violation is not None
+    return parse("saved", dumps(trace_document(model, result.violation)).encode())
+
+
+def of(number: str) -> TraceDocument:
+    return saved(zoo.bug(number).mutant_model(), explore(zoo.bug(number).mutant_model()))
+
+
+# --- the same trace ----------------------------------------------------------------------------
+
+
+@pytest.mark.thorough(after=2)
+@pytest.mark.parametrize("number", BUGS)
+def test_a_counterexample_of_a_search_is_violated_again(number: str) -> None:
+    """In the same steps, within its bounds or without them."""
+    model = zoo.bug(number).mutant_model()
+    result = explore(model)
+
+    assert replay(model, saved(model, result)) == result.violation
+    free = replay(unbounded(model, 100), saved(model, result))
+    assert free is not None
+    assert free.name == zoo.bug(number).violates
+    assert len(free.trace) == zoo.bug(number).length
+
+
+def test_a_counterexample_of_a_random_walk_is_violated_again() -> None:
+    model = zoo.bug("R18").mutant_model()
+    result = simulate(model, walks=20_000, depth=40, seed=1)
+
+    assert replay(model, saved(model, result)) == result.violation
+
+
+@pytest.mark.thorough
+@given(random_models(max_states=100))
+def test_a_counterexample_of_any_protocol_is_violated_again(model: Model) -> None:
+    """The same violation, also of handlers that raise."""
+    result = reference.explore(model, max_states=500)
+    assume(result.violation is not None)
+    document = saved(model, result)
+    again = replay(model, document)
+
+    assert again is not None
+    assert result.violation is not None
+    assert again.name == result.violation.name
+    assert again == result.violation
+
+
+# --- a protocol that has changed ---------------------------------------------------------------
+
+
+@pytest.mark.parametrize("number", ["R21", "R22", "R23"])
+def test_the_repaired_protocol_passes(number: str) -> None:
+    """The last step is now harmless, or the node ignores its message."""
+    assert replay(zoo.bug(number).correct_model(), of(number)) is None
+
+
+def test_a_mismatch_names_the_disabled_step() -> None:
+    """Raft would not grant these two votes, so the first cannot be delivered."""
+    with pytest.raises(
+        TraceMismatchError, match=r"step \d of 8 is not enabled .*: receive \w+ at n\d"
+    ):
+        replay(zoo.bug("R05").correct_model(), of("R05"))
+
+
+def test_a_fault_that_the_model_does_not_allow_is_disabled() -> None:
+    model = replace(zoo.bug("R07").mutant_model(), faults=Faults())
+
+    with pytest.raises(TraceMismatchError, match=r"step \d of 7 is not enabled .*crash at n\d"):
+        replay(model, of("R07"))
+
+
+def test_a_step_outside_the_bounds_is_disabled() -> None:
+    with pytest.raises(TraceMismatchError, match="fire election at n"):
+        replay(zoo.bug("R05").undersized_model(), of("R05"))
+
+
+def test_a_fault_after_other_effects_is_another_step() -> None:
+    """The mutant responds before the crash; the correct protocol persists first."""
+    with pytest.raises(TraceMismatchError, match=r"crash at n\d after 1 of its effects"):
+        replay(zoo.bug("R13b").correct_model(), of("R13b"))
+
+
+def test_a_missing_node_or_property_is_named() -> None:
+    document = as_json(of("R31b"))
+    fewer = replace(zoo.bug("R31b").mutant_model(), properties=())
+    document["steps"][0]["node"] = "n9"
+
+    with pytest.raises(TraceMismatchError, match="raft has no property 'election safety'"):
+        replay(fewer, read(document))
+    with pytest.raises(TraceMismatchError, match=r"step 1 of 7 is not enabled in raft: .* at n9"):
+        replay(zoo.bug("R31b").mutant_model(), read(document))
+
+
+def test_an_exception_in_a_handler_ends_the_trace() -> None:
+    """The property is irrelevant, because there is no successor state."""
+
+    class Refuses(zoo.bug("R21").protocol):  # type: ignore[misc]
+        def follower_commit_index(self, server: Any, append: Any) -> int:
+            raise LookupError(append.commit)
+
+    found = replay(zoo.bug("R21").model(protocol=Refuses, **zoo.bug("R21").found_at), of("R21"))
+
+    assert found is not None
+    assert (found.name, found.description) == (RAISED, "LookupError: 0")
+
+
+# --- the command -------------------------------------------------------------------------------
+
+MINE = """
+from paxiom.model_check.protocols import zoo
+
+bug = zoo.bug("R21")
+
+def model(correct: bool = False):
+    return bug.correct_model() if correct else bug.mutant_model()
+"""
+
+
+@pytest.fixture
+def mine() -> str:
+    """A user's model, with an option that fixes it."""
+    Path("mine.py").write_text(MINE)
+    return "mine.py"
+
+
+@pytest.mark.parametrize("found", ["--trace=found", "--json"])
+def test_the_command_takes_what_check_and_simulate_write(
+    paxiom: Run, mine: str, tmp_path: Path, found: str
+) -> None:
+    for search in (["check"], ["simulate", "--walks=20k"]):
+        told = paxiom(*search, mine, found)
+        if found == "--json":
+            (tmp_path / "found").write_text(told.out)
+        again = paxiom("replay", "found", mine)
+        fixed = paxiom("replay", "found", mine, "--correct")
+
+        assert told.code == again.code == 1
+        assert again.out.startswith('Counterexample to "monotone commit": ')
+        assert again.out.splitlines()[1:] == paxiom("show", "found").out.splitlines()[1:]
+        assert fixed.code == 0
+        assert fixed.out.startswith("On the current model, ")
+        assert "\nmonotone commit holds: " in fixed.out
+        assert fixed.out.endswith(" steps of raft\n")
+
+
+def test_it_reads_standard_input(paxiom: Run, mine: str) -> None:
+    told = paxiom("check", mine, "--json")
+
+    assert paxiom("replay", "-", mine, stdin=told.out.encode()).code == 1
+
+
+def test_a_trace_of_another_model_is_rejected(paxiom: Run, mine: str) -> None:
+    paxiom("check", mine, "--trace=found")
+
+    message = refused(paxiom("replay", "found", "raft", "--nodes=1"))
+    assert message.startswith("On the current model, the initial state differs.")
+    assert "step 2 of 8 is not enabled in raft: receive" in message
+    message = refused(paxiom("replay", "found", "paxos"))
+    assert "paxos has no property 'monotone commit'" in message
+
+
+@pytest.mark.parametrize(
+    ("words", "reason"),
+    [
+        (["missing", "paxos"], "cannot read missing"),
+        (["mine.py", "paxos"], "mine.py is not a trace"),
+        (["holds", "paxos"], "a result without a trace: its verdict is HOLDS"),
+        (["found"], "the trace names 'mine.py:model', but paxiom never runs a"),
+        (["found", "frobnicate"], "no built-in model 'frobnicate'"),
+        (["found", "paxos", "--frobnicate=1"], "frobnicate"),
+        ([], "FILE"),
+    ],
+)
+def test_invalid_input_gets_a_clear_error(
+    paxiom: Run, mine: str, words: list[str], reason: str
+) -> None:
+    paxiom("check", mine, "--trace=found")
+    Path("holds").write_text(paxiom("check", "raft", "--nodes=1", "--json").out)
+
+    assert reason in refused(paxiom("replay", *words))
+
+
+def test_an_error_in_a_users_file_names_its_line(paxiom: Run, mine: str) -> None:
+    paxiom("check", mine, "--trace=found")
+    broken = "import dataclasses\n" + MINE.replace("bug.mutant_model()", "worse()")
+    broken += "\ndef worse():\n"
+    broken += "    return dataclasses.replace(bug.mutant_model(), observe=lambda server: 1 // 0)\n"
+    Path("mine.py").write_text(broken)
+
+    assert "mine.py, line 11: " in refused(paxiom("replay", "found", mine))
+
+
+# --- where a trace departs -----------------------------------------------------------------------
+
+
+def beside(model: Model, document: dict[str, Any]) -> ReplayComparison:
+    free = unbounded(model, len(document["steps"]))
+    return compare_with_recorded(free, read(document), rerun_recorded(free, read(document)))
+
+
+@pytest.mark.parametrize("number", EACH_BUG)
+def test_the_same_protocol_departs_nowhere(number: str) -> None:
+    assert beside(zoo.bug(number).mutant_model(), zoo_run(number)).diverges_at is None
+
+
+def test_a_departure_has_the_step_that_is_taken_instead() -> None:
+    """The vote is now persisted: the same messages, but a different disk after the crash."""
+    found = beside(zoo.bug("R07").correct_model(), zoo_run("R07"))
+    assert found.diverges_at is not None
+    old, new = zoo_run("R07")["steps"][found.diverges_at - 1], found.replacement
+    assert new is not None
+    assert new.after is not None
+
+    assert [each["$"] for each in old["effects"]] == [each["$"] for each in new.effects]
+    assert {each["$"] for each in new.effects if each not in old["effects"]} == {"Persist"}
+    assert old["after"]["disk"]["vote"] is None
+    assert new.after.disk["vote"] == old["node"]
+
+
+def test_a_departure_is_described(paxiom: Run) -> None:
+    Path("found").write_text(json.dumps(zoo_run("R07")))
+    ran = paxiom("replay", "found", "raft", "--crashes=1", "--terms=1", "--requests=0")
+
+    assert ran.code == 2
+    assert " ".join(ran.err.splitlines()[:2]) == (
+        "On the current model, at step 1 timer ELECTION fires at n1, and disk.vote is n1, not None."
+    )
+    assert "error: step 3 of 7 is not enabled in raft" in ran.err
+
+
+def test_a_message_that_a_node_ignores_now_is_a_departure() -> None:
+    found = beside(zoo.bug("R22").correct_model(), zoo_run("R22"))
+
+    assert found.diverges_at
+    assert found.replacement is None
+
+
+def test_a_departure_in_the_initial_state_is_found_first() -> None:
+    document = zoo_run("R07")
+    document["initial"]["nodes"][0]["state"]["commit"] = 7
+
+    assert beside(zoo.bug("R07").mutant_model(), document).diverges_at == 0
+
+
+# --- the origin of a trace -----------------------------------------------------------------------
+
+
+def test_a_trace_names_its_built_in_model_or_mutant(paxiom: Run) -> None:
+    """The options alone break the model: its quorums need not intersect."""
+    words = ["paxos", "--nodes=2", "--ballots=2", "--phase1=1", "--phase2=1", "--lossy"]
+    assert paxiom("check", *words, "--trace=found").code == 1
+    Path("bug").write_text(json.dumps(zoo_run("R31b")))
+
+    assert json.loads(Path("found").read_text())["origin"] == {
+        "target": "paxos",
+        "options": {"nodes": 2, "ballots": 2, "phase1": 1, "phase2": 1, "lossy": True},
+    }
+    for name in ("found", "bug"):
+        again = paxiom("replay", name)
+        assert again.code == 1
+        assert again.out.startswith("Counterexample to ")
+
+
+def test_options_are_added_to_those_of_the_trace(paxiom: Run) -> None:
+    words = ["paxos", "--nodes=2", "--ballots=2", "--phase1=1", "--phase2=1"]
+    assert paxiom("check", *words, "--trace=found").code == 1
+
+    assert paxiom("replay", "found", "paxos", "--ballots=3").code == 1
+    fixed = paxiom("replay", "found", "paxos", "--phase2=2")
+    assert (fixed.code, fixed.out.split()[0]) == (0, "On")
+
+
+def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
+    """Not even if the name of a built-in model, or of a spec, is a part of it."""
+    Path("evil.py").write_text("raise SystemExit('run')")
+    document = zoo_run("R31b")
+    for target in ("evil.py", "evil.py:model", "./evil.py:paxos", "spec:evil.py", "spec:evil.py:x"):
+        document["origin"] = {"target": target, "options": {}}
+        Path("found").write_text(json.dumps(document))
+        message = refused(paxiom("replay", "found"))
+        assert "the trace names" in message
+
+
+@pytest.mark.parametrize(
+    ("origin", "reason"),
+    [
+        (None, "the trace does not identify its model: specify one after the trace"),
+        ("paxos", "got `str` - at `$.origin`"),
+        ({"bug": zoo.bug("P03").summary() | {"number": "R999"}}, "there is no bug 'R999'"),
+        ({"bug": 7}, "got `int` - at `$.origin.bug`"),
+        ({"target": "paxos", "options": {"x": 1}}, "paxos has no option --x"),
+        ({"target": "paxos", "options": {"nodes": [1]}}, "--nodes takes an integer"),
+    ],
+)
+def test_an_invalid_origin_is_rejected(paxiom: Run, origin: object, reason: str) -> None:
+    document = zoo_run("P03")
+    document["origin"] = origin
+    Path("found").write_text(json.dumps(document))
+
+    assert reason in refused(paxiom("replay", "found"))
+
+
+def test_a_bug_takes_no_options(paxiom: Run) -> None:
+    Path("found").write_text(json.dumps(zoo_run("R31b")))
+
+    message = refused(paxiom("replay", "found", "--set", "nodes=3"))
+    assert "bug R31b has no options" in message
+
+
+SENDS_BEFORE_PERSISTING = """
+from dataclasses import dataclass
+from paxiom import Faults, Model, Persist, Protocol, Send, Step, Subject, always, node_ids
+
+@dataclass(frozen=True)
+class Ack(Protocol):
+    nodes: tuple = node_ids(2)
+
+    def start(self, node):
+        return Step("idle", (Send(self.nodes[0], "write"),) if node == self.nodes[1] else ())
+
+    def receive(self, state, source, message):
+        if message == "ack":
+            return Step("acknowledged")
+        return Step("written", (Send(source, "ack"), Persist("written")))
+
+    def recover(self, node, record):
+        return Step(record or "empty")
+
+@always(Subject.NODES)
+def durable(states):
+    "An acknowledged write survives."
+    return states != ("empty", "acknowledged")
+
+model = Model(
+    name="ack", protocol=Ack(), properties=(durable,), observe=str, faults=Faults(crashes=1)
+)
+"""
+
+
+def test_reordered_effects_are_not_reported_as_an_ignored_message(paxiom: Run) -> None:
+    send, persist = 'Send(source, "ack")', 'Persist("written")'
+    fixed = SENDS_BEFORE_PERSISTING.replace(f"{send}, {persist}", f"{persist}, {send}")
+    Path("buggy.py").write_text(SENDS_BEFORE_PERSISTING)
+    Path("fixed.py").write_text(fixed)
+    assert paxiom("check", "buggy.py", "--trace", "found").code == 1
+
+    result = paxiom("replay", "found", "fixed.py")
+
+    assert "On the current model, step 1 is not enabled" in result.err
+    assert "ignores" not in result.err

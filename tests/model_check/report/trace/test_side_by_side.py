@@ -1,0 +1,81 @@
+"""A mutant's counterexample, replayed on the correct protocol."""
+
+import pytest
+
+from paxiom.model_check.protocols import zoo
+from paxiom.model_check.protocols.bug import Bug
+from paxiom.model_check.report.layout import as_text
+from paxiom.model_check.report.trace.divergence import divergence_lines
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.replay import (
+    ReplayComparison,
+    compare_replay,
+    replay_on_correct_protocol,
+)
+from support.traces import read
+from support.zoo_runs import SAMPLE, zoo_run
+
+pytestmark = pytest.mark.thorough
+
+SHORT = [
+    pytest.param(bug, marks=[] if bug.number in SAMPLE else pytest.mark.slow, id=bug.number)
+    for bug in zoo.BUGS
+    if bug.length <= 10 or bug.number in SAMPLE
+]
+
+
+def described(recorded: TraceDocument, second: ReplayComparison) -> str:
+    lines = divergence_lines("With the rule in place", recorded, second, 80)
+    return " ".join(as_text(lines).split())
+
+
+@pytest.mark.parametrize("bug", SHORT)
+def test_the_rule_prevents_the_violation(bug: Bug) -> None:
+    """The traces agree until they diverge, and the rest of the replay violates no property.
+
+    If the bug is a wrong number of nodes, they diverge in the initial state.
+    """
+    first = read(zoo_run(bug.number))
+    second = replay_on_correct_protocol(bug, first)
+    diverges_at = second.diverges_at
+
+    assert diverges_at is not None
+    assert ("nodes" not in bug.misconfiguration) <= diverges_at <= len(first.steps)
+    same = max(diverges_at - 1, 0)
+    assert second.taken[:same] == tuple(range(1, same + 1))
+    for one, other in zip(second.document.steps[:same], first.steps, strict=False):
+        assert (one.node, one.event, one.after) == (other.node, other.event, other.after)
+    assert [each for step in second.document.steps for each in step.violates] == []
+    assert second.document.verdict == "EXAMPLE"
+    assert second.document.origin is None
+
+
+@pytest.mark.parametrize(
+    ("number", "description"),
+    [
+        ("P03", "n2 ignores Accept(Ballot(1, n1), a) from n1 at step "),
+        ("R11", " ignores RequestVoteResponse(term=1, granted=True) from "),
+        ("R18", " and state.stable.log has Entry(1, a); disk.log has Entry(1, a)."),
+        ("R13", ", and the order is Persist, Send, Send, not Send, Send, Persist."),
+        ("R21", ", and state.commit is 1, not 0."),
+        ("R23", ", and does not send AppendEntries(term=1, prev_index=0, "),
+        ("HS2", "n2 ignores Proposal(b1(a)) from n1 at step 3"),  # not what n1 sends at step 1
+    ],
+)
+def test_what_the_rule_does_instead_is_described(number: str, description: str) -> None:
+    first = read(zoo_run(number))
+    second = replay_on_correct_protocol(zoo.bug(number), first)
+    text = described(first, second)
+
+    assert text.startswith("With the rule in place, ")
+    assert f"at step {second.diverges_at}" in text
+    assert description in text
+
+
+def test_a_trace_never_diverges_from_itself() -> None:
+    first = read(zoo_run("R11"))
+    second = compare_replay(zoo.bug("R11").mutant_model(), first)
+
+    assert second.diverges_at is None
+    assert second.document.steps == first.steps
+    assert described(first, second) == "With the rule in place, the trace is the same."

@@ -1,0 +1,258 @@
+"""The page in Chromium, as a user operates it."""
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom.impl.protocol import Send, Step
+from paxiom.model_check.explore.check import check
+from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.protocols import zoo
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace.replay import replay_on_correct_protocol
+from paxiom.model_check.view.bug_page import page_of_bug
+from paxiom.spec.property import Kind, Subject
+from support.adapted import ADAPTERS, election
+from support.browser import Reader, now, press, rows
+from support.journal import counterexample, journal
+from support.lassos import FOR_EVER
+from support.raises import raises
+from support.random.systems import random_system
+from support.scripted import N2, NODES, Scripted, invariant, model_of
+from support.traces import as_json, read
+from support.zoo_runs import zoo_run
+
+pytestmark = pytest.mark.browser
+
+
+def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
+    tab = reader.show(zoo_run("P03"))
+
+    assert tab.title() == "Shortest counterexample to agreement: 18 steps of paxos"
+    assert "No two decisions have different values." in tab.inner_text("#why")
+    assert "may_vote" in tab.inner_text("#why")
+    assert now(tab) == "18"
+    assert "violates agreement" in tab.inner_text("#panel")
+    selected = tab.locator('#steps-1 [aria-selected="true"]')
+    assert "n1 receives Accepted(Vote(Ballot(1, n1), a)) from n3" in selected.inner_text()
+    assert "✗ agreement" in selected.inner_text()
+    assert "a" in tab.locator(".card.own ins").all_inner_texts()
+
+
+def test_the_offending_message_is_named_and_marked(reader: Reader) -> None:
+    protocol = Scripted(lambda *_: Step("done", (Send(N2, "good"), Send(N2, "bad"))), nodes=NODES)
+    model = model_of(protocol, invariant(lambda *read: "bad" not in read, Subject.MESSAGE))
+    violation = explore(model).violation
+    assert violation
+    tab = reader.show(as_json(trace_document(model, violation)))
+
+    assert "The offending message is bad from n1 to n2" in tab.inner_text("#why")
+    assert (tab.locator("g.message").count(), tab.locator("g.offending").count()) == (2, 1)
+
+
+def test_keys_move_between_steps(reader: Reader) -> None:
+    tab = reader.show(zoo_run("P03"))
+
+    press(tab, "Home", "ArrowRight", "j", "ArrowDown", "k")
+    assert now(tab) == "2"
+    assert tab.evaluate("location.hash") == "#step=2"
+    assert tab.locator("#position").inner_text() == "2 of 18"
+    assert tab.locator("#steps-1").get_attribute("aria-activedescendant") == "step-1-2"
+    press(tab, "End", "ArrowRight")
+    assert now(tab) == "18"
+    press(tab, "?")
+    assert tab.locator("#help").is_visible()
+    press(tab, "Escape")
+    tab.locator("#help").wait_for(state="hidden")
+    press(tab, "Home")
+    assert now(tab) == "0"
+
+
+def test_steps_that_are_not_relevant_can_be_hidden(reader: Reader) -> None:
+    tab = reader.show(zoo_run("R01"), fragment="#step=20")
+
+    press(tab, "m")
+    assert tab.locator("#matters").is_checked()
+    assert tab.locator("#steps-1 .fold").count()
+    assert "14" not in rows(tab)  # a loss
+    press(tab, "Home", *["ArrowRight"] * 14)
+    assert now(tab) == "15"
+    linked = reader.visit(tab.url)
+    assert rows(linked) == rows(tab)
+    linked.locator("#steps-1 .fold").first.click()
+    assert linked.locator("#steps-1 .fold").count() == 0
+
+
+def test_a_lasso_wraps_around_after_its_last_step(reader: Reader) -> None:
+    """The page also lists the fairness constraints and the steps that satisfy them."""
+    models: dict[str, Any] = {}
+    exec(FOR_EVER, models)  # noqa: S102 - our own file
+    violation = explore(models["polite"]).violation
+    assert violation is not None
+    tab = reader.show(as_json(trace_document(models["polite"], violation)))
+
+    assert "steps 1 and 2 repeat forever (lasso)" in tab.inner_text("#why")
+    assert "back to step 1" in tab.locator("#step-1-2").inner_text()
+    assert "step 2" in tab.locator(".constraints tr", has_text="n1 receives").inner_text()
+    press(tab, "ArrowRight")
+    assert now(tab) == "1"
+    press(tab, "ArrowRight", "ArrowRight", "ArrowLeft")
+    assert now(tab) == "0"
+
+
+def test_a_link_opens_at_its_step_and_follows_the_address(reader: Reader) -> None:
+    tab = reader.show(zoo_run("P03"), fragment="#step=7")
+
+    assert now(tab) == "7"
+    tab.evaluate("location.hash = '#step=3'")
+    tab.locator("#step-1-3[aria-selected=true]").wait_for()
+
+
+def test_two_traces_are_shown_side_by_side(reader: Reader) -> None:
+    broken = zoo_run("P03")
+    other = json.loads(json.dumps(broken))
+    other["steps"][12]["effects"] = []
+    other["steps"] = other["steps"][:13]
+    tab = reader.show(broken, other | {"verdict": "EXAMPLE", "property": None, "evidence": []})
+
+    assert "differ from step 13" in tab.inner_text("#why")
+    tab.locator("#why").get_by_role("button", name="step 13").last.click()
+    assert now(tab) == "13"
+    assert tab.locator("#stage .diagram").count() == 2
+    assert "in the same state" in tab.locator(".section.apart").inner_text()
+    press(tab, "c")
+    assert "active" in str(tab.locator("#steps-2").get_attribute("class"))
+    assert "trace=2" in tab.url
+
+
+def beside_its_rule(number: str, folder: Path) -> str:
+    """Write a bug beside the same schedule with the rule as a page, and return its address."""
+    bug, trace = zoo.bug(number), read(zoo_run(number))
+    file = folder / f"{number}.html"
+    file.write_text(
+        page_of_bug(bug, replay_on_correct_protocol(bug, trace), trace), encoding="utf-8"
+    )
+    return file.as_uri()
+
+
+def test_a_mutant_is_shown_beside_the_same_schedule_with_the_rule(
+    reader: Reader, tmp_path: Path
+) -> None:
+    tab = reader.visit(beside_its_rule("P03", tmp_path))
+
+    assert "differ from step 8 on: may_vote: Vote unless a higher ballot" in tab.inner_text("#why")
+    tab.locator("#why").get_by_role("button", name="step 8").last.click()
+    assert now(tab) == "8"
+    absent = tab.locator("#steps-2 .absent[aria-selected=true]")
+    assert "not enabled" in absent.inner_text()
+    assert "≠ differs" in absent.inner_text()
+    assert rows(tab, 1) == rows(tab, 2)
+    press(tab, "ArrowRight", "c")
+    assert now(tab) == "9"
+    assert tab.locator('#steps-2 [aria-selected="true"] .number').inner_text() == "9"
+
+
+@pytest.mark.parametrize("width", [1280, 1600])
+@pytest.mark.parametrize("number", ["P03", "R01"])
+def test_headlines_stay_readable_beside_a_second_trace(
+    number: str, width: int, reader: Reader, tmp_path: Path
+) -> None:
+    tab = reader.visit(beside_its_rule(number, tmp_path), width=width)
+
+    cut = tab.evaluate(
+        """() => [...document.querySelectorAll(".row")].filter((row) => {
+            const headline = row.querySelector(".headline");
+            const value = headline.querySelector(".value") ?? headline;
+            const text = document.createTreeWalker(value, NodeFilter.SHOW_TEXT).nextNode();
+            const kind = document.createRange();
+            kind.setStart(text, 0);
+            kind.setEnd(text, text.data.search(/[(]|$/));
+            const right = (each) => each.getBoundingClientRect().right;
+            return right(kind) > right(headline)
+                || [...row.querySelectorAll(".chip")].some((chip) => right(chip) > right(row));
+        }).map((row) => row.textContent)"""
+    )
+
+    assert tab.locator(".row .value").count() > 20
+    assert cut == []
+
+
+def test_a_violation_at_the_start_and_a_handler_that_raises_are_shown(reader: Reader) -> None:
+    empty: dict[str, Any] = zoo_run("P03") | {"steps": [], "evidence": []}
+    empty["initial"]["violates"] = ["agreement"]
+    tab = reader.show(empty)
+    assert now(tab) == "0"
+    assert "violates agreement" in tab.inner_text("#panel .step")
+
+    violation = explore(raises()).violation
+    assert violation is not None
+    tab = reader.show(as_json(trace_document(raises(), violation)))
+    assert "ValueError: <b>bang</b>" in tab.inner_text("#panel .step")
+    assert tab.locator(".picture use[href='#mark-error']").count() == 1
+    assert tab.locator(".picture use[href='#mark-violation']").count() == 1
+    assert tab.inner_text(".card .tree") == "0"
+
+
+def test_logs_quorums_and_leaders_are_shown(reader: Reader) -> None:
+    tab = reader.show(zoo_run("R01"))
+
+    labels = [each.get_attribute("aria-label") for each in tab.locator(".logs .entry").all()]
+    assert "entry 1: term 1, no-op, committed, applied" in labels
+    assert tab.locator(".logs th", has_text="♛").count() == 1
+    assert "leads" in tab.locator(".card.own h3").inner_text()
+    flexible = reader.show(zoo_run("P13"))
+    assert "do not intersect" in flexible.locator(".section.quorum").inner_text()
+
+
+def test_a_users_own_log_is_shown_as_changes_and_not_as_an_empty_table(reader: Reader) -> None:
+    model = journal(lambda state: state, lambda one, other: not (one.log and other.log))
+    tab = reader.show(as_json(counterexample(model)))
+
+    assert tab.locator(".row .changes").all_inner_texts() == ["log: + 7", "log: + 7"]
+    for key in ("Home", "ArrowRight", "End"):
+        press(tab, key)
+        assert tab.locator(".section.nodes").count() == 1
+        assert tab.locator(".section.log").count() == 0
+
+
+@pytest.mark.slow
+def test_every_mutant_of_the_zoo_is_shown(reader: Reader) -> None:
+    for bug in zoo.BUGS:
+        document = zoo_run(bug.number)
+        tab = reader.show(document)
+        steps = len(document["steps"])
+        assert now(tab) == str(steps)
+        if not Kind(document["property"]["kind"]).is_temporal:  # else no step violates it
+            assert f"violates {bug.violates}" in tab.locator("#panel .step").inner_text()
+        press(tab, "Home", "m", "ArrowRight", "End")
+        assert now(tab) == str(steps)
+        reader.contexts[-1].close()
+
+
+def test_a_transition_system_is_shown_without_nodes_or_messages(reader: Reader) -> None:
+    model = random_system(1, Kind.EVENTUALLY_ALWAYS)
+    violation = check(model).violation
+    assert violation
+    tab = reader.show(as_json(trace_document(model, violation)))
+    press(tab, "?")
+    tab.evaluate("document.querySelectorAll('details').forEach((each) => (each.open = true))")
+
+    text = tab.inner_text("body").lower()
+    assert "variables" in text
+    assert not [word for word in ("node", "timer", "network", "message", "flight") if word in text]
+
+
+@pytest.mark.parametrize("adapter", ADAPTERS)
+def test_a_trace_of_existing_code_states_its_evidence(reader: Reader, adapter: str) -> None:
+    model = election(adapter=adapter)
+    violation = check(model, workers=1).violation
+    assert violation
+    tab = reader.show(as_json(trace_document(model, violation)))
+    tab.get_by_text("The model", exact=True).click()
+
+    assert "Confirmed on fresh live nodes." in tab.inner_text("#why")
+    assert "nodes with equal" in tab.inner_text("#why")
+    assert now(tab) == "3"
+    assert "voted" in tab.inner_text("#panel")

@@ -1,0 +1,233 @@
+"""``paxiom explore`` in Chromium, as a user operates it."""
+
+import json
+import re
+import threading
+from collections.abc import Hashable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+
+from paxiom import Model, NodeId, Protocol, Step, node_ids
+from paxiom.model_check.protocols import zoo
+from paxiom.model_check.protocols.pbft.model import pbft
+from paxiom.model_check.report.trace.files import parse
+from paxiom.model_check.report.viewer.server import Server
+from paxiom.model_check.report.viewer.session import Session
+from support.browser import Reader
+from support.fault_free import raft
+from support.raises import raises
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Browser, Page, Route
+
+pytestmark = pytest.mark.browser
+
+
+@pytest.fixture
+def server(request: pytest.FixtureRequest) -> Iterator[Server]:
+    """Serve a model: Raft, or the one that a test names as its parameter."""
+    model = getattr(request, "param", None) or raft(nodes=3, terms=1)
+    with Server(Session(model), 0) as found:
+        thread = threading.Thread(target=found.serve_forever, args=(0.01,))
+        thread.start()
+        yield found
+        found.shutdown()
+        thread.join()
+
+
+@pytest.fixture
+def tab(chromium: "Browser", tmp_path: Path, server: Server) -> Iterator["Page"]:
+    """The explorer at the start; it must contact only its server and report no error."""
+    reader = Reader(chromium, tmp_path)
+    yield reader.visit(server.address)
+    reader.close(server.address)
+
+
+def now(tab: "Page", step: int, words: str = "") -> None:
+    """Wait until the panel shows a step."""
+    tab.locator("#panel .step .number", has_text=str(step)).wait_for()
+    tab.locator("#panel .step h2", has_text=words).wait_for()
+
+
+def take(tab: "Page", words: str) -> None:
+    tab.locator(".choice:not(:disabled)", has_text=words).first.click()
+
+
+def test_the_browser_goes_back_to_an_earlier_branch(tab: "Page") -> None:
+    take(tab, "timer ELECTION fires at n1")
+    now(tab, 1, "fires at n1")
+    take(tab, "n2 receives RequestVote")
+    now(tab, 2, "n2 receives")
+    tab.keyboard.press("ArrowLeft")
+    now(tab, 1)
+    assert "n2 receives" in tab.locator(".choice.taken").inner_text()
+    take(tab, "n3 receives RequestVote")
+    now(tab, 2, "n3 receives")
+
+    tab.go_back()
+    now(tab, 1)
+    tab.keyboard.press("ArrowRight")
+    now(tab, 2, "n2 receives")
+
+
+def test_the_browser_goes_back_while_the_page_is_drawn(tab: "Page") -> None:
+    take(tab, "timer ELECTION fires at n1")
+    now(tab, 1)
+    take(tab, "n2 receives RequestVote")
+    now(tab, 2)
+    # Between this event and "hashchange", a click draws the page, as a response may.
+    draw = "addEventListener('popstate', () => document.querySelector('[data-step=\"2\"]').click())"
+    tab.evaluate(draw)
+
+    tab.go_back()
+
+    now(tab, 1)
+
+
+def test_a_stale_response_is_ignored(tab: "Page") -> None:
+    for step in (1, 2, 3):
+        tab.locator(".choice:not(:disabled):not(.taken)").first.click()
+        now(tab, step)
+    held: list[Route] = []
+    tab.route("**/trace", lambda route: route.continue_() if held else held.append(route))
+    tab.evaluate("history.back()")
+    tab.wait_for_url("**/#step=2&*")
+
+    tab.evaluate("history.back()")
+    now(tab, 1)
+    with tab.expect_event("requestfinished"):
+        held[0].continue_()
+    tab.evaluate("new Promise((done) => setTimeout(done, 100))")
+
+    now(tab, 1)
+    assert "#step=1&" in tab.url
+
+
+def test_pruned_steps_are_listed_and_cannot_be_taken(tab: "Page") -> None:
+    take(tab, "timer ELECTION fires at n1")
+    now(tab, 1)
+    tab.locator(".section.cut > summary").click()
+
+    cut = tab.locator(".section.cut .choice")
+
+    assert "outside terms <= 1" in cut.first.inner_text()
+    assert cut.first.is_disabled()
+
+
+def test_the_explorer_works_by_keyboard_alone(tab: "Page") -> None:
+    for step in range(1, 3):
+        tab.locator(".choice:not(:disabled):not(.taken)").first.wait_for()
+        tab.locator(".choice:not(:disabled)").first.focus()
+        tab.keyboard.press("Enter")
+        now(tab, step)
+        tab.locator(".choice:focus").wait_for()
+
+
+def test_a_search_finds_an_example_or_reports_that_there_is_none(tab: "Page") -> None:
+    tab.get_by_label("property").select_option("some commit")
+    tab.get_by_role("button", name="Find from here").click()
+    tab.locator("#panel .witnessed", has_text="some commit").wait_for()
+    assert "some commit: found" in tab.locator("#outcome").inner_text()
+    seen = tab.locator("#steps-1 .chip.seen").all_inner_texts()
+    assert seen == ["✓ some leader", "✓ some commit"]
+
+    tab.get_by_label("property").select_option("log matching")
+    tab.get_by_role("button", name="Find from here").click()
+    tab.locator("#outcome", has_text="log matching: unreachable").wait_for()
+
+
+def test_a_link_leads_to_the_same_path_and_step(tab: "Page", server: Server) -> None:
+    take(tab, "timer ELECTION fires at n1")
+    now(tab, 1)
+    take(tab, "n2 receives RequestVote")
+    now(tab, 2)
+    tab.keyboard.press("ArrowLeft")
+    now(tab, 1)
+
+    other = tab.context.new_page()
+    other.goto(tab.url)
+    other.wait_for_selector("html[data-ready]")
+
+    now(other, 1, "fires at n1")
+    assert "n2 receives" in other.locator("#step-1-2").inner_text()
+    other.goto(f"{server.address}#step=1&path=999")
+    other.locator("#problem", has_text="step 1 of this path is not enabled").wait_for()
+
+
+def test_the_trace_can_be_saved(tab: "Page", tmp_path: Path) -> None:
+    take(tab, "timer ELECTION fires at n1")
+    now(tab, 1)
+
+    with tab.expect_download() as download:
+        tab.get_by_role("button", name="Save trace").click()
+
+    download.value.save_as(tmp_path / "run.json")
+    document = parse("run.json", (tmp_path / "run.json").read_bytes())
+    assert (document.verdict, len(document.steps)) == ("EXAMPLE", 1)
+    assert json.dumps(document.steps[0].event).count("ELECTION") == 1
+
+
+@pytest.mark.parametrize("server", [raises()], indirect=True, ids=["raises"])
+def test_a_handler_that_raises_is_shown(tab: "Page") -> None:
+    take(tab, "timer tick")
+    now(tab, 1)
+    tab.get_by_role("button", name="Find from here").click()
+
+    now(tab, 2, "its handler raises")
+
+    assert "ValueError: <b>bang</b>" in tab.locator("#panel .step").inner_text()
+    assert re.search(r"at \S+\.py:\d+", tab.locator("#panel .step").inner_text())
+    assert "✗ no handler raises" in tab.locator("#step-1-2").inner_text()
+    tab.locator(".section.next", has_text="none: the trace ends here").wait_for()
+
+
+@pytest.mark.parametrize("server", [zoo.bug("R12").mutant_model()], indirect=True, ids=["R12"])
+def test_a_search_finds_a_violation(tab: "Page") -> None:
+    tab.get_by_label("property").select_option("election safety")
+    tab.get_by_role("button", name="Find from here").click()
+
+    tab.locator("#panel .violated", has_text="election safety").wait_for()
+
+    now(tab, 8)
+    assert tab.locator(".logs th", has_text="♛").count() == 2
+
+
+@pytest.mark.parametrize("server", [pbft(views=1)], indirect=True, ids=["pbft"])
+def test_a_byzantine_node_is_marked(tab: "Page") -> None:
+    take(tab, "n1 is Byzantine from the start")
+    now(tab, 1)
+    take(tab, "n2 receives PrePrepare(0, 1, c1#1) from n1 (Byzantine)")
+    now(tab, 2)
+
+    assert tab.locator(".card .bad").all_inner_texts() == ["Byzantine"]
+
+
+@dataclass(frozen=True)
+class Digits(Protocol[int, None]):
+    """Starts at 1 or 2, and appends a 5 or a 6."""
+
+    nodes: tuple[NodeId, ...] = node_ids(1)
+
+    def start(self, node: NodeId) -> list[Step[int]]:
+        return [Step(1), Step(2)]
+
+    def timers(self, state: int) -> tuple[str]:
+        return ("append",)
+
+    def fire(self, state: int, timer: Hashable) -> list[Step[int]]:
+        return [Step(10 * state + 5), Step(10 * state + 6)]
+
+
+@pytest.mark.parametrize("server", [Model(protocol=Digits(), properties=())], indirect=True)
+def test_the_reader_chooses_an_initial_state_and_an_alternative(tab: "Page") -> None:
+    tab.select_option("#start-0", index=1)
+    tab.get_by_text("initial state (n1: alternative 2 of 2)").first.wait_for()
+    take(tab, "alternative 2 of 2")
+    now(tab, 1, "alternative 2 of 2")
+    tab.reload()
+    now(tab, 1, "alternative 2 of 2")
+
+    assert "26" in tab.locator("#panel .step").inner_text()

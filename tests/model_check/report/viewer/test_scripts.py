@@ -1,0 +1,109 @@
+"""The scripts of the page, tested by Node: what they compute without a browser.
+
+Values must read as they do in the terminal.
+"""
+
+import json
+import random
+import shutil
+import subprocess
+from collections import defaultdict
+from importlib.resources import files
+from pathlib import Path
+
+import pytest
+
+from paxiom.model_check.model.json_values import short
+from paxiom.model_check.model.model import Delivery, Faults, Model, Network
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.recording import behaviour_document
+from paxiom.model_check.report.viewer.page import TitledTrace
+from paxiom.model_check.semantics.global_state import Transition, initial_states, successors
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.view import page
+from support.fault_free import paxos, raft
+from support.tools import missing
+from support.traces import read
+from support.zoo_runs import SAMPLE_THEN_ALL, zoo_run
+
+NAMED_IN_SCRIPTS = ("P03", "P13", "R01", "R12")
+HERE = Path(__file__).parent
+ODD = [
+    {"$text": "not a record"},
+    {"$": "Named", "$text": "its own <b>text</b>"},
+    {"$enum": "Timer", "name": "RETRY"},
+    {"$bytes": "00ff"},
+    {"$int": "0x20000000000001"},
+    {"$float": "nan"},
+    {"$repr": "<object>"},
+    {"$map": [["k", [1]], ["l", {"$set": [True, None]}]]},
+    "two words",
+    "None",
+    "it's",
+    'it\'s "both"',
+    "back\\slash",
+    "über.n1:x/y@z-1",
+    "",
+    [],
+    ["one"],
+    -3,
+]
+
+
+def walk(model: Model, seed: int, steps: int = 60) -> TraceDocument:
+    """Take steps at random: choose the action first, so that rare ones occur."""
+    state = initial = next(initial_states(model))
+    chance = random.Random(seed)  # noqa: S311 - no secret
+    taken: list[Transition] = []
+    while len(taken) < steps:
+        kinds = defaultdict(list)
+        for each in successors(model, state):
+            if each.target:
+                kinds[type(each.event), each.outcome.fault].append(each)
+        if not kinds:
+            break
+        taken.append(chance.choice(chance.choice(list(kinds.values()))))
+        state = taken[-1].target or state
+    return behaviour_document(model, Trace(initial, tuple(taken)))
+
+
+def runs(numbers: list[str]) -> list[TitledTrace]:
+    faults = Faults(crashes=2, crash_stops=1)
+    models = [
+        model(nodes=3, network=Network(delivery=delivery, lossy=True), faults=faults)
+        for model in (paxos, raft)
+        for delivery in Delivery
+    ]
+    walks = [walk(model, seed) for model in models for seed in range(2)]
+    return [
+        *(TitledTrace(title=number, document=read(zoo_run(number))) for number in numbers),
+        *(TitledTrace(title="random", document=document) for document in walks),
+    ]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("numbers", SAMPLE_THEN_ALL)
+def test_scripts(numbers: list[str], tmp_path: Path) -> None:
+    node = shutil.which("node") or missing("node is not installed")
+    traces = [each.data() for each in runs(sorted({*numbers, *NAMED_IN_SCRIPTS}))]
+    values = [
+        value
+        for trace in traces
+        for step in trace["document"]["steps"]
+        for value in (step["message"], step["history"], *step["effects"])
+    ]
+    fixtures = {"traces": traces, "shorts": [[value, short(value)] for value in [*ODD, *values]]}
+    (tmp_path / "fixtures.json").write_text(json.dumps(fixtures))
+    (tmp_path / "package.json").write_text('{"type": "module"}')
+    for each in files(page).iterdir():
+        if each.name.endswith(".js"):
+            (tmp_path / each.name).write_text(each.read_text(encoding="utf-8"), encoding="utf-8")
+    for path in HERE.glob("*.js"):
+        shutil.copy(path, tmp_path)
+
+    ran = subprocess.run(  # noqa: S603 - Node, on our own scripts
+        [node, "--test"], cwd=tmp_path, capture_output=True, text=True, check=False
+    )
+
+    assert ran.returncode == 0, ran.stdout + ran.stderr
+    assert "# pass 0" not in ran.stdout, ran.stdout
