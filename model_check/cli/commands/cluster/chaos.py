@@ -17,19 +17,19 @@ from rich.text import Text
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
-from paxiom.model_check.chaos.histories.text import non_linearizable_lines
-from paxiom.model_check.chaos.live.cluster import Chaos, ChaosResult
-from paxiom.model_check.chaos.simulated import schedules
-from paxiom.model_check.chaos.workloads import calls_of
 from paxiom.model_check.cli.commands.cluster.start import ServiceName
 from paxiom.model_check.cli.exit_codes import exit_code
 from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.cli.replication import ProtocolName, find_mutant
+from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import UserError
 from paxiom.model_check.report.layout import count, hang
 from paxiom.model_check.targets.search import within
-from paxiom.model_check.targets.services import find_service
+from paxiom.model_check.testing.cluster import schedules
+from paxiom.model_check.testing.cluster.history_text import non_linearizable_lines
+from paxiom.model_check.testing.cluster.live.cluster import Chaos, ChaosResult
+from paxiom.model_check.testing.cluster.workloads import calls_of
 
 
 def chaos(

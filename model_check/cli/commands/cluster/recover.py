@@ -11,8 +11,8 @@ from paxiom.model_check.cli.commands.cluster.start import NodeOptions, ServiceNa
 from paxiom.model_check.cli.exit_codes import SUCCESS
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
+from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.model.model import UserError
-from paxiom.model_check.targets.services import find_service
 
 
 def recover(

@@ -11,9 +11,9 @@ from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.shared_journal import SharedJournal
 from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.services.kv import KeyValueStore, Put
-from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
-from paxiom.model_check.chaos.simulated.schedules import run
-from paxiom.model_check.chaos.workloads import KEYS
+from paxiom.model_check.testing.cluster.cluster import Machine, Simulation
+from paxiom.model_check.testing.cluster.schedules import run
+from paxiom.model_check.testing.cluster.workloads import KEYS
 from paxiom.spec.properties.histories import LinearizabilityResult
 
 GROUPS = 4

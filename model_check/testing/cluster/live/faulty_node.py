@@ -18,7 +18,7 @@ from paxiom.impl.runtime.disk.disk import FileDisk
 from paxiom.impl.runtime.node import LoopClock
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Replicated
-from paxiom.model_check.chaos.short_logs import ShortJournal, with_short_log
+from paxiom.model_check.testing.cluster.short_logs import ShortJournal, with_short_log
 
 
 class MachineFault(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -10,7 +10,7 @@ from paxiom.impl.runtime.cluster import Cluster, hints_of
 from paxiom.impl.runtime.deploy import presets
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Service
-from paxiom.model_check.chaos.simulated.cluster import FAULTS, Simulation
+from paxiom.model_check.testing.cluster.cluster import FAULTS, Simulation
 
 CLIENTS, NODES = 3, 3
 

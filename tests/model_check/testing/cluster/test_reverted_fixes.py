@@ -23,11 +23,11 @@ from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.peers import Peers, RolledBackError
 from paxiom.impl.service import Response, Service, SessionExpired, Sessions, Table
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
-from paxiom.model_check.chaos.short_logs import ShortJournal
-from paxiom.model_check.chaos.simulated import cluster as simulator
-from paxiom.model_check.chaos.simulated.cluster import Simulation
-from paxiom.model_check.chaos.simulated.schedules import run
-from paxiom.model_check.chaos.simulated.world import Action, Process, SlowLink
+from paxiom.model_check.testing.cluster import cluster as simulator
+from paxiom.model_check.testing.cluster.cluster import Simulation
+from paxiom.model_check.testing.cluster.schedules import run
+from paxiom.model_check.testing.cluster.short_logs import ShortJournal
+from paxiom.model_check.testing.cluster.world import Action, Process, SlowLink
 
 Patch = pytest.MonkeyPatch
 

@@ -5,7 +5,7 @@ import pytest
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore
-from paxiom.model_check.chaos.simulated.schedules import run
+from paxiom.model_check.testing.cluster.schedules import run
 
 *_, LAST = NODES = node_ids(3)
 STORE = cluster(KeyValueStore(), "kv", NODES, witnesses=(LAST,))

@@ -9,8 +9,8 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime import client_core
 from paxiom.impl.runtime.deploy.presets import LEASE, cluster
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
 from paxiom.model_check.protocols.raft.bugs.pre_vote import SkipsCheckQuorum
+from paxiom.model_check.testing.cluster.cluster import Machine, Simulation
 
 # The highest safe ratio between the rates of two clocks.
 SAFE = (LEASE["lease_ticks"] - 1) / (LEASE["lease_ticks"] - LEASE["margin"])

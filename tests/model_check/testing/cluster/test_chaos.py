@@ -10,11 +10,11 @@ import pytest
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore
-from paxiom.model_check.chaos.live import cluster as live
-from paxiom.model_check.chaos.live.cluster import Chaos, ChaosResult
-from paxiom.model_check.chaos.workloads import calls_of
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import UserError
+from paxiom.model_check.testing.cluster.live import cluster as live
+from paxiom.model_check.testing.cluster.live.cluster import Chaos, ChaosResult
+from paxiom.model_check.testing.cluster.workloads import calls_of
 from support.running import configs, with_short_timeouts
 from support.running import running as running_nodes
 

@@ -10,10 +10,10 @@ from paxiom.impl.requests import Request
 from paxiom.impl.runtime.client_core import ClientCore
 from paxiom.impl.runtime.messages import Status, Welcome
 from paxiom.impl.runtime.server import Server
-from paxiom.model_check.chaos.simulated.world import Process
+from paxiom.model_check.testing.cluster.world import Process
 
 if TYPE_CHECKING:
-    from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
+    from paxiom.model_check.testing.cluster.cluster import Machine, Simulation
 
 
 def reraise(error: Exception) -> NoReturn:

@@ -18,11 +18,11 @@ from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.local import Processes
 from paxiom.impl.runtime.disk.data_dir import RefusedError, read_identity
-from paxiom.model_check.chaos.histories.recorder import Recorder
-from paxiom.model_check.chaos.live.faulty_node import MachineFault
-from paxiom.model_check.chaos.live.proxies import HOST, Proxies
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import UserError
+from paxiom.model_check.testing.cluster.live.faulty_node import MachineFault
+from paxiom.model_check.testing.cluster.live.proxies import HOST, Proxies
+from paxiom.model_check.testing.cluster.recorder import Recorder
 from paxiom.spec.properties.histories import LinearizabilityResult, overlap
 
 PORTS = range(20_000, 32_768)  # by default, ephemeral ports start at 32,768 or above
@@ -34,7 +34,7 @@ DURATION = 0.5, 4.0  # the range of a fault's duration, in seconds
 POLL_SECONDS = 0.2  # seconds between two status polls
 START_TIMEOUT = 30.0  # seconds to wait for the first leader
 START_HINT = "Run the command again, which picks other ports, or use --deterministic"
-PRELUDE = "from paxiom.model_check.chaos.live.faulty_node import install; install(); "
+PRELUDE = "from paxiom.model_check.testing.cluster.live.faulty_node import install; install(); "
 
 
 @dataclass

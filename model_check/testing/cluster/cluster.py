@@ -17,10 +17,10 @@ from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.vr import Recovering, ViewstampedReplication
-from paxiom.model_check.chaos.histories.recorder import Recorder
-from paxiom.model_check.chaos.short_logs import ShortJournal, with_short_log
-from paxiom.model_check.chaos.simulated.clients import SimulatedClient, SimulatedConnection
-from paxiom.model_check.chaos.simulated.world import Action, Process, SimulatedDisk, SlowLink, World
+from paxiom.model_check.testing.cluster.clients import SimulatedClient, SimulatedConnection
+from paxiom.model_check.testing.cluster.recorder import Recorder
+from paxiom.model_check.testing.cluster.short_logs import ShortJournal, with_short_log
+from paxiom.model_check.testing.cluster.world import Action, Process, SimulatedDisk, SlowLink, World
 
 DELAY, SYNC = (0.0002, 0.005), (0.001, 0.03)  # ranges of the mean latencies, in seconds
 STEP = 0.1  # seconds between two checks of a condition

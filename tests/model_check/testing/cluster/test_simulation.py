@@ -25,15 +25,15 @@ from paxiom.impl.runtime.deploy.presets import PROTOCOLS, AnyProtocol, cluster
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Response
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
-from paxiom.model_check.chaos.histories.recorder import NotLinearizableError
-from paxiom.model_check.chaos.simulated.cluster import Machine, Simulation
-from paxiom.model_check.chaos.simulated.schedules import RECOVERY, SECONDS, ScheduledCall, run
-from paxiom.model_check.chaos.simulated.stateful import simulated
-from paxiom.model_check.chaos.workloads import KEYS
 from paxiom.model_check.protocols.raft.bugs.elections import RespondsBeforePersisting
 from paxiom.model_check.protocols.raft.bugs.logs import AppliesBeforePersisting
 from paxiom.model_check.protocols.raft.bugs.pre_vote import SkipsCheckQuorum
 from paxiom.model_check.protocols.raft.bugs.sessions import ExecutesDuplicates
+from paxiom.model_check.testing.cluster.cluster import Machine, Simulation
+from paxiom.model_check.testing.cluster.recorder import NotLinearizableError
+from paxiom.model_check.testing.cluster.schedules import RECOVERY, SECONDS, ScheduledCall, run
+from paxiom.model_check.testing.cluster.stateful import simulated
+from paxiom.model_check.testing.cluster.workloads import KEYS
 from paxiom.spec.properties.histories import LinearizabilityResult
 from support.command import Run
 
@@ -133,7 +133,7 @@ RUN_ONCE = """
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.names import node_ids
 from paxiom.impl.services.kv import KeyValueStore
-from paxiom.model_check.chaos.simulated.schedules import run
+from paxiom.model_check.testing.cluster.schedules import run
 
 recorder = run(cluster(KeyValueStore(), "kv", node_ids(3)), 7).simulation.recorder
 print(recorder.calls, recorder.times)

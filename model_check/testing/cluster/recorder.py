@@ -7,8 +7,8 @@ from typing import Any
 from paxiom.impl.runtime.cluster import ValidatedService
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.service import Service, attempt
-from paxiom.model_check.chaos.histories.text import non_linearizable_lines
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
+from paxiom.model_check.testing.cluster.history_text import non_linearizable_lines
 from paxiom.spec.properties.histories import (
     LinearizabilityResult,
     Recorded,

@@ -11,14 +11,8 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Service, read_only
 from paxiom.impl.services.kv import Get, KeyValueStore
-from paxiom.model_check.chaos.simulated.cluster import (
-    EVERYWHERE,
-    FAULTS,
-    STEP,
-    TIMEOUT,
-    Simulation,
-)
-from paxiom.model_check.chaos.workloads import KEYS, calls_of
+from paxiom.model_check.testing.cluster.cluster import EVERYWHERE, FAULTS, STEP, TIMEOUT, Simulation
+from paxiom.model_check.testing.cluster.workloads import KEYS, calls_of
 from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, overlap
 
 CLIENTS, CALLS, FAULT_COUNT = 5, 200, 7

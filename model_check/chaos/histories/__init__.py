@@ -1,1 +1,0 @@
-"""Recording and showing histories of client operations."""
