@@ -43,8 +43,8 @@ from paxiom.impl.names import NodeId, Value
 from paxiom.model_check.adapters.clock import Instant, RelativeTime
 from paxiom.model_check.adapters.reordering import ReorderedDict, ReorderedFrozenSet, ReorderedSet
 from paxiom.model_check.semantics.adapter import AdapterError
-from paxiom.model_check.semantics.iteration_order import MEMOIZED
-from paxiom.model_check.semantics.purity import describe_error
+from paxiom.model_check.semantics.purity.calls import describe_error
+from paxiom.model_check.semantics.purity.iteration_order import MEMOIZED
 from paxiom.model_check.semantics.values import HashedOnce, difference, field_names
 
 Path = tuple[Hashable, ...]  # the name of the root, then attribute names and (key,) for each index

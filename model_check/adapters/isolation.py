@@ -33,9 +33,9 @@ from frozendict import frozendict
 
 from paxiom.model_check.adapters.freezing import ATOMS, SCALARS, attributes_of, captured_by, layout
 from paxiom.model_check.semantics.adapter import AdapterError
-from paxiom.model_check.semantics.dependencies import CLOCK, CONTAINERS, RANDOM, impurity_of
-from paxiom.model_check.semantics.iteration_order import MEMOIZED
-from paxiom.model_check.semantics.user_code import is_standard, module_of
+from paxiom.model_check.semantics.purity.dependencies import CLOCK, CONTAINERS, RANDOM, impurity_of
+from paxiom.model_check.semantics.purity.iteration_order import MEMOIZED
+from paxiom.model_check.semantics.purity.user_code import is_standard, module_of
 
 IMPURITIES = {
     CLOCK: "reads the real clock: give it paxiom.FakeClock in place of the module time",

@@ -26,8 +26,8 @@ from paxiom.model_check.semantics.adapter import (
     LiveNode,
 )
 from paxiom.model_check.semantics.environment import checked_timers, sort_concurrent
-from paxiom.model_check.semantics.iteration_order import orders, rotating, rotation
-from paxiom.model_check.semantics.purity import Invocation, Raised, describe_error
+from paxiom.model_check.semantics.purity.calls import Invocation, Raised, describe_error
+from paxiom.model_check.semantics.purity.iteration_order import orders, rotating, rotation
 
 MAX_CHOICES = 100  # in one run of one event
 MAX_RUNS = 10_000  # of one event, over all its choices

@@ -1,14 +1,14 @@
 """Sets and dicts that iterate in the order of the current rotation, even in library code.
 
 A repeated run of an event gets these in place of the node's own sets. See
-:mod:`paxiom.model_check.semantics.iteration_order` for the rotations, and for the sets that a
+:mod:`paxiom.model_check.semantics.purity.iteration_order` for the rotations, and for the sets that a
 function builds itself.
 """
 
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from paxiom.model_check.semantics.iteration_order import rotation
+from paxiom.model_check.semantics.purity.iteration_order import rotation
 
 MAX_PERMUTED = 3  # up to this size, rotations and their reversals give all permutations
 # The methods that return another set.

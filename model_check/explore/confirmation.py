@@ -40,7 +40,7 @@ from paxiom.model_check.semantics.environment import (
     sort_concurrent,
 )
 from paxiom.model_check.semantics.global_state import GlobalState, Transition, boots_of
-from paxiom.model_check.semantics.purity import collect, describe_error, offered
+from paxiom.model_check.semantics.purity.calls import collect, describe_error, offered
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 
 MIN_AUDIT_BUDGET = 3_000  # checks; a larger search gets as many as it made handler calls

@@ -36,13 +36,13 @@ from paxiom.model_check.model.source import (
     overrides,
 )
 from paxiom.model_check.semantics.adapter import Adapter
-from paxiom.model_check.semantics.dependencies import identity
-from paxiom.model_check.semantics.hidden_state import (
+from paxiom.model_check.semantics.purity.calls import Invocation, differ, offered
+from paxiom.model_check.semantics.purity.dependencies import identity
+from paxiom.model_check.semantics.purity.hidden_state import (
     reject_empty_observations,
     requiring_purity,
 )
-from paxiom.model_check.semantics.purity import Invocation, differ, offered
-from paxiom.model_check.semantics.user_code import is_user_defined
+from paxiom.model_check.semantics.purity.user_code import is_user_defined
 from paxiom.spec.property import Kind, Subject
 
 Limits = ParamSpec("Limits")

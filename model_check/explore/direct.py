@@ -40,7 +40,7 @@ from paxiom.model_check.semantics.global_state import (
     successors,
     violated_by_state,
 )
-from paxiom.model_check.semantics.purity import (
+from paxiom.model_check.semantics.purity.calls import (
     MAX_ALTERNATIVES,
     call_pure,
     call_user_code,

@@ -27,7 +27,7 @@ from paxiom.model_check.semantics.global_state import (
     named,
     observation,
 )
-from paxiom.model_check.semantics.purity import collect, describe_error, offered
+from paxiom.model_check.semantics.purity.calls import collect, describe_error, offered
 from paxiom.model_check.semantics.rounds import with_rounds
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
 

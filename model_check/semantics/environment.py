@@ -50,8 +50,7 @@ from paxiom.model_check.semantics.budgets import (
     Submission,
     UnnoticedGuard,
 )
-from paxiom.model_check.semantics.dependencies import describe, runs_user_code
-from paxiom.model_check.semantics.purity import (
+from paxiom.model_check.semantics.purity.calls import (
     MAX_ALTERNATIVES,
     Choice,
     Invocation,
@@ -64,8 +63,9 @@ from paxiom.model_check.semantics.purity import (
     intern,
     offered,
 )
+from paxiom.model_check.semantics.purity.dependencies import describe, runs_user_code
+from paxiom.model_check.semantics.purity.user_code import raised_at
 from paxiom.model_check.semantics.rounds import without_rounds
-from paxiom.model_check.semantics.user_code import raised_at
 from paxiom.model_check.semantics.values import HashedOnce, difference
 
 Value = TypeVar("Value", bound=Hashable)

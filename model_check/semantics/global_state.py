@@ -22,7 +22,6 @@ from paxiom.model_check.model.model import (
 )
 from paxiom.model_check.semantics.adapter import Viewed, with_views
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
-from paxiom.model_check.semantics.dependencies import describe, runs_user_code
 from paxiom.model_check.semantics.environment import (
     Concurrent,
     Deferred,
@@ -58,7 +57,14 @@ from paxiom.model_check.semantics.partial_synchrony import (
     is_election_timeout,
     record_election_timeout,
 )
-from paxiom.model_check.semantics.purity import Views, call_pure, call_user_code, evaluate, intern
+from paxiom.model_check.semantics.purity.calls import (
+    Views,
+    call_pure,
+    call_user_code,
+    evaluate,
+    intern,
+)
+from paxiom.model_check.semantics.purity.dependencies import describe, runs_user_code
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.values import HashedOnce
 from paxiom.spec.property import DOWN, Kind, Observations, Property, Subject, visible

@@ -28,7 +28,7 @@ from paxiom.model_check.model.options import (
     suggestion,
 )
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.semantics.purity import describe_error
+from paxiom.model_check.semantics.purity.calls import describe_error
 
 DEFAULT_NAME = "model"
 TARGET = re.compile(r"(?P<path>.+?)(?::(?P<name>[^\W\d]\w*))?", re.DOTALL)

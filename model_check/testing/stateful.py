@@ -38,7 +38,7 @@ from paxiom.model_check.report.trace import files as trace_file
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.text import trace_lines
-from paxiom.model_check.semantics.hidden_state import requiring_purity
+from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 from paxiom.model_check.targets.models import describe_value, find, recorded_name
 
 RUNS_PER_EXAMPLE = 20  # these runs share a model, and therefore its handler cache

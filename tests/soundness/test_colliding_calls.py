@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from paxiom import Model, ModelError, NodeId, Protocol, Step, check, node_ids
-from paxiom.model_check.semantics.purity import CallLog, call_pure, logging_to
+from paxiom.model_check.semantics.purity.calls import CallLog, call_pure, logging_to
 
 Put, Get = (make_dataclass(name, ["key"], frozen=True) for name in ("Put", "Get"))
 

@@ -34,7 +34,7 @@ from paxiom.model_check.semantics.global_state import (
     round_free_key,
     views_of,
 )
-from paxiom.model_check.semantics.purity import evaluate
+from paxiom.model_check.semantics.purity.calls import evaluate
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, Subject

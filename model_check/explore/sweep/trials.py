@@ -34,7 +34,7 @@ from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Point, Space
 from paxiom.model_check.semantics.adapter import adapters
-from paxiom.model_check.semantics.hidden_state import requiring_purity
+from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 
 WALK_STEPS = 100
 WORKER_BYTES = 400_000_000  # the memory that a worker needs to be useful

@@ -37,7 +37,7 @@ from paxiom.model_check.semantics.global_state import (
     observation,
     violated_by_step,
 )
-from paxiom.model_check.semantics.hidden_state import requiring_purity
+from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import replay
 
 # The number of walks in a batch. The first batches are small, because the handler cache is cold.

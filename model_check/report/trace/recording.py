@@ -79,7 +79,7 @@ from paxiom.model_check.semantics.in_flight import (
     message_arguments,
     observed_messages,
 )
-from paxiom.model_check.semantics.purity import call_user_code
+from paxiom.model_check.semantics.purity.calls import call_user_code
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.spec.property import Kind, Property, Subject
 

@@ -43,7 +43,7 @@ from paxiom import (
     node_ids,
 )
 from paxiom.model_check.explore import confirmation, reference
-from paxiom.model_check.semantics import user_code
+from paxiom.model_check.semantics.purity import user_code
 
 NODES = node_ids(2)
 FIFO = Network(delivery=Delivery.FIFO)

@@ -49,8 +49,8 @@ from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.report.viewer.nearest import nearest
 from paxiom.model_check.report.viewer.session import PathError, Session
-from paxiom.model_check.semantics import purity
 from paxiom.model_check.semantics.global_state import initial_states
+from paxiom.model_check.semantics.purity import calls as purity
 from paxiom.spec.property import Property
 from support.agreement import summary
 from support.explorers import Explore, both_explorers

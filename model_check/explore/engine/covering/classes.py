@@ -24,7 +24,7 @@ from paxiom.model_check.semantics.environment import (
     outcomes,
     responds_with,
 )
-from paxiom.model_check.semantics.purity import logging_to
+from paxiom.model_check.semantics.purity.calls import logging_to
 
 Numbers = NDArray[np.int32]
 DEAD = -1  # represents the messages that have no effect, now or later

@@ -7,7 +7,7 @@ from paxiom.model_check.explore.engine.tables.interning import Interner, Observa
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.symmetry import walk_orbit
 from paxiom.model_check.semantics.global_state import evaluate_property, step_group
-from paxiom.model_check.semantics.purity import UserCodeError
+from paxiom.model_check.semantics.purity.calls import UserCodeError
 from paxiom.spec.property import Kind, Role, Subject
 
 

@@ -45,7 +45,7 @@ from paxiom.model_check.semantics.environment import (
     responds_with,
     sort_concurrent,
 )
-from paxiom.model_check.semantics.purity import intern, logging_to
+from paxiom.model_check.semantics.purity.calls import intern, logging_to
 
 HANDLER = 1 << 63  # in the log, takes the place of the result to mark a handler call
 

@@ -30,7 +30,7 @@ from paxiom.model_check.semantics.environment import (
     violated_bound,
 )
 from paxiom.model_check.semantics.global_state import observation
-from paxiom.model_check.semantics.purity import UserCodeError
+from paxiom.model_check.semantics.purity.calls import UserCodeError
 
 T = TypeVar("T")
 

@@ -27,7 +27,7 @@ from types import (
 from typing import Any
 
 from paxiom.model_check.semantics.adapter import Adapter
-from paxiom.model_check.semantics.user_code import (
+from paxiom.model_check.semantics.purity.user_code import (
     ARGUMENTS,
     NO_ARGUMENTS,
     Path,

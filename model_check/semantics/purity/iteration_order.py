@@ -24,7 +24,7 @@ from types import BuiltinFunctionType, CellType, CodeType, FunctionType, MethodT
 from typing import Any
 
 from paxiom.impl.protocol import Protocol
-from paxiom.model_check.semantics.user_code import (
+from paxiom.model_check.semantics.purity.user_code import (
     definition,
     is_standard,
     is_user_defined,

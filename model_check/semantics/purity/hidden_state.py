@@ -6,7 +6,14 @@ from contextlib import contextmanager
 
 from paxiom.impl.transition_system import TransitionSystem, actions_of
 from paxiom.model_check.model.model import Model, ModelError, Observe
-from paxiom.model_check.semantics.dependencies import (
+from paxiom.model_check.semantics.purity.calls import (
+    CallLog,
+    Invocation,
+    Listener,
+    differ,
+    logging_to,
+)
+from paxiom.model_check.semantics.purity.dependencies import (
     RANDOM,
     STATE,
     Bindings,
@@ -16,8 +23,11 @@ from paxiom.model_check.semantics.dependencies import (
     impurity_message,
     runs_user_code,
 )
-from paxiom.model_check.semantics.purity import CallLog, Invocation, Listener, differ, logging_to
-from paxiom.model_check.semantics.user_code import always_returns_none, module_of, returns_value
+from paxiom.model_check.semantics.purity.user_code import (
+    always_returns_none,
+    module_of,
+    returns_value,
+)
 from paxiom.spec.property import Subject
 
 MAX_WRITERS, MAX_READERS = 32, 2000  # the most calls that _behave_as_caches combines

@@ -11,14 +11,14 @@ from typing import Any, NamedTuple, NoReturn, TypeVar, cast
 from paxiom.impl.protocol import Effect, Send, Step
 from paxiom.model_check.model.json_values import text_or_none
 from paxiom.model_check.model.model import Model, ModelError
-from paxiom.model_check.semantics.dependencies import (
+from paxiom.model_check.semantics.purity.dependencies import (
     RANDOM,
     describe,
     identity,
     impurity_message,
     runs_user_code,
 )
-from paxiom.model_check.semantics.iteration_order import orders, rotated, rotating, rotation
+from paxiom.model_check.semantics.purity.iteration_order import orders, rotated, rotating, rotation
 from paxiom.model_check.semantics.values import difference
 from paxiom.spec.property import truth
 
