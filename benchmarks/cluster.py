@@ -21,7 +21,7 @@ from rich.table import Table
 from paxiom.model_check.explore.distributed import on_ray
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
 

@@ -16,7 +16,7 @@ from paxiom.impl import paxos, raft, vr, zab
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Persist, Send, Step
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bug, Bugs
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos as multi_paxos_model
 from paxiom.model_check.protocols.paxos.model import paxos as paxos_model

@@ -22,7 +22,8 @@ from spin import CHANNELS, FASTEST, PACKED, PLAIN, REDUCED, Build, SpinError, ru
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.model import Delivery, Faults, Model, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft

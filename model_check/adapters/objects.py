@@ -16,8 +16,8 @@ from paxiom.model_check.adapters.clock import DIGITS, EPOCH, now
 from paxiom.model_check.adapters.freezing import Freezer
 from paxiom.model_check.adapters.isolation import Isolation
 from paxiom.model_check.adapters.known_steps import KnownSteps
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import changes, short, sort_key, to_json
-from paxiom.model_check.model.model import ModelError
 from paxiom.model_check.semantics.adapter import (
     Adapter,
     AdapterError,

@@ -14,8 +14,8 @@ from paxiom.impl.protocol import Apply, Decide, Effect, Lead, Persist, Reply, Se
 from paxiom.model_check.adapters.child import Child, HangError, quoted
 from paxiom.model_check.adapters.known_steps import KnownSteps
 from paxiom.model_check.adapters.wire import encode, exact, frozen, parse
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import Json
-from paxiom.model_check.model.model import ModelError
 from paxiom.model_check.semantics.adapter import Adapter, AdapterError, LiveEffect, LiveNode
 from paxiom.model_check.semantics.values import HashedOnce
 

@@ -1,7 +1,7 @@
 """Sets and dicts that iterate in the order of the current rotation, even in library code.
 
 A repeated run of an event gets these in place of the node's own sets. See
-:mod:`paxiom.model_check.semantics.purity.iteration_order` for the rotations, and for the sets that a
+:mod:`..purity.iteration_order` for the rotations, and for the sets that a
 function builds itself.
 """
 

@@ -17,7 +17,7 @@ from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.report.trace.files import BUG_FORMAT
 from paxiom.model_check.report.trace.format import VERSION, paxiom_version
-from paxiom.model_check.report.trace.replay import ReplayComparison, replay_on_correct_protocol
+from paxiom.model_check.report.trace.replay import ReplayComparison, compare_replay
 
 Options = dict[str, Json]
 
@@ -136,7 +136,7 @@ class BugSearch:
     def comparison(self) -> ReplayComparison:
         """The counterexample's schedule, replayed on the correct protocol."""
         assert self.record.trace is not None
-        return replay_on_correct_protocol(self.bug, self.record.trace)
+        return compare_replay(self.bug.correct_model(), self.record.trace)
 
     @property
     def difference(self) -> str:

@@ -7,7 +7,8 @@ file, but traces are untrusted input, so that file is executed only if the user 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import option_args
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug

@@ -9,7 +9,7 @@ from cyclopts import App, CycloptsError, Group, Parameter, UnusedCliTokensError
 
 from paxiom.model_check.cli.exit_codes import INTERRUPTED, SUCCESS, USAGE
 from paxiom.model_check.cli.output import notify
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.options import UnknownOptionError, suggestion, taken_by_command
 from paxiom.model_check.report.trace.format import paxiom_version
 from paxiom.model_check.view.reports.github import usage_error

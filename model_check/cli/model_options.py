@@ -7,8 +7,8 @@ from inspect import getdoc
 from rich.text import Text
 
 from paxiom.model_check.cli.output import show
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import plain
-from paxiom.model_check.model.model import UserError
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.report.layout import HEAD, hang
 from paxiom.model_check.targets.models import Target

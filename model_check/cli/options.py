@@ -7,7 +7,7 @@ from typing import Annotated
 
 from cyclopts import Parameter
 
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.report.trace.text import Detail
 from paxiom.model_check.targets.search import OUTPUT

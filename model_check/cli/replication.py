@@ -10,7 +10,7 @@ from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import PROTOCOLS, cluster
 from paxiom.impl.service import Service, Sessions
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.targets.search import within
 
 ProtocolName = Literal["raft", "raft-leases", "multi-paxos", "vr"]

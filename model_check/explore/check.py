@@ -12,7 +12,8 @@ from paxiom.model_check.explore import reference as reference_explorer
 from paxiom.model_check.explore.distributed.loading import require_ray
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import ModelFunction, Space
 
 

@@ -19,7 +19,9 @@ from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.liveness.lasso import verdict_on
 from paxiom.model_check.explore.rerun import violation_at_end
 from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
-from paxiom.model_check.model.model import Delivery, Model, ModelError, Status
+from paxiom.model_check.model.environment import Delivery, Status
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import (
     Adapter,
     AdapterError,

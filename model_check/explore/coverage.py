@@ -17,16 +17,11 @@ from paxiom.model_check.explore.confirmation import pop_inexactness, vetted
 from paxiom.model_check.explore.gaps import Gap
 from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
+from paxiom.model_check.model.environment import FAULTS, Status
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.events import Received
 from paxiom.model_check.model.json_values import short, to_json
-from paxiom.model_check.model.model import (
-    FAULTS,
-    INTERFACES,
-    Model,
-    ModelError,
-    Received,
-    Status,
-    kind_name,
-)
+from paxiom.model_check.model.model import INTERFACES, Model, kind_name
 from paxiom.model_check.model.options import spelling
 from paxiom.model_check.model.source import (
     FUNCTION_ATTRIBUTES,

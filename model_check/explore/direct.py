@@ -29,8 +29,10 @@ from paxiom.model_check.explore.liveness.check import Labels, check_labels, comb
 from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, fair_sccs
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
 from paxiom.model_check.explore.result import DIRECT, LivenessResult, Result, Violation
+from paxiom.model_check.model.environment import Bound, Status
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import sort_key, to_json
-from paxiom.model_check.model.model import Bound, Model, ModelError, Status, kind_name
+from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import initial_budgets
 from paxiom.model_check.semantics.environment import Fire, LocalState, local_events
 from paxiom.model_check.semantics.global_state import (

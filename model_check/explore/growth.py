@@ -4,8 +4,9 @@ from collections.abc import Hashable, Iterable, Iterator
 
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.json_values import Json, to_json
-from paxiom.model_check.model.model import Delivery, Model
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import boots
 
 GROWTH_THRESHOLD = 3  # smaller increases are not reported

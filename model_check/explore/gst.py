@@ -11,7 +11,8 @@ from paxiom.impl.protocol import Protocol, Send
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.coverage import declared
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.model import Model, ModelError, kind_name
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.model.options import type_hints
 from paxiom.model_check.model.source import layers
 from paxiom.model_check.semantics.budgets import initial_budgets

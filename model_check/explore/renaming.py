@@ -9,7 +9,7 @@ from types import NoneType
 from typing import Any, NoReturn, TypeVar, get_args, get_origin, get_type_hints
 
 from paxiom.impl.names import Label
-from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.values import rebuilt
 
 REMEDY = "Remove symmetry= from the model or run with --no-symmetry."

@@ -13,8 +13,10 @@ from typing import NamedTuple
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.model.environment import BYZANTINE
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, message_class, to_json
-from paxiom.model_check.model.model import BYZANTINE, Model, UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.semantics.environment import Alternative, Fail, Outcome, all_boots, outcomes
 from paxiom.model_check.semantics.global_state import (

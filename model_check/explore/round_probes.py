@@ -18,7 +18,9 @@ from functools import cache, lru_cache, partial
 from typing import Any, NoReturn
 
 from paxiom.impl.protocol import Persist, Send, Step
-from paxiom.model_check.model.model import Model, ModelError, Status, UnboundedRounds
+from paxiom.model_check.model.environment import Status, UnboundedRounds
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import LocalState, handler_call_for
 from paxiom.model_check.semantics.global_state import (
     GlobalState,

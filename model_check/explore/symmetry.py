@@ -29,7 +29,8 @@ from paxiom.model_check.explore.renaming import (
     key,
     ordered_class_message,
 )
-from paxiom.model_check.model.model import INTERFACES, Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import INTERFACES, Model
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.environment import (
     ClientRequest,

@@ -19,7 +19,8 @@ from typing import Any
 
 from paxiom.model_check.explore.ample import ample_set, has_ample_sets
 from paxiom.model_check.explore.round_probes import Probes
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import canonical
 from paxiom.model_check.semantics.global_state import (
     GlobalState,

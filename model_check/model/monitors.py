@@ -11,7 +11,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Decide, Lead, Reply
 from paxiom.impl.requests import Read, Request, Write
 from paxiom.impl.service import Response, SessionExpired, read_only
-from paxiom.model_check.model.model import (
+from paxiom.model_check.model.events import (
     Emitted,
     Entered,
     Monitor,

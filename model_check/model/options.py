@@ -19,7 +19,7 @@ from functools import lru_cache, partial
 from types import NoneType, UnionType
 from typing import Any, Literal, Union, get_args, get_origin
 
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 
 # Options whose name differs from that of their field or parameter.
 SPELLINGS = {"delivery": "network", "value_count": "values", "view": "views"}

@@ -11,7 +11,8 @@ from itertools import product
 from math import inf, prod
 from typing import Any, get_args
 
-from paxiom.model_check.model.model import Model, ModelError, NoInstanceError, UserError
+from paxiom.model_check.model.errors import ModelError, NoInstanceError, UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import (
     REQUIRED,
     Option,

@@ -4,7 +4,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, TypeVar
 
-from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import ROOT, location_of, overridden, rule_description
 
 Mutant = TypeVar("Mutant", bound=type[Any])

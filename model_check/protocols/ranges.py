@@ -8,7 +8,8 @@ from functools import partial
 from typing import Annotated
 
 from paxiom.impl.quorum import QuorumPair, Threshold, majority, max_byzantine
-from paxiom.model_check.model.model import Delivery, Faults, Model, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Vary
 
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)

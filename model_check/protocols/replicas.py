@@ -1,6 +1,6 @@
 """Helpers for models whose nodes pair a protocol server with a replica of a service."""
 
-from paxiom.model_check.model.model import Bound
+from paxiom.model_check.model.environment import Bound
 
 
 def of_server(bound: Bound) -> Bound:

@@ -15,7 +15,7 @@ from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.names import NodeId
 from paxiom.impl.paxos import Paxos
-from paxiom.model_check.model.model import Monitor
+from paxiom.model_check.model.events import Monitor
 from paxiom.model_check.protocols.quorums import members, quorums
 from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement

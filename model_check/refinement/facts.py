@@ -11,7 +11,7 @@ from collections.abc import Hashable
 from typing import NamedTuple
 
 from paxiom.impl.protocol import Effect, Lead, Persist, Send
-from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent
+from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.spec.property import Explanation, Kind, Property, Subject
 
 

@@ -27,7 +27,9 @@ from textwrap import shorten
 from types import MappingProxyType
 from typing import Any, TypeVar
 
-from paxiom.model_check.model.model import Model, ModelError, Monitor, NoInstanceError
+from paxiom.model_check.model.errors import ModelError, NoInstanceError
+from paxiom.model_check.model.events import Monitor
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.facts import (
     COVERED,
     UNKNOWN,

@@ -14,7 +14,8 @@ from typing import Any, ClassVar, NamedTuple
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Protocol, State, Step
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 
 
 class AdapterError(ModelError):

@@ -5,7 +5,8 @@ from typing import Any
 
 from paxiom.impl.protocol import Fairness, Protocol
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.model.model import Delivery, Model, Undeliverable
+from paxiom.model_check.model.environment import Delivery, Undeliverable
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.spec.property import Kind, Subject
 

@@ -6,7 +6,8 @@ The budgets also hold the clocks, whose skew is bounded, and a few markers that 
 from dataclasses import dataclass
 
 from paxiom.impl.names import NodeId
-from paxiom.model_check.model.model import BYZANTINE, Fault, Model
+from paxiom.model_check.model.environment import BYZANTINE, Fault
+from paxiom.model_check.model.model import Model
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,25 +17,18 @@ from typing import Any, NamedTuple, TypeVar, TypeVarTuple
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, ChoiceError, Effect, Fairness, Persist, Restore, Send, Step
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.model.json_values import sort_key, to_json
-from paxiom.model_check.model.model import (
-    BYZANTINE,
-    FAULTS,
-    Delivery,
+from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Delivery, Fault, Status
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.events import (
     Emitted,
     Entered,
-    Fault,
-    Model,
-    ModelError,
     MonitorEvent,
     OutOfOrder,
     Received,
     Requested,
-    Status,
-    kind_name,
-    observe_nothing,
-    observe_state,
 )
+from paxiom.model_check.model.json_values import sort_key, to_json
+from paxiom.model_check.model.model import Model, kind_name, observe_nothing, observe_state
 from paxiom.model_check.semantics.adapter import Adapter, Viewed, with_views
 from paxiom.model_check.semantics.budgets import (
     BecameByzantine,

@@ -21,7 +21,8 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.model.model import Model, Status, kind_name
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import SenderGuard, Submission
 from paxiom.model_check.semantics.environment import (
     ClientRequest,

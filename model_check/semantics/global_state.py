@@ -12,14 +12,10 @@ from typing import Any, cast
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
-from paxiom.model_check.model.model import (
-    Delivery,
-    Model,
-    ModelError,
-    MonitorEvent,
-    Status,
-    Undeliverable,
-)
+from paxiom.model_check.model.environment import Delivery, Status, Undeliverable
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.events import MonitorEvent
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import Viewed, with_views
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
 from paxiom.model_check.semantics.environment import (

@@ -7,7 +7,8 @@ duplicating network, delivery does not remove it. See docs/reference/in-flight.m
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
-from paxiom.model_check.model.model import Delivery, Model
+from paxiom.model_check.model.environment import Delivery
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import EndOfStream, Envelope, in_order
 from paxiom.spec.property import Property, Subject
 

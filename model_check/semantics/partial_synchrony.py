@@ -18,7 +18,8 @@ from dataclasses import replace
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.model.model import Model, ModelError, kind_name
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import Budgets, TimedOut
 from paxiom.model_check.semantics.environment import (
     ClientRequest,

@@ -18,7 +18,8 @@ from typing import Any
 
 from paxiom.impl.protocol import Protocol
 from paxiom.model_check import protocols
-from paxiom.model_check.model.model import Model, ModelError, UserError
+from paxiom.model_check.model.errors import ModelError, UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import (
     Option,
     instantiate,

@@ -19,7 +19,8 @@ from paxiom.model_check.explore.check import check, reject_in_sweep
 from paxiom.model_check.explore.progress import ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.explore.sweep.result import SweepResult
-from paxiom.model_check.model.model import MAX_COUNT, Model, ModelError, UserError
+from paxiom.model_check.model.errors import MAX_COUNT, ModelError, UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import parse_options
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.targets import models as load

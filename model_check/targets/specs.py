@@ -7,7 +7,8 @@ from inspect import Parameter, Signature
 from pathlib import Path
 from typing import Any
 
-from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import suggestion
 from paxiom.model_check.refinement.instance import (
     instance,

@@ -13,8 +13,9 @@ import pytest
 from paxiom.model_check.analyses.record import ModelCheckWarning, ResultRecord, record_of
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.explore.sweep.result import SweepResult
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import plain
-from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.report.trace import files as trace_file

@@ -28,7 +28,8 @@ from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.model.model import Model, ModelError, UserError
+from paxiom.model_check.model.errors import ModelError, UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import option_values
 from paxiom.model_check.model.ranges import Axis, ModelFunction, NothingToVaryError, Point, Space
 from paxiom.model_check.model.unbounded import unbounded

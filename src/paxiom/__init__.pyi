@@ -35,23 +35,21 @@ from .impl.quorum import (
 )
 
 # Models
-from .model_check.model.model import (
-    Model as Model,
+from .model_check.model.model import Model as Model, after_gst as after_gst
+from .model_check.model.environment import (
     Network as Network,
     Delivery as Delivery,
     Faults as Faults,
     Requests as Requests,
     Bound as Bound,
     UnboundedRounds as UnboundedRounds,
-    after_gst as after_gst,
-    ModelError as ModelError,
-    UserError as UserError,
 )
+from .model_check.model.errors import ModelError as ModelError, UserError as UserError
 from .model_check.model.ranges import Vary as Vary
 from .model_check.semantics.adapter import AdapterError as AdapterError
 
 # Monitors
-from .model_check.model.model import (
+from .model_check.model.events import (
     Monitor as Monitor,
     Requested as Requested,
     Received as Received,

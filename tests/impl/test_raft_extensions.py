@@ -21,7 +21,7 @@ from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, Transfer
 from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.impl.requests import ConfChange
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.model.model import Network
+from paxiom.model_check.model.environment import Network
 from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
 from support.cluster import Cluster
 

@@ -14,7 +14,7 @@ from paxiom import (
     Subject,
     after_gst,
 )
-from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.model.errors import ModelError
 from paxiom.spec.property import Kind, Property
 from support.automata import Automata, temporal, to, verdict
 from support.scripted import N1, N3, model_of

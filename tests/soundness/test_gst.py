@@ -21,7 +21,8 @@ from paxiom import (
 )
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import engine
-from paxiom.model_check.model.model import ModelError, MonitorEvent, Received
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.events import MonitorEvent, Received
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.spec.property import Kind
 from support.automata import Automata, temporal, to, verdict

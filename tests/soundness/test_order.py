@@ -24,7 +24,7 @@ from paxiom import (
 )
 from paxiom.impl.protocol import Effect
 from paxiom.model_check.explore import engine
-from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.model.errors import ModelError
 from support.explorers import Explore
 from support.scripted import N1, N2, N3, NODES, Scripted, default_explorers, invariant, model_of
 

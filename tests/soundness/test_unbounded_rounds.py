@@ -19,7 +19,7 @@ from paxiom import (
 )
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import reference
-from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.rounds import rounds_in
 from paxiom.spec.property import Kind, Property
 from support.automata import Automata, temporal, to, verdict

@@ -8,7 +8,8 @@ import pytest
 
 from paxiom import Bound, Network, NodeId, Protocol, Requests, Send, Step, Subject, Verdict, step
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from support.explorers import Explore
 from support.scripted import N1, N2, default_explorers, model_of
 

@@ -6,7 +6,9 @@ from functools import partial
 
 from paxiom.impl.names import NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Send, Step, broadcast
-from paxiom.model_check.model.model import Bound, Emitted, Model, MonitorEvent
+from paxiom.model_check.model.environment import Bound
+from paxiom.model_check.model.events import Emitted, MonitorEvent
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.spec.properties.consensus import ConsensusHistory
 from paxiom.spec.property import Property, Subject, always, reachable, step

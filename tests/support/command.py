@@ -44,7 +44,7 @@ model = Model(name="endless", protocol=Endless(), properties=())
 # Paxos with a bug, beside names that are not models.
 STUBBORN = """
 from paxiom.impl.paxos import Paxos
-from paxiom.model_check.model.model import Faults, Network
+from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.protocols.paxos.model import paxos
 
 class Stubborn(Paxos):

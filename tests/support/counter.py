@@ -4,7 +4,8 @@ COUNTER = """
 from dataclasses import dataclass
 from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.model.model import Bound, Model, Network
+from paxiom.model_check.model.environment import Bound, Network
+from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind, Property, Subject, always
 
 @dataclass(frozen=True)

@@ -8,7 +8,8 @@ from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.impl.protocol import Decide, Effect, Persist, Protocol, Send, Step
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.model.model import Bound, Delivery, Model, Network, Requests
+from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.layout import as_text
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import trace_document

@@ -11,7 +11,8 @@ from typing import Any, Literal, Never
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Step
-from paxiom.model_check.model.model import Bound, Model
+from paxiom.model_check.model.environment import Bound
+from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Subject, always, reachable
 
 Phase = Literal["initialized", "prepareSent", "commitSent", "cv", "blockAccepted", "bad", "dead"]

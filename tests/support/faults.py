@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from paxiom.model_check.model.model import BYZANTINE, FAULTS, Faults
+from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Faults
 
 
 def faults_of(kind: str, limit: int) -> Faults:

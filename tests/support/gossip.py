@@ -9,7 +9,8 @@ from dataclasses import dataclass, replace
 
 from paxiom.impl.names import NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Decide, Persist, Protocol, Send, Step
-from paxiom.model_check.model.model import Faults, Model, Network, Requests
+from paxiom.model_check.model.environment import Faults, Network, Requests
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.spec.properties.consensus import agreement, some_decision, validity
 

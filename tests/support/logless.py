@@ -15,7 +15,8 @@ from itertools import chain, combinations, product
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
-from paxiom.model_check.model.model import Bound, Model
+from paxiom.model_check.model.environment import Bound
+from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Subject, always
 
 Config = frozenset[NodeId]

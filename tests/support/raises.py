@@ -4,7 +4,8 @@ from collections.abc import Hashable
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
-from paxiom.model_check.model.model import Bound, Model
+from paxiom.model_check.model.environment import Bound
+from paxiom.model_check.model.model import Model
 
 
 class Raises(Protocol[int, None]):

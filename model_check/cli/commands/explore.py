@@ -9,7 +9,7 @@ from rich.text import Text
 
 from paxiom.model_check.cli.options import ModelArgs, require_model
 from paxiom.model_check.cli.output import notify, show
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.viewer.server import HOST, Server
 from paxiom.model_check.report.viewer.session import Session
 from paxiom.model_check.targets.search import load_model, within

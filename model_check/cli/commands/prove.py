@@ -24,7 +24,7 @@ from paxiom.model_check.cli.exit_codes import SUCCESS, exit_code
 from paxiom.model_check.cli.options import AsJson, Quiet, TraceOptions
 from paxiom.model_check.cli.output import save_trace, show_result, view_of
 from paxiom.model_check.cli.reports import ReportOptions
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.progress import counting, inferring
 from paxiom.model_check.report.viewer.page import page_of
 from paxiom.model_check.targets.search import Limits, Workers, within

@@ -9,7 +9,7 @@ from cyclopts import Parameter
 from paxiom.model_check.cli import output
 from paxiom.model_check.cli.options import DetailOption, OutputFile
 from paxiom.model_check.cli.output import view_of, write_out
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.export.formats import FORMATS, choose, save
 from paxiom.model_check.report.trace.files import load
 from paxiom.model_check.report.trace.format import TraceDocument

@@ -26,7 +26,7 @@ from paxiom.model_check.cli.options import (
 )
 from paxiom.model_check.cli.output import save_trace, search, show_result, view_of
 from paxiom.model_check.cli.reports import ReportOptions, Strict
-from paxiom.model_check.model.model import NoInstanceError, UserError
+from paxiom.model_check.model.errors import NoInstanceError, UserError
 from paxiom.model_check.model.options import parse_options
 from paxiom.model_check.refinement.instance import set_sorts
 from paxiom.model_check.report.layout import count

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 import cloudpickle
 
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 
 
 def require_ray() -> None:

@@ -32,7 +32,8 @@ from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
 from paxiom.model_check.explore.rerun import ScheduledStep, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import MANIFEST, Result
-from paxiom.model_check.model.model import Model, ModelError, UserError
+from paxiom.model_check.model.errors import ModelError, UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import AdapterError, adapters
 
 CONNECT_TIMEOUT = 20.0  # seconds

@@ -30,8 +30,9 @@ from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.engine.store import layout_for
 from paxiom.model_check.explore.result import MANIFEST
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import read_json, to_json
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.model import Model
 
 FORMAT = "paxiom checkpoint"
 CHUNK_BYTES = 1 << 24

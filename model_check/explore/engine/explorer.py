@@ -31,7 +31,8 @@ from paxiom.model_check.explore.gst import search_after_gst
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation, verdict_of
 from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Subject

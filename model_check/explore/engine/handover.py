@@ -21,7 +21,8 @@ from paxiom.model_check.explore.engine.search import Search
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Result, verdict_of
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 
 if TYPE_CHECKING:
     from paxiom.model_check.explore.engine.covering.search import Covering

@@ -42,7 +42,8 @@ from paxiom.model_check.explore.engine.store import LINE, Store
 from paxiom.model_check.explore.engine.tables.native import MemoryLimit, TablesFullError
 from paxiom.model_check.explore.engine.tables.steps import INITIAL_BATCH, Tables
 from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 
 INITIAL_CAPACITY = 64  # successors that one shard can send to another in a superstep
 PARALLEL_THRESHOLD = 2_000  # states per superstep; for fewer, threads cost more than they save

@@ -12,7 +12,8 @@ from paxiom.model_check.explore.engine.kernel.states import SHARDS
 from paxiom.model_check.explore.engine.paths import path_to
 from paxiom.model_check.explore.engine.search import Search, ViolationSite
 from paxiom.model_check.explore.engine.tables.steps import Tables
-from paxiom.model_check.model.model import Delivery, Model
+from paxiom.model_check.model.environment import Delivery
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import LocalState, OptionalEnvelope
 from paxiom.model_check.semantics.global_state import (

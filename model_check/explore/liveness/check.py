@@ -17,7 +17,8 @@ from paxiom.model_check.explore.liveness.graph import (
 )
 from paxiom.model_check.explore.result import LivenessResult, TemporalResult, Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
-from paxiom.model_check.model.model import BYZANTINE, Model
+from paxiom.model_check.model.environment import BYZANTINE
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import Deliver, Fire
 from paxiom.model_check.semantics.fairness import (
     declared_fairness,

@@ -16,7 +16,8 @@ from paxiom.model_check.explore.liveness.check import (
 from paxiom.model_check.explore.liveness.graph import Action, Graph, GraphResult
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.unbounded_rounds import States
-from paxiom.model_check.model.model import BYZANTINE, Model
+from paxiom.model_check.model.environment import BYZANTINE
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import Fire, Recover
 from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import GlobalState, Transition

@@ -11,8 +11,9 @@ from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
 from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary
 from paxiom.model_check.explore.sweep.twins import Twins
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import to_json
-from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Point, Space, with_index
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.spec.property import Kind, Property

@@ -8,7 +8,7 @@ from hashlib import sha256
 from itertools import islice
 
 from paxiom.model_check.explore.distributed.loading import pickled
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.ranges import Point, Space, with_index
 from paxiom.model_check.semantics.adapter import adapters
 

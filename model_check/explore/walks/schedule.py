@@ -21,15 +21,8 @@ from random import Random
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.model.model import (
-    BYZANTINE,
-    FAULTS,
-    Delivery,
-    Fault,
-    Model,
-    Status,
-    reject_temporal,
-)
+from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Delivery, Fault, Status
+from paxiom.model_check.model.model import Model, reject_temporal
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
     Deliver,

@@ -30,7 +30,8 @@ from paxiom.model_check.explore.walks.walkers import (
     WalkTables,
     global_states_of,
 )
-from paxiom.model_check.model.model import MAX_COUNT, Model, reject_temporal
+from paxiom.model_check.model.errors import MAX_COUNT
+from paxiom.model_check.model.model import Model, reject_temporal
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,

@@ -25,7 +25,8 @@ from paxiom.model_check.explore.engine.store import Store
 from paxiom.model_check.explore.engine.tables.native import larger
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.engine.tracing import compose_state
-from paxiom.model_check.model.model import BYZANTINE, FAULTS, Model
+from paxiom.model_check.model.environment import BYZANTINE, FAULTS
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import RESET, all_boots
 from paxiom.model_check.semantics.global_state import GlobalState, has_several_starts
 

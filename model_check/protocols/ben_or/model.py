@@ -4,7 +4,9 @@ from typing import Annotated
 
 from paxiom.impl.ben_or import VALUES, BenOr, Node
 from paxiom.impl.names import MAX_LABELS, node_ids
-from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, require_counts
+from paxiom.model_check.model.environment import Bound, Faults, Network, Requests
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.ranges import (

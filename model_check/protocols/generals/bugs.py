@@ -1,7 +1,7 @@
 """Mutants of the oral messages algorithm."""
 
 from paxiom.impl.byzantine.oral_messages import General, OralMessages, Order
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.generals.model import generals
 

@@ -2,7 +2,9 @@
 
 from paxiom.impl.byzantine.oral_messages import OralMessages
 from paxiom.impl.names import MAX_LABELS, node_ids
-from paxiom.model_check.model.model import Delivery, Faults, Model, Network, require_counts
+from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.protocols.ranges import ByzantineFaults, ByzantineNodeCount
 from paxiom.spec.properties.consensus import agreement, integrity, some_decision

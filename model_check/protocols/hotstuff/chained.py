@@ -23,7 +23,9 @@ from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Proposal, Replica, Vo
 from paxiom.impl.names import MAX_LABELS, NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
-from paxiom.model_check.model.model import Emitted, Model, MonitorEvent, require_counts
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.events import Emitted, MonitorEvent
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.ranges import (

@@ -28,7 +28,9 @@ from paxiom.impl.byzantine.hotstuff import (
 from paxiom.impl.names import MAX_LABELS, NodeId, Round, node_ids, values
 from paxiom.impl.protocol import Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
-from paxiom.model_check.model.model import Model, UnboundedRounds, require_counts
+from paxiom.model_check.model.environment import UnboundedRounds
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.ranges import ByzantineNodeCount, ZeroToTwo
 from paxiom.spec.property import Subject, always_eventually
 

@@ -3,14 +3,9 @@
 from paxiom.impl.byzantine.hotstuff import HotStuff
 from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.quorum import Threshold, byzantine
-from paxiom.model_check.model.model import (
-    Bound,
-    Delivery,
-    Faults,
-    Model,
-    Network,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.protocols.ranges import (
     ByzantineFaults,

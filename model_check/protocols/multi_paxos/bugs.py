@@ -20,7 +20,7 @@ from paxiom.impl.multi_paxos import (
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Persist
 from paxiom.impl.quorum import minimal_quorums
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
 

@@ -6,15 +6,9 @@ from typing import Annotated
 from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
 from paxiom.impl.names import values
 from paxiom.impl.requests import Read, Write
-from paxiom.model_check.model.model import (
-    Delivery,
-    Faults,
-    Model,
-    Network,
-    Requests,
-    extended,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Delivery, Faults, Network, Requests
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.monitors import CallMonitor, LoggedCallMonitor, register_operation
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos

@@ -8,7 +8,7 @@ from paxiom.impl.multi_paxos import Accept, MultiPaxos, Server
 from paxiom.impl.multi_paxos.lease import Grant, LeasedMultiPaxos, LeasedServer, leased
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
-from paxiom.model_check.model.model import Faults, Network
+from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 

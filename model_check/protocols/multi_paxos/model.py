@@ -6,16 +6,9 @@ from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import Leader, MultiPaxos, Retired, Server, Timer
 from paxiom.impl.multi_paxos.core import Accept, Decided
 from paxiom.impl.names import MAX_LABELS, node_ids, values
-from paxiom.model_check.model.model import (
-    Bound,
-    Delivery,
-    Model,
-    Network,
-    Requests,
-    UnboundedRounds,
-    after_gst,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests, UnboundedRounds
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.multi_paxos.refinement import MultiPaxosMapping

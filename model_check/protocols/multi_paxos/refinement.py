@@ -23,7 +23,7 @@ from paxiom.impl.multi_paxos import (
 from paxiom.impl.names import NodeId
 from paxiom.impl.names import Value as Command
 from paxiom.impl.protocol import Apply, Persist, Reply, Send
-from paxiom.model_check.model.model import Emitted, MonitorEvent
+from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.protocols.rounds import RoundMapping, round_refinement
 from paxiom.model_check.refinement.facts import Fact, Facts, unknown
 from paxiom.model_check.refinement.refinement import Refinement

@@ -10,7 +10,7 @@ from paxiom.impl.ballots import Ballot
 from paxiom.impl.names import NodeId, Value
 from paxiom.impl.paxos import Acceptor, Paxos, Promise, Proposer, Server, Stable, Vote
 from paxiom.impl.quorum import minimal_quorums
-from paxiom.model_check.model.model import Delivery, Faults, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.paxos.model import paxos
 

@@ -3,7 +3,9 @@
 from dataclasses import dataclass, replace
 
 from paxiom.impl.paxos import Paxos, Server
-from paxiom.model_check.model.model import Bound, Faults, Model, Network, NoMonitor, UnboundedRounds
+from paxiom.model_check.model.environment import Bound, Faults, Network, UnboundedRounds
+from paxiom.model_check.model.events import NoMonitor
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.spec.property import Subject, leads_to
 

@@ -5,15 +5,9 @@ from typing import Annotated
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.paxos import Paxos, Server
-from paxiom.model_check.model.model import (
-    Bound,
-    Model,
-    Network,
-    Requests,
-    UnboundedRounds,
-    after_gst,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Bound, Network, Requests, UnboundedRounds
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.paxos.refinement import PaxosMapping

@@ -19,7 +19,7 @@ from paxiom.impl.names import Value as Command
 from paxiom.impl.paxos import Accept, Accepted, Acceptor, Paxos, Prepare, Promise, Stable
 from paxiom.impl.paxos import Vote as Cast
 from paxiom.impl.protocol import Decide, Persist, Send
-from paxiom.model_check.model.model import Emitted, MonitorEvent
+from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.protocols.rounds import RoundMapping, round_refinement
 from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement

@@ -21,7 +21,7 @@ from paxiom.impl.byzantine.pbft import (
 )
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import Request
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.pbft.model import pbft
 

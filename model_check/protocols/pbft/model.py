@@ -20,17 +20,16 @@ from paxiom.impl.byzantine.pbft import (
 from paxiom.impl.names import MAX_LABELS, node_ids
 from paxiom.impl.quorum import Threshold, byzantine
 from paxiom.impl.requests import Client, Request
-from paxiom.model_check.model.model import (
+from paxiom.model_check.model.environment import (
     Bound,
     Delivery,
     Faults,
-    Model,
     Network,
     Requests,
     UnboundedRounds,
-    after_gst,
-    require_counts,
 )
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.pbft.refinement import PbftMapping

@@ -23,7 +23,7 @@ from paxiom.impl.byzantine.pbft import (
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Reply, Restore, Send
 from paxiom.impl.requests import Request
-from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent
+from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.protocols.quorums import members, quorums
 from paxiom.model_check.refinement.facts import Fact, Facts, unknown
 from paxiom.model_check.refinement.refinement import Refinement

@@ -3,7 +3,9 @@
 from dataclasses import replace
 
 from paxiom.impl.raft import Leader, Raft
-from paxiom.model_check.model.model import Bound, Faults, Model, Network, NoMonitor, UnboundedRounds
+from paxiom.model_check.model.environment import Bound, Faults, Network, UnboundedRounds
+from paxiom.model_check.model.events import NoMonitor
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties.replicated_log import leader_exists
 

@@ -7,16 +7,9 @@ from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Entry, Leader, Raft, Retired, Server, Timer
 from paxiom.impl.raft.core import AppendEntries
-from paxiom.model_check.model.model import (
-    Bound,
-    Delivery,
-    Model,
-    Network,
-    Requests,
-    UnboundedRounds,
-    after_gst,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests, UnboundedRounds
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.refinement import RaftMapping

@@ -9,15 +9,9 @@ from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Follower, Server, Stable, Timer
 from paxiom.impl.raft.core import AppendEntries
 from paxiom.impl.raft.witness import WitnessedRaft
-from paxiom.model_check.model.model import (
-    Delivery,
-    Faults,
-    Model,
-    Network,
-    after_gst,
-    extended,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, after_gst, extended
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.extensions.witness import observe_data_replica
 from paxiom.model_check.protocols.raft.model import raft

@@ -9,14 +9,9 @@ from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Leader, Server, Timer
 from paxiom.impl.raft.core import Message
 from paxiom.impl.raft.membership import Membership
-from paxiom.model_check.model.model import (
-    Delivery,
-    Model,
-    Network,
-    Requests,
-    extended,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Delivery, Network, Requests
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
 from paxiom.model_check.protocols.ranges import (

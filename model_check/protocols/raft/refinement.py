@@ -30,7 +30,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.names import Value as Command
 from paxiom.impl.protocol import Apply, Lead, Persist, Send
 from paxiom.impl.raft import AppendEntriesResponse, Entry, Raft, RequestVoteResponse, Stable
-from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent
+from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.protocols.quorums import members, quorums
 from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement

@@ -6,7 +6,8 @@ from typing import Any
 
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.service import Open, Replica, Replicated, Service, Sessions
-from paxiom.model_check.model.model import Faults, Model, Requests
+from paxiom.model_check.model.environment import Faults, Requests
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.raft.sessions import Preloaded

@@ -10,15 +10,9 @@ from paxiom.impl.raft import Retired, Server
 from paxiom.impl.raft.snapshots import SnapshotRaft
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.service import Open, Replica, Replicated, Service, Sessions, Table, time_request
-from paxiom.model_check.model.model import (
-    Delivery,
-    Faults,
-    Model,
-    Network,
-    Requests,
-    extended,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Delivery, Faults, Network, Requests
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules

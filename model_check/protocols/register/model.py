@@ -6,7 +6,9 @@ from typing import Annotated
 from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.register import QuorumRegister
 from paxiom.impl.requests import Read, Write
-from paxiom.model_check.model.model import Faults, Model, Network, Requests, require_counts
+from paxiom.model_check.model.environment import Faults, Network, Requests
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import CallMonitor, register_operation
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.quorums import phases

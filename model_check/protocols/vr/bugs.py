@@ -22,7 +22,7 @@ from paxiom.impl.vr import (
 )
 from paxiom.impl.vr.core import Logs
 from paxiom.impl.vr.recovery import Responses
-from paxiom.model_check.model.model import Delivery, Faults, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.vr.model import vr
 

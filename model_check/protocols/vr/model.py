@@ -13,17 +13,9 @@ from paxiom.impl.vr import (
     ViewstampedReplication,
 )
 from paxiom.impl.vr.core import Commit
-from paxiom.model_check.model.model import (
-    Bound,
-    Delivery,
-    Model,
-    ModelError,
-    Network,
-    Requests,
-    UnboundedRounds,
-    after_gst,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests, UnboundedRounds
+from paxiom.model_check.model.errors import ModelError, require_counts
+from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.ranges import (

@@ -26,7 +26,7 @@ from paxiom.impl.vr import (
     StartView,
     ViewstampedReplication,
 )
-from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent, Received
+from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent, Received
 from paxiom.model_check.protocols import view_change
 from paxiom.model_check.protocols.view_change import (
     appended,

@@ -23,7 +23,7 @@ from paxiom.impl.zab import (
     Zab,
     Zxid,
 )
-from paxiom.model_check.model.model import Delivery, Faults, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.zab.model import zab
 

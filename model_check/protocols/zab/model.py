@@ -6,16 +6,9 @@ from typing import Annotated
 from paxiom.impl.names import MAX_LABELS, node_ids, values
 from paxiom.impl.quorum import majority
 from paxiom.impl.zab import Leader, Retired, Server, Transaction, Trust, Zab
-from paxiom.model_check.model.model import (
-    Bound,
-    Delivery,
-    Model,
-    Network,
-    Requests,
-    UnboundedRounds,
-    after_gst,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests, UnboundedRounds
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.ranges import (

@@ -26,7 +26,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.names import Value as Command
 from paxiom.impl.protocol import Apply, Persist
 from paxiom.impl.zab import Stable, Transaction, Zab, Zxid
-from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent
+from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.protocols import view_change
 from paxiom.model_check.protocols.view_change import (
     appended,

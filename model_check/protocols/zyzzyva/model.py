@@ -7,18 +7,10 @@ from paxiom.impl.byzantine.zyzzyva import Certificate, LocalCommit, Replica, Spe
 from paxiom.impl.names import MAX_LABELS, NodeId, node_ids, values
 from paxiom.impl.protocol import Reply
 from paxiom.impl.quorum import Threshold, max_byzantine
-from paxiom.model_check.model.model import (
-    Bound,
-    Delivery,
-    Emitted,
-    Faults,
-    Model,
-    Monitor,
-    MonitorEvent,
-    Network,
-    Requests,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.ranges import (
     ByzantineFaults,
     ByzantineNodeCount,

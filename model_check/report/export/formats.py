@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.export.itf import to_itf
 from paxiom.model_check.report.export.mermaid import to_mermaid
 from paxiom.model_check.report.export.pytest_file import to_pytest

@@ -16,8 +16,8 @@ from typing import Any
 
 import msgspec
 
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.json_values import Json, plain, short
-from paxiom.model_check.model.model import Delivery
 from paxiom.model_check.report.trace.causal_analysis import ending
 from paxiom.model_check.report.trace.format import InFlightRecord, LocalRecord, TraceDocument
 from paxiom.model_check.report.trace.text import headline

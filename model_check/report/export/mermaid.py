@@ -6,8 +6,8 @@ labelled with the step that sent it. Messages still in flight come last. Other e
 
 from collections.abc import Iterable, Iterator, Mapping
 
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import plain, short
-from paxiom.model_check.model.model import UserError
 from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.trace.causal_analysis import CausalAnalysis, analyse_trace
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument

@@ -2,7 +2,7 @@
 
 import re
 
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.trace.format import TraceDocument
 
 TEST = '''"""A saved counterexample: this test fails until the bug is fixed."""

@@ -8,8 +8,8 @@ message from the channel. A node notices a broken connection after the other end
 
 from collections.abc import Iterable, Mapping
 
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.json_values import Json
-from paxiom.model_check.model.model import Delivery
 from paxiom.model_check.report.trace.format import LocalRecord, TraceDocument
 from paxiom.model_check.report.trace.messages import END_OF_STREAM, Message, TransitEnd, closed_peer
 

@@ -11,8 +11,8 @@ from typing import BinaryIO
 
 import msgspec
 
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, read_json
-from paxiom.model_check.model.model import UserError
 from paxiom.model_check.report.trace.format import VERSION, TraceDocument
 
 FORMAT = "paxiom trace"

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 from rich.text import Text
 
+from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.json_values import plain
-from paxiom.model_check.model.model import Status
 from paxiom.model_check.report.layout import hang
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.model_check.report.trace.messages import discards

@@ -5,8 +5,8 @@ from collections import defaultdict, deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.json_values import Json, to_json
-from paxiom.model_check.model.model import Delivery
 from paxiom.model_check.report.trace.files import TraceFileError
 from paxiom.model_check.report.trace.format import (
     EventRecord,

@@ -21,8 +21,10 @@ from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
 from paxiom.model_check.explore.result import RAISED, Violation
+from paxiom.model_check.model.environment import FAULTS, Delivery, Status
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import Change, Json, changes, sort_key, to_json
-from paxiom.model_check.model.model import FAULTS, Delivery, Model, ModelError, Status
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.trace.format import (
     VERSION,
     CycleRecord,

@@ -10,9 +10,9 @@ from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.rerun import Rerun, ScheduledStep, TraceMismatchError, rerun
 from paxiom.model_check.explore.result import RAISED, Verdict, Violation
-from paxiom.model_check.model.model import Model, Status
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.model_check.report.trace.messages import discards
 from paxiom.model_check.report.trace.recording import behaviour_document
@@ -156,8 +156,3 @@ def compare_replay(model: Model, recorded: TraceDocument) -> ReplayComparison:
     return compare_with_recorded(
         unbounded_model, recorded, rerun_recorded(unbounded_model, recorded, exactly=False)
     )
-
-
-def replay_on_correct_protocol(bug: Bug, recorded: TraceDocument) -> ReplayComparison:
-    """Replay a mutant's counterexample on the correct protocol."""
-    return compare_replay(bug.correct_model(), recorded)

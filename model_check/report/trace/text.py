@@ -9,8 +9,8 @@ from msgspec import UNSET
 from rich.text import Text
 
 from paxiom.impl.protocol import Fairness
+from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.json_values import Change, Json, changes, plain, short
-from paxiom.model_check.model.model import Status
 from paxiom.model_check.report.layout import count, hang, packed, rows
 from paxiom.model_check.report.trace.causal_analysis import (
     CausalAnalysis,

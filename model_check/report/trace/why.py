@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import pairwise
 
+from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.json_values import Json, message_class, short
-from paxiom.model_check.model.model import Status
 from paxiom.model_check.report.trace.causes import causal_past
 from paxiom.model_check.report.trace.format import (
     FoundQuorumRecord,

@@ -1,7 +1,8 @@
 """Search from a given state for the nearest violation, or witness of a reachability property."""
 
 from paxiom.model_check.explore.result import RAISED, Verdict
-from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.viewer.nearest import nearest
 from paxiom.model_check.report.viewer.session import Path, Session
 

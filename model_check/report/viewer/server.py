@@ -13,8 +13,8 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json
-from paxiom.model_check.model.model import UserError
 from paxiom.model_check.report.viewer.find import find, goals
 from paxiom.model_check.report.viewer.page import page
 from paxiom.model_check.report.viewer.session import Session

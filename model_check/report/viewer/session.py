@@ -12,8 +12,9 @@ from functools import lru_cache
 
 import msgspec
 
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, short, to_json
-from paxiom.model_check.model.model import Model, UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.trace.recording import behaviour_document, record
 from paxiom.model_check.report.trace.text import headline
 from paxiom.model_check.report.viewer.page import TitledTrace, page_data, spans_of

@@ -9,8 +9,9 @@ from itertools import islice
 from typing import Any, NamedTuple, NoReturn, TypeVar, cast
 
 from paxiom.impl.protocol import Effect, Send, Step
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import text_or_none
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.dependencies import (
     RANDOM,
     describe,

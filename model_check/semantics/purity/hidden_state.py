@@ -5,7 +5,8 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
 from paxiom.impl.transition_system import TransitionSystem, actions_of
-from paxiom.model_check.model.model import Model, ModelError, Observe
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model, Observe
 from paxiom.model_check.semantics.purity.calls import (
     CallLog,
     Invocation,

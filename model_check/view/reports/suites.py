@@ -18,7 +18,7 @@ from paxiom.model_check.analyses.chain.records import (
 )
 from paxiom.model_check.analyses.record import ResultRecord, SearchCounts
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.source import SourceLocation
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text, count
 from paxiom.model_check.report.trace.text import trace_lines

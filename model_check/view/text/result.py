@@ -10,8 +10,8 @@ from rich.text import Text
 
 from paxiom.model_check.analyses.record import ResultRecord, Walks
 from paxiom.model_check.explore.result import DIRECT, Verdict
+from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Delivery
 from paxiom.model_check.model.json_values import Json, plain, short
-from paxiom.model_check.model.model import BYZANTINE, FAULTS, Delivery
 from paxiom.model_check.model.options import spelling
 from paxiom.model_check.refinement.spec_model import SpecProtocol
 from paxiom.model_check.report.layout import (

@@ -11,7 +11,7 @@ from threading import Thread
 import pytest
 
 from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.targets import models as load
 from paxiom.model_check.targets import search as run

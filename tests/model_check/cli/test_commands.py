@@ -23,12 +23,12 @@ def headings(screen: str) -> list[str]:
     return re.findall(r"(?m)^\W+ (\w+) [─-]{9}", screen)
 
 
-def test_eleven_commands_are_listed_under_four_headings(paxiom: Run) -> None:
+def test_twelve_commands_are_listed_under_four_headings(paxiom: Run) -> None:
     screen = paxiom("--help").out
 
     assert headings(screen) == ["Check", "Prove", "Debug", "Run", "Options"]
     assert re.findall(r"(?m)^\W (\w+)  ", screen) == TOP_LEVEL
-    assert len(TOP_LEVEL) == 11
+    assert len(TOP_LEVEL) == 12
 
 
 def test_the_options_of_check_are_grouped(paxiom: Run) -> None:
@@ -49,8 +49,8 @@ def test_every_command_has_a_help_screen(paxiom: Run, command: str) -> None:
 @pytest.mark.parametrize(
     ("args", "message"),
     [
-        ("replay", "no command 'replay' (did you mean trace replay?); paxiom -h lists them"),
-        ("trace shwo", "no command 'shwo' (did you mean show?); paxiom trace -h lists them"),
+        ("status", "no command 'status' (did you mean cluster status?); paxiom -h lists them"),
+        ("cluster cal", "no command 'cal' (did you mean call?); paxiom cluster -h lists them"),
         ("simulate paxos --htlm x", "paxos has no option --htlm (did you mean --html?)"),
         ("cluster chaos --runs 2", "--runs needs --deterministic"),
         ("models paxso", "there is no built-in model 'paxso' (did you mean paxos?)"),

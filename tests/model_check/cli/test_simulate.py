@@ -16,7 +16,7 @@ pytestmark = pytest.mark.thorough
 
 FILE = """
 from paxiom.impl.paxos import Paxos
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 
 

@@ -21,7 +21,8 @@ from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore.engine import checkpoint, explore
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.result import MANIFEST, Verdict
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
 from paxiom.spec.property import Kind, Property, Subject, always, reachable, step
 from support.agreement import summary
@@ -33,7 +34,7 @@ import os, signal, sys
 from pathlib import Path
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine import limits
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 
 limits.POLL_SECONDS = 0  # save after every superstep
@@ -59,7 +60,8 @@ from pathlib import Path
 from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.model.model import Model, Network
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.environment import Network
 
 class Greeting(Protocol):
     nodes = node_ids(3)

@@ -11,7 +11,8 @@ from dataclasses import replace
 import pytest
 
 from paxiom.model_check.explore import engine
-from paxiom.model_check.model.model import Bound, Model
+from paxiom.model_check.model.environment import Bound
+from paxiom.model_check.model.model import Model
 from support.agreement import no_violation
 from support.dbft import dbft
 from support.explorers import Explore, both_explorers

@@ -13,7 +13,7 @@ BROKEN = """
 from dataclasses import replace
 
 from paxiom.impl.paxos import Paxos
-from paxiom.model_check.model.model import Faults, Network
+from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.spec.property import Subject, always_eventually
 

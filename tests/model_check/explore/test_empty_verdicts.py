@@ -15,7 +15,8 @@ from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.impl.raft import Peer, Raft, Server
 from paxiom.model_check.analyses.record import warnings
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import Bound, Delivery, Faults, Model, Network, Requests
+from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
+from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Subject, always
 from support.command import Run, write
 from support.explorers import Explore, both_explorers

@@ -19,7 +19,8 @@ from paxiom.impl.vr import Timer as ViewTimer
 from paxiom.impl.zab import Nominee, Zab
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.model import Delivery, Model, Network
+from paxiom.model_check.model.environment import Delivery, Network
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.pbft.model import pbft
 from support.fault_free import multi_paxos, paxos, raft, vr, zab

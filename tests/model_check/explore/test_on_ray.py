@@ -15,7 +15,7 @@ from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.sweep.trials import Runner
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.trace.recording import trace_document
 from support.adapted import election
 from support.command import refused, spawn

@@ -19,7 +19,8 @@ import spanning_tree
 from paxiom import Fairness, Subject, action, check, eventually
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.model import Delivery, Model, Network
+from paxiom.model_check.model.environment import Delivery, Network
+from paxiom.model_check.model.model import Model
 from support.agreement import no_violation
 from support.explorers import Explore, both_explorers
 from support.stateright.networks import mailing, ping_pong

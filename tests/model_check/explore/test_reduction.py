@@ -15,15 +15,10 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Decide, Protocol, Send, Step
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.model.model import (
-    Delivery,
-    Faults,
-    Model,
-    ModelError,
-    Network,
-    NoMonitor,
-    observe_nothing,
-)
+from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.events import NoMonitor
+from paxiom.model_check.model.model import Model, observe_nothing
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.properties.consensus import ConsensusHistory, validity

@@ -15,7 +15,8 @@ from hypothesis import strategies as st
 
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.unbounded_rounds import States
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
 from paxiom.model_check.protocols.hotstuff.liveness_bugs import TwoPhases
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling

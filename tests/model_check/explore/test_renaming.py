@@ -17,7 +17,9 @@ from paxiom.impl.paxos import Accepted, Vote
 from paxiom.impl.protocol import Send
 from paxiom.model_check.explore.renaming import Renaming, key
 from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import Emitted, ModelError, Received, Status
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.events import Emitted, Received
 from paxiom.model_check.semantics.budgets import Budgets, Loss, Submission
 from paxiom.model_check.semantics.environment import Deliver, Envelope, LocalState
 from paxiom.spec.properties.consensus import ConsensusHistory, Decision

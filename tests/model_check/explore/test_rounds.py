@@ -8,11 +8,8 @@ from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Raft, RequestVote, Server
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.model import (
-    Delivery,
-    ModelError,
-    Network,
-)
+from paxiom.model_check.model.environment import Delivery, Network
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.spec.property import Subject, always_eventually

@@ -18,7 +18,8 @@ from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.explore.walks import simulate as simulator
 from paxiom.model_check.explore.walks import walkers as walking
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.model.model import Bound, Delivery, Faults, Model, Network
+from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes, bugs
 from paxiom.spec.property import Subject, always, step

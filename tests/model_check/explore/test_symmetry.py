@@ -12,7 +12,8 @@ from paxiom.impl.names import Label, NodeId, node_ids, values
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.symmetry import Symmetry, permute_by_node, rename_state, walk_orbit
-from paxiom.model_check.model.model import Delivery, Faults, Model, Network, Status
+from paxiom.model_check.model.environment import Delivery, Faults, Network, Status
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Budgets, Submission
 from paxiom.model_check.semantics.environment import Envelope, LocalState
 from paxiom.model_check.semantics.global_state import (

@@ -7,7 +7,8 @@ from typing import Annotated
 import pytest
 
 from paxiom import Vary
-from paxiom.model_check.model.model import Faults, Model
+from paxiom.model_check.model.environment import Faults
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import options_of, parse_options
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos, raft

@@ -7,7 +7,7 @@ import pytest
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import Faults, Network
+from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.targets import models as load
 from support.agreement import summary
 from support.command import Run

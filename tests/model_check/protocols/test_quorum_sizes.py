@@ -5,7 +5,9 @@ from dataclasses import replace
 import pytest
 
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.model.model import Delivery, Model, ModelError, Network
+from paxiom.model_check.model.environment import Delivery, Network
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from support.agreement import no_violation
 from support.fault_free import paxos
 

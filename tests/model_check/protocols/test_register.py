@@ -11,7 +11,7 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.register.bugs import bugs
 from paxiom.model_check.protocols.register.model import register
 from support.agreement import no_violation, summary

@@ -11,7 +11,9 @@ from paxiom.impl.protocol import Effect, Reply, Step
 from paxiom.model_check.analyses.chain.chain import refinement_link
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
-from paxiom.model_check.model.model import Delivery, Faults, Model, ModelError, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.paxos.bugs import bugs
 from support.agreement import no_violation

@@ -8,7 +8,8 @@ import pytest
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.model_check.report.trace.text import headline

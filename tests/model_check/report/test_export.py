@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.export.formats import FORMATS
 from paxiom.model_check.report.export.mermaid import MAX_TEXT, to_mermaid
 from paxiom.model_check.report.trace.format import TraceDocument

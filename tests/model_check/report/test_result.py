@@ -11,7 +11,8 @@ from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.model import Faults, Model, Network
+from paxiom.model_check.model.environment import Faults, Network
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.layout import count, duration, hang, rate, size
 from paxiom.model_check.report.progress import progress
 from paxiom.model_check.view.text.result import result_lines

@@ -12,18 +12,10 @@ from paxiom.impl.names import NodeId, Value, node_ids
 from paxiom.impl.protocol import Decide, Effect, Persist, Protocol, Send, Step
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.model.model import (
-    Bound,
-    Delivery,
-    Emitted,
-    Faults,
-    Model,
-    ModelError,
-    Monitor,
-    MonitorEvent,
-    Network,
-    Requests,
-)
+from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.testing.stateful import run as run_at_random
 from paxiom.spec.property import DOWN, Property, Subject, always, step
 from support.explorers import Explore, both_explorers

@@ -40,7 +40,7 @@ from paxiom.model_check.explore.engine import search
 from paxiom.model_check.explore.engine.tables import steps
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.report.export.state_graph import state_graph
 from paxiom.model_check.report.layout import as_text
 from paxiom.model_check.report.trace.format import TraceDocument

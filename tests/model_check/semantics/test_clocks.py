@@ -11,7 +11,9 @@ from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import Bound, Delivery, Faults, Model, ModelError, Network
+from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Clocks
 from paxiom.model_check.testing.stateful import run
 from paxiom.spec.property import Property, Subject, always, reachable

@@ -16,7 +16,8 @@ from paxiom.impl.protocol import Protocol, Step, broadcast
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.check import check
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import INTERFACES, Model, ModelError, after_gst
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import INTERFACES, Model, after_gst
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.spec.properties.consensus import agreement
 from paxiom.spec.property import Subject, always, eventually

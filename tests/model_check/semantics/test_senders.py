@@ -6,7 +6,9 @@ import pytest
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.model.model import Delivery, Model, ModelError, Network
+from paxiom.model_check.model.environment import Delivery, Network
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import replay

@@ -24,14 +24,9 @@ from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.explore.walks.schedule import Move, Schedule
-from paxiom.model_check.model.model import (
-    Delivery,
-    Faults,
-    Model,
-    ModelError,
-    Network,
-    Requests,
-)
+from paxiom.model_check.model.environment import Delivery, Faults, Network, Requests
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import zoo

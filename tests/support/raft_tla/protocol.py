@@ -12,7 +12,8 @@ from itertools import combinations, permutations
 
 from paxiom.impl.names import NodeId, Value, values
 from paxiom.impl.protocol import Protocol, Step
-from paxiom.model_check.model.model import Bound, Model
+from paxiom.model_check.model.environment import Bound
+from paxiom.model_check.model.model import Model
 from paxiom.spec.properties import raft
 from paxiom.spec.property import Subject, always, reachable
 from support.raft_tla.bounds import Bounds

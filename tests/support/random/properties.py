@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from paxiom.impl.names import NodeId, Value
 from paxiom.impl.protocol import Decide
-from paxiom.model_check.model.model import Emitted, Monitor, MonitorEvent, Requested
+from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent, Requested
 from paxiom.spec.property import Kind, Property, Subject
 
 PHASES = 3

@@ -24,17 +24,10 @@ from paxiom.impl.names import Label, NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Decide, Effect, Fairness, Persist, Send, Step, Steps
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import (
-    Bound,
-    Delivery,
-    Faults,
-    Model,
-    ModelError,
-    Network,
-    NoMonitor,
-    Requests,
-    observe_nothing,
-)
+from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.events import NoMonitor
+from paxiom.model_check.model.model import Model, observe_nothing
 from support.random.properties import (
     OBSERVERS,
     PHASES,

@@ -28,7 +28,7 @@ from paxiom import (
     after_gst,
 )
 from paxiom.impl.protocol import Steps
-from paxiom.model_check.model.model import NoMonitor
+from paxiom.model_check.model.events import NoMonitor
 from support.random.descriptions import Description
 from support.random.properties import TallyMonitor, show_phase
 from support.random.protocols import NAMES, Event, Node, Note, Poke, Reaction, TableProtocol

@@ -11,7 +11,8 @@ from hypothesis import strategies as st
 
 from paxiom.impl.names import NodeId, Round, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.model.model import Model, UnboundedRounds
+from paxiom.model_check.model.environment import UnboundedRounds
+from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Subject, always_eventually
 
 Order = int  # how one round compares with another: -1, 0 or 1

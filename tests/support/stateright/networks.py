@@ -9,7 +9,8 @@ from itertools import permutations
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.model.model import Bound, Model, Network
+from paxiom.model_check.model.environment import Bound, Network
+from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind, Property, Subject, always, reachable
 
 ONE, TWO = NODES = NodeId("one"), NodeId("two")

@@ -18,7 +18,9 @@ from typing import Any
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.model.model import Emitted, Model, Monitor, MonitorEvent, Network, Received
+from paxiom.model_check.model.environment import Network
+from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent, Received
+from paxiom.model_check.model.model import Model
 from paxiom.spec.properties.linearizability import (
     Calls,
     Read,

@@ -23,8 +23,8 @@ from paxiom.impl.runtime.encoding.codec import Codec, Schema, UnsupportedTypeErr
 from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 from paxiom.model_check.cli.output import notify, show
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import plain
-from paxiom.model_check.model.model import UserError
 
 
 @Parameter(name="*")

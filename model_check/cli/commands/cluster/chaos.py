@@ -23,7 +23,7 @@ from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.cli.replication import ProtocolName, find_mutant
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.layout import count, hang
 from paxiom.model_check.targets.search import within
 from paxiom.model_check.testing.cluster import schedules

@@ -15,7 +15,7 @@ from paxiom.impl.runtime.network.addresses import parse
 from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.exit_codes import SUCCESS
 from paxiom.model_check.cli.output import notify
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 
 POLL_SECONDS = 0.1
 

@@ -12,7 +12,7 @@ from paxiom.model_check.cli.exit_codes import SUCCESS
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 
 
 def recover(

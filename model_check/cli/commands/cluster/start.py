@@ -32,7 +32,7 @@ from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.targets.search import within
 
 HOST = "127.0.0.1"

@@ -17,7 +17,8 @@ from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.covering.steps import LocalSteps, Memo
 from paxiom.model_check.explore.engine.tables.outcomes import has_effect
-from paxiom.model_check.model.model import ModelError, Status
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.environment import (
     Deliver,
     bypasses_handler,

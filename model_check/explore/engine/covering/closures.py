@@ -22,7 +22,7 @@ from paxiom.model_check.explore.engine.covering.steps import (
 )
 from paxiom.model_check.explore.engine.kernel.encoding import operation_number, operation_slot
 from paxiom.model_check.explore.engine.tables.outcomes import LOCAL_EVENTS
-from paxiom.model_check.model.model import Delivery
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.semantics.budgets import Budgets, FirstStep
 
 MAX_CLOSURE = 20_000  # members; a larger closure is a search of its own, which nothing reduces

@@ -23,7 +23,9 @@ from paxiom.model_check.explore.engine.tables.guesses import MAX_TIMEOUTS, Guess
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import BYZANTINE, Model, ModelError
+from paxiom.model_check.model.environment import BYZANTINE
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Budgets, Cost, initial_budgets
 from paxiom.model_check.semantics.environment import Outcome
 from paxiom.model_check.semantics.global_state import boot_combinations, booted, observation

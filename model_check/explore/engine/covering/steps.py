@@ -10,7 +10,9 @@ from paxiom.model_check.explore.engine.tables.images import elements
 from paxiom.model_check.explore.engine.tables.outcomes import LIVE, LOCAL_EVENTS, records_in
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import Delivery, Model, ModelError, Status
+from paxiom.model_check.model.environment import Delivery, Status
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import LocalState
 
 Key = TypeVar("Key")

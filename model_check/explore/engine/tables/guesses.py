@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.model.errors import ModelError
 
 MAX_SECONDS = 1.0  # of CPU time, for one call
 MAX_TIMEOUTS = 8  # after this many, every speculative call fails at once

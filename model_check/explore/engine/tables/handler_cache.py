@@ -32,7 +32,10 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
     normalized,
 )
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
-from paxiom.model_check.model.model import Emitted, ModelError, Received, Status, kind_name
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.events import Emitted, Received
+from paxiom.model_check.model.model import kind_name
 from paxiom.model_check.semantics.environment import (
     Deliver,
     Event,

@@ -22,7 +22,9 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
 from paxiom.model_check.explore.engine.tables.images import Images, slot_permutations
 from paxiom.model_check.explore.engine.tables.native import NativeTables, larger
 from paxiom.model_check.explore.symmetry import Symmetry, walk_orbit
-from paxiom.model_check.model.model import Delivery, Model, ModelError
+from paxiom.model_check.model.environment import Delivery
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import (
     Envelope,
     LocalState,

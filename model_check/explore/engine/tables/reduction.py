@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from paxiom.model_check.model.model import Network
+from paxiom.model_check.model.environment import Network
 
 
 @dataclass(slots=True)

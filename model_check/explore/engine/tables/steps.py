@@ -30,7 +30,8 @@ from paxiom.model_check.explore.engine.tables.native import MAX_WORDS, NativeTab
 from paxiom.model_check.explore.engine.tables.outcomes import OutcomeEncoder, OutcomeTable
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import Model, ModelError
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import (
     Envelope,
     LocalState,

@@ -20,7 +20,7 @@ from paxiom.impl.raft import (
     Stable,
     term_at,
 )
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.model import raft
 

@@ -7,7 +7,7 @@ from paxiom.impl.raft import Leader, RequestVote, Server
 from paxiom.impl.raft.lease import LeaseRaft, LeaseServer, LeaseTransferRaft
 from paxiom.impl.raft.reads import ReadIndexRaft
 from paxiom.impl.raft.transfer import TransferServer
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 

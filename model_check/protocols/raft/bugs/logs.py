@@ -26,7 +26,7 @@ from paxiom.impl.raft import (
     term_at,
 )
 from paxiom.impl.raft.core import with_log
-from paxiom.model_check.model.model import Delivery, Faults, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.bugs.elections import CRASH, NO_FAULT
 from paxiom.model_check.protocols.raft.model import raft

@@ -5,7 +5,7 @@ from paxiom.impl.quorum import QuorumSystem, majority
 from paxiom.impl.raft import Candidate, RequestVote, Server
 from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import Nodes
-from paxiom.model_check.model.model import Delivery, Faults, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
 

@@ -16,7 +16,7 @@ from paxiom.impl.service import (
     Table,
     attempt,
 )
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
 

@@ -18,7 +18,7 @@ from paxiom.impl.raft.snapshots import (
     compacted,
 )
 from paxiom.model_check.explore.result import RAISED
-from paxiom.model_check.model.model import Faults, Network
+from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
 

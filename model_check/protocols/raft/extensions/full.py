@@ -9,7 +9,9 @@ from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import ConfChange
 from paxiom.impl.service import Replica
-from paxiom.model_check.model.model import Faults, Model, Network, extended, require_counts
+from paxiom.model_check.model.environment import Faults, Network
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.raft.extensions.membership import (

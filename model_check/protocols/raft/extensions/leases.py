@@ -9,7 +9,9 @@ from paxiom.impl.raft.lease import LeaseRaft
 from paxiom.impl.raft.pre_vote import PreCandidate
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.impl.service import Replica
-from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, require_counts
+from paxiom.model_check.model.environment import Bound, Faults, Network, Requests
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from paxiom.model_check.protocols.ranges import (
     CrashFaults,

@@ -10,16 +10,15 @@ from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Entry, Raft, Server
 from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import ConfChange
-from paxiom.model_check.model.model import (
+from paxiom.model_check.model.environment import (
     Delivery,
     Faults,
-    Model,
     Network,
     Requests,
     UnboundedRounds,
-    extended,
-    require_counts,
 )
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.extensions.membership_refinement import (

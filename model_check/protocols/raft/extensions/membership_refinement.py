@@ -31,7 +31,7 @@ from paxiom.impl.protocol import Apply, Lead, Persist, Send
 from paxiom.impl.raft import AppendEntriesResponse, Entry, RequestVoteResponse, Stable
 from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import ConfChange
-from paxiom.model_check.model.model import Emitted, MonitorEvent
+from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.protocols.quorums import members as members_of_sets
 from paxiom.model_check.protocols.raft.refinement import RaftMappingBase, entered_term
 from paxiom.model_check.refinement.facts import Fact, Facts

@@ -5,7 +5,9 @@ from dataclasses import replace
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Candidate, Server
 from paxiom.impl.raft.pre_vote import PreCandidate, PreVoteRaft
-from paxiom.model_check.model.model import Bound, Faults, Model, ModelError, Network, require_counts
+from paxiom.model_check.model.environment import Bound, Faults, Network
+from paxiom.model_check.model.errors import ModelError, require_counts
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.ranges import (
     CrashFaults,

@@ -8,14 +8,9 @@ from paxiom.impl.names import values
 from paxiom.impl.raft.reads import ReadIndexRaft
 from paxiom.impl.requests import Client, Read, Request, Write
 from paxiom.impl.service import Replica, Replicated, Response
-from paxiom.model_check.model.model import (
-    Faults,
-    Model,
-    Network,
-    Requests,
-    UnboundedRounds,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Faults, Network, Requests, UnboundedRounds
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.ranges import (

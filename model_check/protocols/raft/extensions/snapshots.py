@@ -14,18 +14,10 @@ from paxiom.impl.protocol import SNAPSHOT, Apply, Persist, Reply, Restore
 from paxiom.impl.raft import Raft, Stable
 from paxiom.impl.raft.snapshots import CompactedStable, SnapshotRaft
 from paxiom.impl.service import Replica, Replicated
-from paxiom.model_check.model.model import (
-    Delivery,
-    Emitted,
-    Faults,
-    Model,
-    Monitor,
-    MonitorEvent,
-    Network,
-    UnboundedRounds,
-    extended,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Delivery, Faults, Network, UnboundedRounds
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
+from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.raft.model import observe_entry, raft, replica, with_fields
 from paxiom.model_check.protocols.raft.refinement import RaftMapping

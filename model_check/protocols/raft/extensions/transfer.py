@@ -5,7 +5,8 @@ from dataclasses import replace
 from paxiom.impl.raft import Timer
 from paxiom.impl.raft.core import AppendEntries
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
-from paxiom.model_check.model.model import Bound, Faults, Model, Network, Requests, after_gst
+from paxiom.model_check.model.environment import Bound, Faults, Network, Requests
+from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.protocols.raft.extensions.pre_vote import restrict_candidates
 from paxiom.model_check.protocols.raft.model import raft, replica, with_fields
 from paxiom.model_check.protocols.ranges import (

@@ -7,14 +7,9 @@ from typing import Annotated
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Server
 from paxiom.impl.raft.witness import WitnessedRaft
-from paxiom.model_check.model.model import (
-    Delivery,
-    Faults,
-    Model,
-    Network,
-    extended,
-    require_counts,
-)
+from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.model import raft, replica
 from paxiom.model_check.protocols.ranges import (

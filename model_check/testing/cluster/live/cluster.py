@@ -19,7 +19,7 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.local import Processes
 from paxiom.impl.runtime.disk.data_dir import RefusedError, read_identity
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.testing.cluster.live.faulty_node import MachineFault
 from paxiom.model_check.testing.cluster.live.proxies import HOST, Proxies
 from paxiom.model_check.testing.cluster.recorder import Recorder

@@ -30,7 +30,7 @@ from paxiom import (
     node_ids,
 )
 from paxiom.model_check.explore.engine.covering import closures, search
-from paxiom.model_check.model.model import MonitorEvent
+from paxiom.model_check.model.events import MonitorEvent
 from paxiom.model_check.semantics.budgets import Breakage, Budgets, Unnoticed
 from paxiom.spec.property import Kind
 from support.covering import assert_same_combinations, assert_same_verdict, check_covering_first

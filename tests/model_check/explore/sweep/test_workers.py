@@ -24,7 +24,7 @@ from paxiom.model_check.explore.sweep.trials import (
     local_workers,
     worker_count,
 )
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos
 from support.command import Run, refused

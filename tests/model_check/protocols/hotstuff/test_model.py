@@ -5,7 +5,9 @@ import pytest
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import Faults, Model, ModelError
+from paxiom.model_check.model.environment import Faults
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained, hotstuff_two_phase
 from paxiom.model_check.protocols.hotstuff.model import hotstuff
 from support.agreement import summary

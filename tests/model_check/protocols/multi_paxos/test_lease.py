@@ -6,7 +6,8 @@ from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.walks.schedule import Move
-from paxiom.model_check.model.model import Delivery, Faults, ModelError, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 from paxiom.model_check.protocols.multi_paxos.lease_bugs import PromisesDuringLease
 from paxiom.model_check.testing.stateful import run

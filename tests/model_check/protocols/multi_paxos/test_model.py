@@ -5,7 +5,9 @@ import pytest
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.walks.schedule import Move
-from paxiom.model_check.model.model import Delivery, Faults, Model, ModelError, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.testing.stateful import run
 from support.agreement import both_hold, exhausted, holds, summary
 from support.fault_free import multi_paxos

@@ -9,7 +9,8 @@ from paxiom.impl.byzantine.pbft import Pbft, Replica
 from paxiom.impl.protocol import Reply, Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
-from paxiom.model_check.model.model import Faults, NoInstanceError
+from paxiom.model_check.model.environment import Faults
+from paxiom.model_check.model.errors import NoInstanceError
 from paxiom.model_check.protocols.pbft.bugs import bugs
 from paxiom.model_check.protocols.pbft.model import pbft
 from support.agreement import no_violation

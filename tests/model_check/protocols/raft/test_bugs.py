@@ -5,7 +5,7 @@ import pytest
 from paxiom.impl.raft import Raft
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.elections import WinsWithHalfTheVotes
 from paxiom.model_check.protocols.raft.model import raft

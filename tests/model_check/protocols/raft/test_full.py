@@ -11,7 +11,8 @@ from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import ConfChange
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.model.model import Faults, Model, Network
+from paxiom.model_check.model.environment import Faults, Network
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads

@@ -5,7 +5,7 @@ import pytest
 from paxiom.impl.raft import Raft
 from paxiom.impl.raft.membership import Membership
 from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.raft.bugs.membership import bugs
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
 from support.agreement import both_hold

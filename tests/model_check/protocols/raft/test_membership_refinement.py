@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.raft.bugs.membership import bugs
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
 from support.agreement import no_violation

@@ -11,7 +11,7 @@ import pytest
 
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.model.model import Delivery, Faults, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from support.agreement import exhausted, holds, summary
 from support.fault_free import raft
 from support.faults import NONE_OR_ONE

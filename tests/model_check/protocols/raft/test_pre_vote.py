@@ -8,7 +8,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Raft, RequestVote, Server
 from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.model.model import ModelError
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.pre_vote import LIVENESS, bugs
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote

@@ -6,7 +6,8 @@ from paxiom.impl.raft import Raft
 from paxiom.impl.raft.lease import LeaseRaft, LeaseTransferRaft
 from paxiom.impl.raft.reads import ReadIndexRaft
 from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.model.model import Faults, Model
+from paxiom.model_check.model.environment import Faults
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.raft.bugs import leases as leases_bugs
 from paxiom.model_check.protocols.raft.bugs import reads as reads_bugs
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases

@@ -6,7 +6,8 @@ import pytest
 
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
-from paxiom.model_check.model.model import Delivery, Faults, Model, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.bugs.elections import bugs as elections
 from paxiom.model_check.protocols.raft.bugs.logs import bugs as logs

@@ -10,7 +10,9 @@ import pytest
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Stable
-from paxiom.model_check.model.model import Model, Monitor, Network
+from paxiom.model_check.model.environment import Network
+from paxiom.model_check.model.events import Monitor
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from paxiom.model_check.protocols.raft.extensions.snapshots import SnapshotMapping

@@ -10,7 +10,9 @@ from paxiom.impl.requests import Request
 from paxiom.impl.vr import Replica, ViewstampedReplication
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
-from paxiom.model_check.model.model import Faults, Model, ModelError
+from paxiom.model_check.model.environment import Faults
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.vr.bugs import bugs
 from support.agreement import no_violation

@@ -8,7 +8,9 @@ from paxiom.impl.zab import Zab
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.walks.schedule import Move
-from paxiom.model_check.model.model import Faults, Model, ModelError
+from paxiom.model_check.model.environment import Faults
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.zab.bugs import DeliversUncommitted
 from paxiom.model_check.testing.stateful import Violated, run
 from support.agreement import both_hold, exhausted, holds, summary

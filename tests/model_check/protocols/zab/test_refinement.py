@@ -6,7 +6,7 @@ import pytest
 
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
-from paxiom.model_check.model.model import Faults
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.zab.bugs import bugs
 from paxiom.model_check.protocols.zoo import bug

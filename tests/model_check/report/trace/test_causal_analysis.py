@@ -9,8 +9,9 @@ import pytest
 from hypothesis import given
 
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.json_values import Json
-from paxiom.model_check.model.model import Delivery, Model, Network
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.trace.causal_analysis import CausalAnalysis, analyse_trace
 from paxiom.model_check.report.trace.files import TraceFileError, dumps, parse

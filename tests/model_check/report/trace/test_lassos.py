@@ -15,7 +15,8 @@ from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import Delivery, Model, Network
+from paxiom.model_check.model.environment import Delivery, Network
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.raft.elections import raft_elections

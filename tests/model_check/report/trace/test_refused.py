@@ -77,7 +77,7 @@ def test_a_trace_of_the_previous_version_is_rejected_and_left_untouched(
     path = tmp_path / "old.json"
     path.write_bytes(content)
 
-    ran = paxiom("trace", command, str(path))
+    ran = paxiom(command, str(path))
 
     assert ran.code == 2
     assert "version 2 of the trace format; this paxiom reads 4" in " ".join(ran.err.split())

@@ -13,7 +13,8 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import RAISED, Result
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.model.model import Faults, Model
+from paxiom.model_check.model.environment import Faults
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.trace.files import dumps, parse

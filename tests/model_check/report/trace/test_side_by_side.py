@@ -10,7 +10,6 @@ from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.replay import (
     ReplayComparison,
     compare_replay,
-    replay_on_correct_protocol,
 )
 from support.traces import read
 from support.zoo_runs import SAMPLE, zoo_run
@@ -36,7 +35,7 @@ def test_the_rule_prevents_the_violation(bug: Bug) -> None:
     If the bug is a wrong number of nodes, they diverge in the initial state.
     """
     first = read(zoo_run(bug.number))
-    second = replay_on_correct_protocol(bug, first)
+    second = compare_replay(bug.correct_model(), first)
     diverges_at = second.diverges_at
 
     assert diverges_at is not None
@@ -64,7 +63,7 @@ def test_the_rule_prevents_the_violation(bug: Bug) -> None:
 )
 def test_what_the_rule_does_instead_is_described(number: str, description: str) -> None:
     first = read(zoo_run(number))
-    second = replay_on_correct_protocol(zoo.bug(number), first)
+    second = compare_replay(zoo.bug(number).correct_model(), first)
     text = described(first, second)
 
     assert text.startswith("With the rule in place, ")

@@ -11,7 +11,7 @@ from paxiom.model_check.explore.check import check
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.trace.recording import trace_document
-from paxiom.model_check.report.trace.replay import replay_on_correct_protocol
+from paxiom.model_check.report.trace.replay import compare_replay
 from paxiom.model_check.view.bug_page import page_of_bug
 from paxiom.spec.property import Kind, Subject
 from support.adapted import ADAPTERS, election
@@ -132,7 +132,7 @@ def beside_its_rule(number: str, folder: Path) -> str:
     bug, trace = zoo.bug(number), read(zoo_run(number))
     file = folder / f"{number}.html"
     file.write_text(
-        page_of_bug(bug, replay_on_correct_protocol(bug, trace), trace), encoding="utf-8"
+        page_of_bug(bug, compare_replay(bug.correct_model(), trace), trace), encoding="utf-8"
     )
     return file.as_uri()
 

@@ -13,7 +13,8 @@ import pytest
 
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import RAISED
-from paxiom.model_check.model.model import Faults, Model, Network
+from paxiom.model_check.model.environment import Faults, Network
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.viewer.find import GoalError, find
 from paxiom.model_check.report.viewer.server import Server

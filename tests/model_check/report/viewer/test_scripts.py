@@ -13,14 +13,15 @@ from pathlib import Path
 
 import pytest
 
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.json_values import short
-from paxiom.model_check.model.model import Delivery, Faults, Model, Network
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.report import viewer as page
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import behaviour_document
 from paxiom.model_check.report.viewer.page import TitledTrace
 from paxiom.model_check.semantics.global_state import Transition, initial_states, successors
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.model_check.view import page
 from support.fault_free import paxos, raft
 from support.tools import missing
 from support.traces import read

@@ -11,7 +11,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.model import UserError
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.testing.cluster.live import cluster as live
 from paxiom.model_check.testing.cluster.live.cluster import Chaos, ChaosResult
 from paxiom.model_check.testing.cluster.workloads import calls_of

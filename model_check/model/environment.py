@@ -1,0 +1,340 @@
+"""A model's environment: the network, the fault budget, the client requests and the bounds.
+
+A verdict holds only under these assumptions, so every result prints them.
+"""
+
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, field, fields
+from enum import Enum
+from typing import Any
+
+from paxiom.impl.names import Label, NodeId
+from paxiom.model_check.model.errors import ModelError, not_a_tuple, require_counts
+
+Nodes = tuple[NodeId | str, ...] | str  # nodes or roles, or one role
+
+
+def _require_nodes(owner: str, nodes: object) -> None:
+    """Raise ModelError unless ``nodes`` is the name of a role, or a tuple of names."""
+    if isinstance(nodes, Label) or not isinstance(nodes, str | tuple | list):
+        raise ModelError(f"{owner}: nodes= {not_a_tuple(nodes)}")
+    if not nodes or not all(isinstance(each, str) for each in nodes):
+        raise ModelError(f"{owner}: nodes= must name at least one node or role, not {nodes!r}")
+
+
+class Delivery(Enum):
+    """The ordering and duplication guarantees of a :class:`Network`.
+
+    Attributes:
+        ONCE: Unordered; each message is delivered at most once.
+        DUPLICATING: Unordered; each message may be delivered any number of times.
+        FIFO: In order between each pair of nodes, at most once. For TCP, also set ``resets``.
+
+    Example:
+        >>> from paxiom import Delivery, Network
+        >>> Network().delivery is Delivery.ONCE
+        True
+
+    """
+
+    ONCE = "once"
+    DUPLICATING = "duplicating"
+    FIFO = "fifo"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Network:
+    """An asynchronous network, which may delay any message arbitrarily.
+
+    Attributes:
+        delivery: Whether messages may be reordered or duplicated.
+        lossy: Whether messages may be lost.
+        drops: The maximum number of messages that a lossy network loses; None for no limit.
+        resets: Joins each pair of nodes by a connection like TCP's, and limits how many times in
+            all a connection is reset. A crash also breaks the node's connections, at no cost to
+            this budget, even if it is 0. Each direction then loses a suffix of its messages, and
+            each end learns of it through :meth:`Protocol.disconnected`. Requires a FIFO network
+            that is not lossy. With None there are no connections: messages outlive crashes.
+        capacity: A bound on the messages in flight to one node; steps that exceed it are pruned.
+            On a duplicating network, only distinct messages count. However, if the model has
+            temporal properties, a message that is resent after its delivery counts twice.
+        senders: Whether messages carry their sender. If not, ``receive`` gets None as ``source``,
+            and equal messages from different nodes are interchangeable.
+        partitioned: Pairs of nodes between which every message is lost, in both directions.
+        keeps_ignored: Whether a message that its receiver ignores waits until it is handled, like
+            one that enables no action in TLA+. By default it is discarded, as in a real cluster.
+            Requires an unordered network.
+
+    Raises:
+        ModelError: If a number is out of range, or the options contradict each other.
+
+    Example:
+        >>> from paxiom import Delivery, Network
+        >>> Network(delivery=Delivery.FIFO, lossy=True, drops=1).drops
+        1
+
+    """
+
+    delivery: Delivery = Delivery.ONCE
+    lossy: bool = False
+    drops: int | None = None
+    resets: int | None = None
+    capacity: int | None = None
+    senders: bool = True
+    partitioned: tuple[tuple[NodeId, NodeId], ...] = ()
+    keeps_ignored: bool = False
+
+    def __post_init__(self) -> None:
+        """Validate the options."""
+        require_counts("Network", 0, drops=self.drops, resets=self.resets)
+        require_counts("Network", 1, capacity=self.capacity)
+        if not isinstance(self.delivery, Delivery):
+            raise ModelError(
+                "Network: delivery must be a member of Delivery, such as Delivery.FIFO, "
+                f"not {self.delivery}"
+            )
+        if self.drops is not None and not self.lossy:
+            raise ModelError(f"Network(drops={self.drops}) requires lossy=True")
+        if self.resets is not None and (self.lossy or self.delivery is not Delivery.FIFO):
+            raise ModelError(
+                f"Network(resets={self.resets}) requires delivery=Delivery.FIFO and lossy=False "
+                "(--network fifo --no-lossy): a connection keeps its messages in order, and loses "
+                "them only when it breaks"
+            )
+        if self.delivery is Delivery.FIFO and not self.senders:
+            raise ModelError(
+                "Network(senders=False) cannot be FIFO: FIFO order is per sender, so "
+                "set senders=True"
+            )
+        if self.delivery is Delivery.FIFO and self.keeps_ignored:
+            raise ModelError(
+                "Network(keeps_ignored=True) cannot be FIFO: store an early message in the state "
+                "of its receiver instead (--no-keeps-ignored)"
+            )
+
+    @property
+    def loses_any(self) -> bool:
+        """Whether any number of messages may be lost."""
+        return self.lossy and self.drops is None
+
+    @property
+    def overwrites(self) -> bool:
+        """Whether a new message can always replace the message in flight to the same node."""
+        return self.capacity == 1 and self.loses_any
+
+    @property
+    def can_defer_delivery(self) -> bool:
+        """Whether delivery can be postponed without causing ``capacity`` to prune a step."""
+        never_frees_capacity = self.delivery is Delivery.DUPLICATING and not self.lossy
+        return self.capacity is None or self.overwrites or never_frees_capacity
+
+    @property
+    def bound(self) -> str:
+        """The name of the bound set by ``capacity``."""
+        return f"messages to a node <= {self.capacity}"
+
+
+class Undeliverable(Enum):
+    """What an unordered network does after GST with a message that cannot be delivered.
+
+    That is a message to a node that is down or, with ``keeps_ignored``, to one that ignores it.
+    """
+
+    DISCARDED = "discarded"
+    MERGED = "merged"  # one copy stays in flight
+    KEPT = "kept"  # all copies stay in flight
+
+
+class Status(Enum):
+    """Whether a node is running, crashed or Byzantine."""
+
+    UP = "up"
+    DOWN = "down"
+    STOPPED = "stopped"  # crashed permanently
+    BYZANTINE = "byzantine"  # may send anything that it can sign
+
+
+@dataclass(frozen=True, slots=True)
+class Fault:
+    """A kind of fault: its names, and the status of a node after the fault."""
+
+    plural: str  # the name of the field of Faults that limits this kind of fault
+    label: str  # in an action's name: "receive Vote, crash"
+    phrase: str  # in a trace: "n1 crashes"
+    status: Status
+    keeps_disk: bool = False
+
+
+def _kind(label: str, phrase: str, status: Status, *, keeps_disk: bool = False) -> Any:
+    return field(default=0, metadata={"kind": (label, phrase, status, keeps_disk)})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Faults:
+    """The fault budget: how many faults of each kind may occur in one behaviour, over all nodes.
+
+    A crash may occur between steps, or before any effect of a step.
+
+    Attributes:
+        crashes: Crash-recovery faults. The node may restart from its last :class:`Persist`.
+        crash_stops: Crash-stop faults. The node never restarts.
+        disk_losses: Crashes that also erase stable storage. The node may restart.
+        byzantine: Nodes that are Byzantine from the start. Requires a :class:`ByzantineProtocol`
+            and a duplicating network.
+        nodes: The nodes that may fail, as a tuple or as the name of a role; None for all nodes.
+
+    Raises:
+        ModelError: If a number is out of range.
+
+    Example:
+        >>> from paxiom import Faults
+        >>> from paxiom.protocols import paxos
+        >>> paxos(faults=Faults(crashes=2)).faults.crashes
+        2
+
+    """
+
+    # The limits are the only list of fault kinds: FAULTS is derived from them.
+    crashes: int = _kind("crash", "crashes", Status.DOWN, keeps_disk=True)
+    crash_stops: int = _kind("crash-stop", "crashes permanently", Status.STOPPED)
+    disk_losses: int = _kind("disk loss", "crashes and loses its disk", Status.DOWN)
+    byzantine: int = _kind("Byzantine fault", "is Byzantine from the start", Status.BYZANTINE)
+    nodes: Nodes | None = None
+
+    def __post_init__(self) -> None:
+        """Validate the limits."""
+        require_counts("Faults", 0, **{each.plural: getattr(self, each.plural) for each in FAULTS})
+        if self.nodes is not None:
+            _require_nodes("Faults", self.nodes)
+
+    @property
+    def limits(self) -> dict[Fault, int]:
+        """The nonzero limits, by kind of fault."""
+        return {each: limit for each in FAULTS if (limit := getattr(self, each.plural))}
+
+    @property
+    def allow_recovery(self) -> bool:
+        """Whether a node may crash and restart."""
+        return any(each.status is Status.DOWN for each in self.limits)
+
+
+FAULTS = tuple(Fault(each.name, *each.metadata["kind"]) for each in fields(Faults) if each.metadata)
+(BYZANTINE,) = (each for each in FAULTS if each.status is Status.BYZANTINE)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Requests:
+    """The client workload. A request may arrive at any time; :meth:`Protocol.request` handles it.
+
+    Attributes:
+        nodes: The nodes that receive requests, as a tuple or as the name of a role.
+        commands: The commands that a request may carry.
+        per_node: The maximum number of requests that each node accepts; None for no limit.
+
+    Raises:
+        ModelError: If ``nodes`` or ``commands`` is empty or not a tuple.
+
+    Example:
+        >>> from paxiom import Requests, node_ids, values
+        >>> Requests(nodes=node_ids(1), commands=values(2))
+        Requests(nodes=(n1,), commands=(a, b), per_node=1)
+
+    """
+
+    nodes: Nodes
+    commands: tuple[Hashable, ...]
+    per_node: int | None = 1
+
+    def __post_init__(self) -> None:
+        """Validate the workload."""
+        require_counts("Requests", 1, per_node=self.per_node)
+        if type(self.commands) not in (tuple, list):  # a named tuple is one command
+            raise ModelError(f"Requests: commands= {not_a_tuple(self.commands)}")
+        if not self.commands or not self.nodes:
+            raise ModelError(
+                f"{self}: give at least one node and one command, or no requests at all"
+            )
+        _require_nodes("Requests", self.nodes)
+
+
+@dataclass(frozen=True, slots=True)
+class Bound:
+    """A state constraint, like TLC's: steps to a state that violates it are pruned.
+
+    Results report how many transitions each bound pruned.
+
+    Attributes:
+        name: The name that results print.
+        within: A predicate on the state of one node.
+        role: The role whose nodes are bounded; None for all nodes.
+
+    Example:
+        >>> from paxiom import Bound
+        >>> Bound("count <= 2", lambda count: count <= 2).within(3)
+        False
+
+    """
+
+    name: str
+    within: Callable[[Any], bool]
+    role: str | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnboundedRounds:
+    """Allow unbounded ballots, terms or views by merging states that are equal up to renumbering.
+
+    Annotate the fields that hold rounds as :data:`~paxiom.Round`. To keep the network finite too, a
+    new message replaces any message in flight that differs from it only in its rounds, and messages
+    that their receiver ignores are dropped. Both measures are forms of message loss, so set
+    ``is_stale`` if the protocol cannot tolerate loss.
+
+    Attributes:
+        current: Maps a node's state to its current round; any round that the node starts must be
+            higher. Returns None for a node that never starts a round.
+        max_gap: Steps are pruned if a round is more than this far above the lowest current round.
+        period: If the round determines the leader, the number of rounds after which leaders repeat.
+        is_stale: ``is_stale(state, message)`` returns whether a node that ignores the message now
+            will ignore it forever. If given, only such stale messages are dropped.
+        backoff: Whether timeouts grow with the round. After GST, the timers of the lowest round
+            then fire first.
+
+    Raises:
+        ModelError: If ``max_gap`` or ``period`` is out of range.
+
+    Example:
+        >>> from paxiom import UnboundedRounds
+        >>> UnboundedRounds(current=lambda server: server.term, max_gap=2).bound
+        'rounds at most 2 apart'
+
+    """
+
+    current: Callable[[Any], int | None]
+    max_gap: int = 1
+    period: int = 1
+    is_stale: Callable[[Any, Any], bool] | None = None
+    backoff: bool = False
+
+    def __post_init__(self) -> None:
+        """Validate the numbers."""
+        require_counts("UnboundedRounds", 1, max_gap=self.max_gap, period=self.period)
+
+    @property
+    def bound(self) -> str:
+        """The name of the bound set by ``max_gap``."""
+        return f"rounds at most {self.max_gap} apart"
+
+
+# --- monitors -------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PartialSynchrony:
+    """The timing assumptions that hold from GST on: see :func:`after_gst`."""
+
+    election_timers: tuple[str, ...]
+    heartbeats: tuple[str, ...] | None
+    empty_at_gst: bool
+    undeliverable: Undeliverable
+    backlog: int | None
+    limited: frozenset[NodeId] = frozenset()  # nodes whose limit on requests a replay has lifted

@@ -1,0 +1,50 @@
+"""Errors that the user can correct."""
+
+from paxiom.spec.logic.structure import Scope
+
+MAX_COUNT = 1_000_000  # the limit on a model's numeric options; far more than any search needs
+
+
+class UserError(Exception):
+    """An error that the user can correct. The message states the problem and a remedy.
+
+    Example:
+        >>> from paxiom import ModelError, UserError
+        >>> issubclass(ModelError, UserError)
+        True
+
+    """
+
+
+class ModelError(UserError):
+    """The model is invalid, or its protocol breaks a rule of the checker, such as purity.
+
+    Example:
+        >>> from paxiom import ModelError, Network
+        >>> try:
+        ...     Network(drops=1)
+        ... except ModelError as error:
+        ...     print(error)
+        Network(drops=1) requires lossy=True
+
+    """
+
+
+class NoInstanceError(ModelError):
+    """The model violates an axiom of the spec, such as quorum intersection."""
+
+    def __init__(self, message: str, scope: Scope) -> None:
+        super().__init__(message)
+        self.scope = scope
+
+
+def require_counts(owner: str, minimum: int, maximum: int = MAX_COUNT, **counts: object) -> None:
+    """Raise ModelError if a count is out of range. None is always accepted."""
+    for name, count in counts.items():
+        if count is not None and not (isinstance(count, int) and minimum <= count <= maximum):
+            raise ModelError(f"{owner}: {name} must be {minimum} to {maximum:,}, not {count!r}")
+
+
+def not_a_tuple(value: object) -> str:
+    """Return the error message for a single value given in place of a tuple."""
+    return f"takes a tuple, not a {type(value).__name__}: write (x,) for one item"
