@@ -41,7 +41,7 @@ SUBCOMMANDS = {
         "status": "Show each node's role, term and replication lag.",
         "member": "Add, remove or replace a node.",
         "recover": "Force a new cluster from one node after loss of quorum.",
-        "chaos": "Inject faults into a cluster and check linearizability.",
+        "simulate": "Inject faults into a simulated cluster and check linearizability.",
     },
 }
 

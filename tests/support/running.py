@@ -16,7 +16,7 @@ from paxiom.impl.runtime.network.addresses import Certificates
 from paxiom.impl.runtime.node import Node, NodeConfig
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import KeyValueStore
-from paxiom.model_check.testing.cluster.live.cluster import free_ports
+from support.live.cluster import free_ports
 
 (N1,) = node_ids(1)
 

@@ -23,25 +23,23 @@ GRACE_PERIOD = 5.0
 class Processes:
     """Runs ``paxiom cluster start`` with ``args`` once per node, on that node's address.
 
-    The nodes' directories are in ``data``. ``prelude`` is Python code that each node runs first.
+    The nodes' directories are in ``data``.
     """
 
     args: Sequence[str]
     addresses: Mapping[NodeId, str]
     data: Path
-    prelude: str = ""
     running: dict[NodeId, subprocess.Popen[bytes]] = field(default_factory=dict)
 
-    def start(self, node: NodeId, peers: Mapping[NodeId, str] = {}) -> None:
-        """Start a node; ``peers`` overrides the addresses at which it reaches the others."""
-        others = {**self.addresses, **peers}
+    def start(self, node: NodeId) -> None:
+        """Start a node."""
         args = [
             *self.args,
             *("--name", node, "--listen", self.addresses[node], "--data", str(self.data / node)),
-            *("--peers", ",".join(f"{name}={address}" for name, address in others.items())),
+            *("--peers", ",".join(f"{name}={at}" for name, at in self.addresses.items())),
         ]
         environment = {**os.environ, **FIXED_HASH_SEED, PARENT: str(os.getpid())}
-        args = command("cluster", "start", *args, prelude=self.prelude)
+        args = command("cluster", "start", *args)
         self.running[node] = subprocess.Popen(args, env=environment)  # noqa: S603 - it is paxiom
 
     def stop(self) -> None:
@@ -56,9 +54,9 @@ class Processes:
                 process.wait()
 
 
-def command(*args: str, prelude: str = "") -> list[str]:
+def command(*args: str) -> list[str]:
     """Return the command line that runs ``paxiom`` with ``args`` in a new process."""
-    return [sys.executable, "-c", prelude + MAIN, *args]
+    return [sys.executable, "-c", MAIN, *args]
 
 
 async def wait_for_parent_exit() -> None:

@@ -1,15 +1,12 @@
 """Frequent compaction, so that even a short test takes and installs snapshots."""
 
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.disk.journal import Journal
-from paxiom.impl.service import Replicated
 
 TRAILING_ENTRIES = 5  # entries kept after compaction; a follower further behind needs a snapshot
-
-HasLog = TypeVar("HasLog", Cluster, Replicated)
 
 
 class ShortJournal(Journal):
@@ -18,7 +15,7 @@ class ShortJournal(Journal):
     min_size = 1 << 10
 
 
-def with_short_log(cluster: HasLog) -> HasLog:
+def with_short_log(cluster: Cluster) -> Cluster:
     """Configure the cluster to keep few entries after a snapshot, if it takes snapshots."""
     log: Any = cluster.log
     return (

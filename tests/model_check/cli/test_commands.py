@@ -52,7 +52,6 @@ def test_every_command_has_a_help_screen(paxiom: Run, command: str) -> None:
         ("status", "no command 'status' (did you mean cluster status?); paxiom -h lists them"),
         ("cluster cal", "no command 'cal' (did you mean call?); paxiom cluster -h lists them"),
         ("simulate paxos --htlm x", "paxos has no option --htlm (did you mean --html?)"),
-        ("cluster chaos --runs 2", "--runs needs --deterministic"),
         ("models paxso", "there is no built-in model 'paxso' (did you mean paxos?)"),
     ],
 )

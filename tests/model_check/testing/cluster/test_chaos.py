@@ -12,9 +12,9 @@ from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.testing.cluster.live import cluster as live
-from paxiom.model_check.testing.cluster.live.cluster import Chaos, ChaosResult
 from paxiom.model_check.testing.cluster.workloads import calls_of
+from support.live import cluster as live
+from support.live.cluster import Chaos, ChaosResult
 from support.running import configs, with_short_timeouts
 from support.running import running as running_nodes
 
@@ -46,7 +46,7 @@ def test_a_port_in_use_is_an_error_even_if_a_cluster_answers_there(
         async with running_nodes(with_short_timeouts(node_ids(3)), *others):
             await asyncio.to_thread(chaos, tmp_path, 1)
 
-    with pytest.raises(UserError, match=r"cannot start: n. has exited with code 2.*Run the comm"):
+    with pytest.raises(UserError, match=r"cannot start: n. has exited with code 2"):
         asyncio.run(run())
     assert "cannot listen on 127.0.0.1" in capfd.readouterr().err
 
@@ -62,7 +62,7 @@ def test_a_machine_that_cannot_listen_is_an_error(
         raise PermissionError("denied")
 
     monkeypatch.setattr(module, name, deny)
-    with pytest.raises(UserError, match=f"{message}.*--deterministic"):
+    with pytest.raises(UserError, match=message):
         chaos(tmp_path, 1)
 
 

@@ -47,7 +47,7 @@ def test_third_party_histories_have_their_published_verdicts() -> None:
 
 @pytest.mark.parametrize("protocol", ["raft", "multi-paxos", "vr"])
 def test_a_history_recorded_by_chaos_is_linearizable_until_a_read_is_stale(protocol: str) -> None:
-    """The first 120 events of a run of ``paxiom cluster chaos``."""
+    """The first 120 events of a run of real processes under faults (``support.live``)."""
     history = read_history(Path(__file__).with_name("recorded") / f"{protocol}.jsonl")
     puts = [each for each in history.events if (each.type, each.f) == ("ok", "put")]
     key, value = puts[0].key, puts[0].value  # overwritten since, and values are unique

@@ -79,17 +79,12 @@ def test_the_history_is_linearizable(protocol: str, seed: int) -> None:
 def test_many_schedules(protocol: str, paxiom: Run) -> None:
     runs = "1000" if protocol == "raft" else "200"
 
-    assert (
-        paxiom(
-            "cluster", "chaos", "kv", "--deterministic", "--runs", runs, "--protocol", protocol
-        ).code
-        == 0
-    )
+    assert paxiom("cluster", "simulate", "kv", "--runs", runs, "--protocol", protocol).code == 0
 
 
 @pytest.mark.thorough
 def test_the_command_reports_the_runs_that_passed(paxiom: Run) -> None:
-    ran = paxiom("cluster", "chaos", "kv", "--deterministic", "--runs", "2")
+    ran = paxiom("cluster", "simulate", "kv", "--runs", "2")
 
     assert ran.code == 0
     assert " ".join(ran.out.split()) == (
@@ -100,7 +95,7 @@ def test_the_command_reports_the_runs_that_passed(paxiom: Run) -> None:
 
 @pytest.mark.thorough
 def test_a_failure_is_repeated_by_its_seed(paxiom: Run) -> None:
-    command = "cluster", "chaos", "kv", "--deterministic", "--mutant", "X01"
+    command = "cluster", "simulate", "kv", "--mutant", "X01"
     ran = paxiom(*command, "--seed", "2", "--runs", "50")
     title, _, options = ran.out.splitlines()[0].partition("; repeat it with ")
 

@@ -17,7 +17,6 @@ from paxiom.impl.runtime import node, upgrade
 from paxiom.impl.runtime.disk.disk import FileDisk
 from paxiom.impl.runtime.node import LoopClock
 from paxiom.impl.runtime.server import Server
-from paxiom.impl.service import Replicated
 from paxiom.model_check.testing.cluster.short_logs import ShortJournal, with_short_log
 
 
@@ -77,8 +76,9 @@ class FaultyClock(LoopClock):
 class ShortLogServer(Server):
     """A server that keeps few entries after a snapshot."""
 
-    def __init__(self, cluster: Replicated, *arguments: Any, **ports: Any) -> None:
-        super().__init__(with_short_log(cluster), *arguments, **ports)
+    def __init__(self, cluster: Any, *arguments: Any, **ports: Any) -> None:
+        shortened: Any = with_short_log(cluster)
+        super().__init__(shortened, *arguments, **ports)
 
 
 def install() -> None:

@@ -6,24 +6,25 @@ import socket
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from random import Random, SystemRandom
 from typing import Any
+from unittest.mock import patch
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.runtime.client import OperationError, connect
 from paxiom.impl.runtime.client_core import UnknownOutcome
 from paxiom.impl.runtime.cluster import Cluster
-from paxiom.impl.runtime.deploy.local import Processes
+from paxiom.impl.runtime.deploy.local import MAIN, Processes
 from paxiom.impl.runtime.disk.data_dir import RefusedError, read_identity
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.testing.cluster.live.faulty_node import MachineFault
-from paxiom.model_check.testing.cluster.live.proxies import HOST, Proxies
 from paxiom.model_check.testing.cluster.recorder import Recorder
 from paxiom.spec.properties.histories import LinearizabilityResult, overlap
+from support.live.faulty_node import MachineFault
+from support.live.proxies import HOST, Proxies
 
 PORTS = range(20_000, 32_768)  # by default, ephemeral ports start at 32,768 or above
 CLIENTS = 5
@@ -33,8 +34,10 @@ QUIET = 1.0, 3.0  # the range of the delay between two faults, in seconds
 DURATION = 0.5, 4.0  # the range of a fault's duration, in seconds
 POLL_SECONDS = 0.2  # seconds between two status polls
 START_TIMEOUT = 30.0  # seconds to wait for the first leader
-START_HINT = "Run the command again, which picks other ports, or use --deterministic"
-PRELUDE = "from paxiom.model_check.testing.cluster.live.faulty_node import install; install(); "
+PRELUDE = (  # each node runs this first
+    f"import sys; sys.path.append({str(Path(__file__).parents[2])!r}); "
+    "from support.live.faulty_node import install; install(); "
+)
 
 
 @dataclass
@@ -44,7 +47,6 @@ class ChaosResult:
     recorder: Recorder
     faults: list[tuple[float, str, NodeId]] = field(default_factory=list)
     leaders: dict[int, NodeId] = field(default_factory=dict)  # by term
-    max_unavailability: float = 0  # seconds
     completed_calls: int = 0
     linearizability: LinearizabilityResult = field(default_factory=LinearizabilityResult)
     exited_node: NodeId | None = None  # a node that has exited on its own
@@ -82,16 +84,16 @@ class Chaos:
             node: f"{HOST}:{port}" for node, port in zip(node_ids(3), free_ports(3), strict=True)
         }
         self.report = report
-        self.processes = Processes(args, self.addresses, data, PRELUDE)
+        self.processes = Processes(args, self.addresses, data)
         self.proxies = Proxies(self.addresses)
         self.outcome = ChaosResult(Recorder(self.service, cluster.codec_of_service))
-        self.start_time = self.last_response = time.monotonic()
+        self.start_time = time.monotonic()
 
     async def run(self, seconds: float, operations: Iterator[Any]) -> ChaosResult:
         """Run clients and inject faults for ``seconds``; then heal, and let all calls finish."""
         try:
             await self.start()
-            self.start_time = self.last_response = time.monotonic()
+            self.start_time = time.monotonic()
             async with asyncio.TaskGroup() as tasks:
                 for number in range(CLIENTS):
                     tasks.create_task(self.call(number, operations, seconds))
@@ -110,14 +112,19 @@ class Chaos:
         try:
             self.peers = await self.proxies.open()
             for node in self.addresses:
-                self.processes.start(node, self.peers[node])
+                self.start_node(node)
             async with asyncio.timeout(START_TIMEOUT):
                 while not all(map(self.is_listening, self.addresses)):  # noqa: ASYNC110 - no event
                     await asyncio.sleep(POLL_SECONDS)
                 await self.wait_for_leader()
         except OSError as error:  # includes TimeoutError
             reason = str(error) or f"it has no leader after {START_TIMEOUT:g} s"
-            raise UserError(f"the cluster cannot start: {reason}. {START_HINT}") from None
+            raise UserError(f"the cluster cannot start: {reason}") from None
+
+    def start_node(self, node: NodeId) -> None:
+        """Start a node with a faulty disk and clock, which reaches its peers through proxies."""
+        with patch("paxiom.impl.runtime.deploy.local.MAIN", PRELUDE + MAIN):
+            replace(self.processes, addresses=self.addresses | self.peers[node]).start(node)
 
     def is_listening(self, node: NodeId) -> bool:
         """Return whether a node has bound its port; raise OSError if it has exited.
@@ -167,10 +174,6 @@ class Chaos:
                     continue
                 recorder.complete(call, result, self.now)
                 outcome.completed_calls += 1
-                outcome.max_unavailability = max(
-                    outcome.max_unavailability, time.monotonic() - self.last_response
-                )
-                self.last_response = time.monotonic()
                 await asyncio.sleep(self.random.uniform(*PAUSE))
 
     async def watch(self) -> None:
@@ -241,7 +244,7 @@ class Chaos:
     def restart(self, node: NodeId) -> None:
         """Start a node again if it was killed."""
         if self.processes.running[node].poll() is not None:
-            self.processes.start(node, self.peers[node])
+            self.start_node(node)
 
     def cut(self, selects: Callable[[NodeId, NodeId, NodeId], bool], node: NodeId) -> None:
         """Cut each connection for which ``selects(source, destination, node)`` is true."""
@@ -275,4 +278,4 @@ def free_ports(count: int) -> list[int]:
             ports.append(port)
         if len(ports) == count:
             return ports
-    raise UserError(f"cannot listen on {count} ports of {HOST}: use --deterministic")
+    raise UserError(f"cannot listen on {count} ports of {HOST}")

@@ -1,0 +1,98 @@
+"""The command ``paxiom cluster simulate``."""
+
+import logging
+from collections.abc import Iterator
+from functools import partial
+from typing import Annotated
+
+from rich.console import Console
+from rich.progress import track
+from rich.text import Text
+
+from paxiom.impl.names import node_ids
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy.presets import cluster
+from paxiom.model_check.cli.commands.cluster.start import ServiceName
+from paxiom.model_check.cli.exit_codes import exit_code
+from paxiom.model_check.cli.output import show
+from paxiom.model_check.cli.replication import ProtocolName, find_mutant
+from paxiom.model_check.cli.services import find_service
+from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.report.layout import count, hang
+from paxiom.model_check.targets.search import within
+from paxiom.model_check.testing.cluster import schedules
+from paxiom.model_check.testing.cluster.history_text import non_linearizable_lines
+
+
+def simulate(
+    service: ServiceName = "kv",
+    /,
+    *,
+    seed: int = 1,
+    protocol: ProtocolName = "raft",
+    mutant: str | None = None,
+    runs: Annotated[int, within(1, 10**9)] = 1,
+) -> int:
+    """Inject faults into a simulated SERVICE and check its clients' history for linearizability.
+
+    Three nodes run on simulated clocks, networks and disks, so a failure is reproducible from its
+    seed. The faults include crashes, partitions, slow or full disks, power loss and clock skew.
+
+    Exit codes: 0 PASSED; 1 the history is not linearizable, a node failed, or the cluster did not
+    recover; 2 invalid command; 3 the test was too weak (no run had a failover and overlapping
+    calls) or a history was too large to check.
+
+    :param seed: Seed of the fault schedule and the workload.
+    :param protocol: The replication protocol.
+    :param mutant: Run a mutant, specified by its number (such as R18) or by the rule it removes.
+    :param runs: Number of simulations, with consecutive seeds.
+    """
+    title, instance = find_service(service)
+    mutated = find_mutant(mutant, protocol) if mutant else None
+    target = cluster(instance, title, node_ids(3), protocol, mutated)
+    logging.disable(logging.WARNING)
+    return _print(*_simulate(target, range(seed, seed + runs)))
+
+
+def _print(verdict: Verdict, summary: str, failure: schedules.SimulationResult | None) -> int:
+    """Print the verdict, and return the exit code."""
+    show(lambda width: hang("", Text(f"{verdict.value}  {summary}", "bold"), width))
+    if failure:
+        show(partial(_failure_lines, failure))
+    return exit_code(verdict.value)
+
+
+def _simulate(
+    target: Cluster, seeds: range
+) -> tuple[Verdict, str, schedules.SimulationResult | None]:
+    """Run one simulation per seed; return the verdict, a summary and the first failure, if any."""
+    calls = faults = conclusive = undecided = 0
+    for seed in track(seeds, console=Console(stderr=True), transient=True):
+        result = schedules.run(target, seed)
+        if result.has_failed:
+            return Verdict.VIOLATED, f"seed {seed}; repeat it with --seed {seed} --runs 1", result
+        calls += len(result.simulation.recorder.calls)
+        faults += len(result.faults)
+        conclusive += result.has_failover_and_concurrency
+        undecided += bool(result.linearizability.undecided)
+    verdict = Verdict.PASSED if conclusive and not undecided else Verdict.INCOMPLETE
+    summary = [
+        count(len(seeds), "simulated run"),
+        count(calls, "call"),
+        count(faults, "fault"),
+        f"{conclusive:,} with a leader failure and concurrent calls",
+        *([f"{undecided:,} with too many calls to check"] if undecided else []),
+    ]
+    return verdict, ", ".join(summary), None
+
+
+def _failure_lines(result: schedules.SimulationResult, width: int) -> Iterator[Text]:
+    """Show why a simulation failed."""
+    faults = ", ".join(f"{name} at {node} ({time:.3f} s)" for time, name, node in result.faults)
+    yield from hang("  faults  ", faults or "none", width)
+    for node, error in result.simulation.failures:
+        yield from hang("", f"{node} stopped with {type(error).__name__}: {error}", width)
+    if result.is_stuck:
+        yield from hang("", "Calls still get no response after all faults have healed.", width)
+    if violation := result.linearizability.violation:
+        yield from non_linearizable_lines(violation, result.simulation.recorder.when, width)

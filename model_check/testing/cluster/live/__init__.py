@@ -1,1 +1,0 @@
-"""Fault injection into a cluster of real processes."""
