@@ -26,6 +26,7 @@ from sphinx.util.docutils import SphinxDirective
 from paxiom import Model
 from paxiom.model_check.cli.app import run
 from paxiom.model_check.protocols import MODELS
+from paxiom.spec.property import PropertyDecorator
 
 DOCS = Path(__file__).resolve().parent
 ROOT = DOCS.parent
@@ -73,7 +74,7 @@ class PublicNames(SphinxDirective):
 
 def autodoc(module: str, name: str, value: object) -> str:
     """Return the directive that documents an exported name."""
-    if isfunction(value):
+    if isfunction(value) or isinstance(value, PropertyDecorator):
         return f"autofunction:: {module}.{name}"
     if name in ("TRUE", "FALSE"):
         return f"py:data:: {module}.{name}\n\n   The formula that is always {name.lower()}."

@@ -6,11 +6,11 @@ history variable that a monitor maintains.
 """
 
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from enum import Enum
-from functools import wraps
+from inspect import cleandoc, signature
 from itertools import combinations, islice, product
-from typing import Any, ClassVar, Concatenate, Final, ParamSpec, Protocol, overload
+from typing import Any, ClassVar, Concatenate, Final, Generic, ParamSpec, overload
 
 Role = str | tuple[str, ...] | None  # the name of a role, several names, or None for all nodes
 
@@ -328,76 +328,72 @@ def truth(value: object) -> bool:
     return bool(value)
 
 
+Predicate = Callable[..., bool]
 Explain = Callable[..., Explanation] | None
-Premise = Callable[..., bool] | None
+Options = ParamSpec("Options")
 
 
-def _decorator(
-    kind: Kind, subject: Subject, role: Role, explain: Explain = None, after: Premise = None
-) -> Callable[[Callable[..., bool]], Property]:
-    if not isinstance(subject, Subject):
-        raise TypeError(f"specify the subject, for example @{kind.name.lower()}(Subject.NODES)")
+class PropertyDecorator(Generic[Options]):
+    """Turns a predicate into a :class:`Property` with the temporal operator ``kind``.
 
-    def decorate(predicate: Callable[..., bool]) -> Property:
-        description = (predicate.__doc__ or "").strip().split("\n\n")[0]
-        name = predicate.__name__.replace("_", " ")
-        return Property(
-            name, " ".join(description.split()), kind, subject, predicate, explain, after, role
+    The signature of ``options`` is the decorator's own. Without a subject, as in ``@always``, the
+    predicate receives the state of a transition system.
+    """
+
+    def __init__(
+        self, kind: Kind, options: Callable[Concatenate[Subject, Options], None], doc: str
+    ) -> None:
+        self.kind, self.__name__, self.__doc__ = kind, kind.name.lower(), cleandoc(doc)
+        self.__signature__ = signature(options).replace(
+            return_annotation=Callable[[Predicate], Property]
         )
 
-    return decorate
-
-
-Options = ParamSpec("Options")
-Decorator = Callable[[Callable[..., bool]], Property]
-
-
-class PropertyDecorator(Protocol[Options]):
-    """The type of :func:`always` and its siblings, which may be used with or without a subject."""
+    def __repr__(self) -> str:
+        return f"<decorator {self.__name__}({', '.join(self.__signature__.parameters)})>"
 
     @overload
-    def __call__(self, predicate: Callable[..., bool], /) -> Property: ...
+    def __call__(self, predicate: Predicate, /) -> Property: ...
     @overload
     def __call__(
-        self, subject: Subject = ..., /, *args: Options.args, **kwargs: Options.kwargs
-    ) -> Decorator: ...
+        self, subject: Subject = ..., /, *args: Options.args, **options: Options.kwargs
+    ) -> Callable[[Predicate], Property]: ...
+    def __call__(self, subject: Any = None, *args: Any, **options: Any) -> Any:  # type: ignore[misc]  # subject= may be a keyword
+        """Return a decorator or, if given the predicate itself, the property."""
+        try:
+            self.__signature__.bind(subject, *args, **options)
+        except TypeError as error:
+            raise TypeError(f"{self.__name__}(): {error}") from None
+        has_subject = subject is not None and not callable(subject)
+        if has_subject and not isinstance(subject, Subject):
+            raise TypeError(f"specify the subject, for example @{self.__name__}(Subject.NODES)")
+
+        def decorate(predicate: Predicate) -> Property:
+            first_paragraph = (predicate.__doc__ or "").strip().split("\n\n")[0]
+            return Property(
+                name=predicate.__name__.replace("_", " "),
+                description=" ".join(first_paragraph.split()),
+                kind=self.kind,
+                subject=subject if has_subject else Subject.NODE,
+                predicate=predicate,
+                has_subject=has_subject,
+                **options,
+            )
+
+        return decorate(subject) if callable(subject) else decorate
 
 
-def _subject_optional(
-    declare: Callable[Concatenate[Subject, Options], Decorator],
-) -> PropertyDecorator[Options]:
-    """Let a decorator be used without a subject, for the state of a transition system."""
-
-    @wraps(declare)
-    def wrapper(subject: Any = None, *args: Any, **kwargs: Any) -> Any:
-        if subject is not None and not callable(subject):
-            return declare(subject, *args, **kwargs)
-
-        def decorate(predicate: Callable[..., bool]) -> Property:
-            return replace(declare(Subject.NODE, *args, **kwargs)(predicate), has_subject=False)
-
-        return decorate(subject) if subject else decorate
-
-    return wrapper
+def _plain(subject: Subject, *, role: Role = None) -> None: ...
+def _with_explain(subject: Subject, *, role: Role = None, explain: Explain = None) -> None: ...
+def _with_premise(subject: Subject, *, role: Role = None, after: Predicate) -> None: ...
 
 
-@_subject_optional
-def always(
-    subject: Subject, *, role: Role = None, explain: Explain = None
-) -> Callable[[Callable[..., bool]], Property]:
+always = PropertyDecorator(
+    Kind.ALWAYS,
+    _with_explain,
     """Declare an invariant, ``[]P``: the predicate holds in every reachable state.
 
-    Args:
-        subject: What the predicate receives.
-        role: Confines the property to the nodes of a role: see :class:`Subject`.
-        explain: Describes a violation: see :class:`Explanation`.
-
-    Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the
-        first paragraph of its docstring are printed in results.
-
-    Raises:
-        TypeError: If ``subject`` is not a :class:`Subject`.
+    Results print the predicate's name and the first paragraph of its docstring. See
+    :class:`Subject` for ``subject`` and ``role``, and :class:`Explanation` for ``explain``.
 
     Example:
         >>> from paxiom import Subject, always
@@ -407,183 +403,46 @@ def always(
         ...     return None in (one, other) or one == other
         >>> agreement("a", "b")
         False
-
-    """
-    return _decorator(Kind.ALWAYS, subject, role, explain)
-
-
-@_subject_optional
-def step(
-    subject: Subject, *, role: Role = None, explain: Explain = None
-) -> Callable[[Callable[..., bool]], Property]:
+    """,
+)
+step = PropertyDecorator(
+    Kind.STEP,
+    _with_explain,
     """Declare an action property, ``[][P]``: the predicate holds across every step.
 
     The predicate receives its subject twice, before and after the step. The subject is ``NODE``
     (the node that took the step), ``HISTORY`` or, after GST only, ``NODES``.
-
-    Args:
-        subject: What the predicate receives.
-        role: Confines the property to the nodes of a role: see :class:`Subject`.
-        explain: Describes a violation: see :class:`Explanation`.
-
-    Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the
-        first paragraph of its docstring are printed in results.
-
-    Raises:
-        TypeError: If ``subject`` is not a :class:`Subject`.
-
-    Example:
-        >>> from paxiom import Subject, step
-        >>> @step(Subject.NODE)
-        ... def monotone_term(before, after):
-        ...     "A node's term never decreases."
-        ...     return None in (before, after) or before <= after
-        >>> monotone_term(2, 1)
-        False
-
-    """
-    return _decorator(Kind.STEP, subject, role, explain)
-
-
-@_subject_optional
-def reachable(subject: Subject, *, role: Role = None) -> Callable[[Callable[..., bool]], Property]:
+    """,
+)
+reachable = PropertyDecorator(
+    Kind.REACHABLE,
+    _plain,
     """Declare that some reachable state satisfies the predicate, as a guard against vacuity.
 
     If no state does, the verdict is UNREACHED.
-
-    Args:
-        subject: What the predicate receives.
-        role: Confines the property to the nodes of a role: see :class:`Subject`.
-
-    Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the
-        first paragraph of its docstring are printed in results.
-
-    Raises:
-        TypeError: If ``subject`` is not a :class:`Subject`.
-
-    Example:
-        >>> from paxiom import Subject, reachable
-        >>> @reachable(Subject.NODE)
-        ... def some_leader(role):
-        ...     "Some node becomes the leader."
-        ...     return role == "leader"
-        >>> some_leader("leader")
-        True
-
-    """
-    return _decorator(Kind.REACHABLE, subject, role)
-
-
-# --- temporal properties -----------------------------------------------------------------------
-
-
-@_subject_optional
-def eventually(subject: Subject, *, role: Role = None) -> Callable[[Callable[..., bool]], Property]:
-    """Declare ``<>P``: the predicate holds at least once in every fair behaviour.
-
-    Args:
-        subject: What the predicate receives.
-        role: Confines the property to the nodes of a role: see :class:`Subject`.
-
-    Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the
-        first paragraph of its docstring are printed in results.
-
-    Raises:
-        TypeError: If ``subject`` is not a :class:`Subject`.
-
-    Example:
-        >>> from paxiom import Subject, eventually
-        >>> @eventually(Subject.NODE)
-        ... def termination(decision):
-        ...     "Every correct node decides."
-        ...     return decision is not None
-        >>> termination(None)
-        False
-
-    """
-    return _decorator(Kind.EVENTUALLY, subject, role)
-
-
-@_subject_optional
-def always_eventually(
-    subject: Subject, *, role: Role = None
-) -> Callable[[Callable[..., bool]], Property]:
-    """Declare ``[]<>P``: the predicate holds infinitely often in every fair behaviour.
-
-    Args:
-        subject: What the predicate receives.
-        role: Confines the property to the nodes of a role: see :class:`Subject`.
-
-    Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the
-        first paragraph of its docstring are printed in results.
-
-    Raises:
-        TypeError: If ``subject`` is not a :class:`Subject`.
-
-    Example:
-        >>> from paxiom import Subject, always_eventually
-        >>> @always_eventually(Subject.NODES)
-        ... def leader_is_replaced(roles):
-        ...     "The cluster is never without a leader forever."
-        ...     return "leader" in roles
-        >>> leader_is_replaced(("follower", "leader"))
-        True
-
-    """
-    return _decorator(Kind.ALWAYS_EVENTUALLY, subject, role)
-
-
-@_subject_optional
-def eventually_always(
-    subject: Subject, *, role: Role = None
-) -> Callable[[Callable[..., bool]], Property]:
-    """Declare ``<>[]P``: in every fair behaviour, the predicate eventually holds forever.
-
-    Args:
-        subject: What the predicate receives.
-        role: Confines the property to the nodes of a role: see :class:`Subject`.
-
-    Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the
-        first paragraph of its docstring are printed in results.
-
-    Raises:
-        TypeError: If ``subject`` is not a :class:`Subject`.
-
-    Example:
-        >>> from paxiom import Subject, eventually_always
-        >>> @eventually_always(Subject.PAIR)
-        ... def convergence(one, other):
-        ...     "Replicas converge."
-        ...     return one == other
-        >>> convergence(1, 1)
-        True
-
-    """
-    return _decorator(Kind.EVENTUALLY_ALWAYS, subject, role)
-
-
-@_subject_optional
-def leads_to(
-    subject: Subject, *, role: Role = None, after: Callable[..., bool]
-) -> Callable[[Callable[..., bool]], Property]:
+    """,
+)
+eventually = PropertyDecorator(
+    Kind.EVENTUALLY,
+    _plain,
+    "Declare ``<>P``: the predicate holds at least once in every fair behaviour.",
+)
+always_eventually = PropertyDecorator(
+    Kind.ALWAYS_EVENTUALLY,
+    _plain,
+    "Declare ``[]<>P``: the predicate holds infinitely often in every fair behaviour.",
+)
+eventually_always = PropertyDecorator(
+    Kind.EVENTUALLY_ALWAYS,
+    _plain,
+    "Declare ``<>[]P``: in every fair behaviour, the predicate eventually holds forever.",
+)
+leads_to = PropertyDecorator(
+    Kind.LEADS_TO,
+    _with_premise,
     """Declare ``after ~> P``: whenever ``after`` holds in a fair behaviour, P holds then or later.
 
-    Args:
-        subject: What the predicate receives.
-        role: Confines the property to the nodes of a role: see :class:`Subject`.
-        after: The premise, which receives the same arguments.
-
-    Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the
-        first paragraph of its docstring are printed in results.
-
-    Raises:
-        TypeError: If ``subject`` is not a :class:`Subject`.
+    ``after`` receives the same arguments as the predicate.
 
     Example:
         >>> from paxiom import Subject, leads_to
@@ -591,75 +450,24 @@ def leads_to(
         ... def no_starvation(phase):
         ...     "A waiting node gets the lock."
         ...     return phase == "holding"
-        >>> no_starvation("waiting")
-        False
-
-    """
-    return _decorator(Kind.LEADS_TO, subject, role, after=after)
-
-
-@_subject_optional
-def stays_reachable(
-    subject: Subject, *, role: Role = None
-) -> Callable[[Callable[..., bool]], Property]:
+    """,
+)
+stays_reachable = PropertyDecorator(
+    Kind.STAYS_REACHABLE,
+    _plain,
     """Declare ``AG EF P``: a state that satisfies the predicate is reachable from every state.
 
     The path to that state may use only timers, client requests and fair steps. It may not use
     faults, message loss, duplicate deliveries or steps of Byzantine nodes.
-
-    Args:
-        subject: What the predicate receives.
-        role: Confines the property to the nodes of a role: see :class:`Subject`.
-
-    Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the
-        first paragraph of its docstring are printed in results.
-
-    Raises:
-        TypeError: If ``subject`` is not a :class:`Subject`.
-
-    Example:
-        >>> from paxiom import Subject, stays_reachable
-        >>> @stays_reachable(Subject.NODES)
-        ... def can_elect(roles):
-        ...     "A leader can always still be elected."
-        ...     return "leader" in roles
-        >>> can_elect(("leader", "follower"))
-        True
-
-    """
-    return _decorator(Kind.STAYS_REACHABLE, subject, role)
-
-
-@_subject_optional
-def at_terminal_states(
-    subject: Subject, *, role: Role = None
-) -> Callable[[Callable[..., bool]], Property]:
+    """,
+)
+at_terminal_states = PropertyDecorator(
+    Kind.AT_TERMINAL_STATES,
+    _plain,
     """Declare the valid terminal states, like Spin's valid end states.
 
     A terminal state in which the predicate is false is a deadlock. A state is terminal if no
     timer, client request or fair step changes it. A timer counts whatever its fairness. Faults,
     message loss and steps of Byzantine nodes do not count.
-
-    Args:
-        subject: What the predicate receives.
-        role: Confines the property to the nodes of a role: see :class:`Subject`.
-
-    Returns:
-        A decorator that turns a predicate into a :class:`Property`. The function's name and the
-        first paragraph of its docstring are printed in results.
-
-    Raises:
-        TypeError: If ``subject`` is not a :class:`Subject`.
-
-    Example:
-        >>> from paxiom import Subject, at_terminal_states
-        >>> @at_terminal_states(Subject.NODE)
-        ... def finished(phase):
-        ...     "No node is left waiting."
-        ...     return phase == "done"
-        >>> finished("waiting")
-        False
-
-    """
-    return _decorator(Kind.AT_TERMINAL_STATES, subject, role)
+    """,
+)

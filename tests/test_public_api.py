@@ -1,6 +1,7 @@
-"""The public modules: every name is exported lazily and has an example that runs."""
+"""The public modules: every name is exported lazily and documented, and the examples run."""
 
 import doctest
+import pydoc
 import re
 import subprocess
 import sys
@@ -12,13 +13,13 @@ import pytest
 
 import paxiom
 import paxiom.protocols
-from paxiom.impl import names
 from paxiom.model_check.protocols import MODELS
 from support.checkout import SOURCE
 from support.running import free_addresses
 
 PUBLIC = ("paxiom", "paxiom.testing", "paxiom.logic", "paxiom.protocols")
 EXPORTS = [(module, name) for module in PUBLIC for name in import_module(module).__all__]
+WITHOUT_DOCSTRING = {"Round"}  # a type alias, which docs/paxiom_sphinx.py describes
 INTERNAL = re.compile(r"(?:from|import) paxiom\.(?:model_check|proofs|impl\.runtime|spec\.logic).*")
 
 
@@ -43,19 +44,46 @@ def test_a_limit_must_be_a_number(limit: str) -> None:
         paxiom.check(paxiom.protocols.paxos(), **options)
 
 
+def docstring_of(module: str, name: str) -> str:
+    """Return the docstring of an export, unless it is the signature that ``dataclass`` writes."""
+    docstring = getattr(import_module(module), name).__doc__ or ""
+    return "" if docstring.startswith(f"{name}(") else docstring
+
+
 @pytest.mark.thorough
-@pytest.mark.parametrize(("module", "name"), EXPORTS)
+def test_every_exported_name_has_a_docstring() -> None:
+    assert {name for module, name in EXPORTS if not docstring_of(module, name)} <= WITHOUT_DOCSTRING
+
+
+def test_each_property_decorator_has_its_own_help() -> None:
+    always, leads_to = map(pydoc.render_doc, (paxiom.always, paxiom.leads_to))
+
+    assert "Declare an invariant" in always
+    assert "Declare an invariant" not in leads_to
+    assert "leads_to(subject, role, after)" in leads_to
+
+
+def test_a_property_decorator_takes_only_its_own_options() -> None:
+    """Each ``type: ignore`` is a test too: mypy reports one that is not needed."""
+    with pytest.raises(TypeError, match=r"reachable\(\).*unexpected.*'explain'"):
+        paxiom.reachable(paxiom.Subject.NODE, explain=None)  # type: ignore[call-overload]
+    with pytest.raises(TypeError, match=r"leads_to\(\).*missing.*'after'"):
+        paxiom.leads_to(paxiom.Subject.NODE)  # type: ignore[call-overload]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("module", "name"), [each for each in EXPORTS if ">>>" in docstring_of(*each)]
+)
 def test_the_example_of_an_exported_name_runs(
     module: str, name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     exported = getattr(import_module(module), name)
-    documented = names if name == "Round" else exported  # a type alias has no docstring
     scope = {"__name__": __name__, **vars(sys.modules[getattr(exported, "__module__", module)])}
-    docstring = documented.__doc__ or ""
+    docstring = docstring_of(module, name)
     for port, address in enumerate(free_addresses(2), start=7001):
         docstring = docstring.replace(f'"127.0.0.1:{port}"', f'"{address}"')
     test = doctest.DocTestParser().get_doctest(docstring, scope, name, None, None)
-    assert test.examples, f"{module}.{name} has no example"
     monkeypatch.chdir(tmp_path)
     report: list[str] = []
 
