@@ -6,12 +6,17 @@ A verdict holds only under these assumptions, so every result prints them.
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field, fields
 from enum import Enum
-from typing import Any
+from typing import Any, TypeGuard
 
 from paxiom.impl.names import Label, NodeId
 from paxiom.model_check.model.errors import ModelError, not_a_tuple, require_counts
 
 Nodes = tuple[NodeId | str, ...] | str  # nodes or roles, or one role
+
+
+def is_role(name: object) -> TypeGuard[str]:
+    """Whether ``name`` is meant as the name of a role, as opposed to a label or a tuple."""
+    return isinstance(name, str) and not isinstance(name, Label)
 
 
 def _require_nodes(owner: str, nodes: object) -> None:
