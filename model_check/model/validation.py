@@ -1,6 +1,9 @@
-"""The rules that the arguments of a model must follow."""
+"""The rules that the arguments of a model must follow: each is a condition and a message.
 
-from collections.abc import Iterable, Mapping
+Only the first error is reported, so a rule may assume that all earlier rules hold.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -14,6 +17,7 @@ from paxiom.model_check.model.environment import (
     Delivery,
     Faults,
     Network,
+    Nodes,
     Requests,
     UnboundedRounds,
     is_role,
@@ -36,134 +40,78 @@ TUPLE_FIELDS = {  # field -> (the type of its items, the advice if an item has t
 
 def validate(model: "Model") -> None:
     """Raise ModelError for the first rule that ``model`` breaks."""
-    for error in (
-        _type_errors(model) or _system_errors(model) or _role_errors(model) or _errors(model)
+    for rules in (
+        _types,
+        _transition_system,
+        _roles,
+        _names,
+        _faults,
+        _gst,
+        _environment,
+        _timer_budgets,
+        _properties,
+        _history,
     ):
-        raise ModelError(f"model {model.name!r}: {error}")
+        for error in rules(model):
+            raise ModelError(f"model {model.name!r}: {error}")
 
 
-def _protocol_errors(argument: str, protocol: object) -> list[str]:
-    """List the reasons why ``protocol`` is not a protocol with a tuple of nodes."""
-    errors = []
-    if isinstance(protocol, type):
-        name = protocol.__name__
-        errors.append(f"{argument}= takes an object, not the class {name}: write {name}()")
-    elif not isinstance(protocol, Protocol):
-        errors.append(f"{argument}= takes a Protocol, not {protocol!r}")
-    elif isinstance(protocol, Roles):
-        if argument != "protocol":
-            errors.append(f"Roles cannot be nested: list the roles of {argument}= with the others")
-        for name, each in protocol.roles:
-            errors += _protocol_errors(f"Roles: {name}", each)
-            if isinstance(each, TransitionSystem):
-                errors.append(f"a TransitionSystem cannot be a role: make {name}= a Protocol")
-    elif not hasattr(protocol, "nodes"):
-        errors.append(f"{type(protocol).__name__} has no nodes: give it a field of that name")
-    elif not isinstance(protocol.nodes, tuple | list):
-        errors.append(f"{type(protocol).__name__}.nodes {not_a_tuple(protocol.nodes)}")
-    return errors
-
-
-def _type_errors(model: "Model") -> list[str]:
-    """List the arguments of the wrong type, for users without a type checker."""
-    errors = _protocol_errors("protocol", model.protocol)
+def _types(model: "Model") -> Iterator[str]:
+    """The types of the arguments, for users without a type checker."""
+    yield from _protocol("protocol", model.protocol)
     if isinstance(model.symmetry, str):
-        errors.append(f"symmetry= {not_a_tuple(model.symmetry)}")
+        yield f"symmetry= {not_a_tuple(model.symmetry)}"
     for name, (kind, remedy) in TUPLE_FIELDS.items():
         value = getattr(model, name)
         if not isinstance(value, tuple | list):
-            errors.append(f"{name}= {not_a_tuple(value)}")
-        elif invalid := [each for each in value if not isinstance(each, kind)]:
-            label = getattr(invalid[0], "__name__", repr(invalid[0]))
-            errors.append(f"{label} is not a {kind.__name__.lower()}: {remedy}")
-    expected_types = (
-        ("network", Network),
-        ("faults", Faults),
-        ("requests", Requests | None),
-        ("rounds", UnboundedRounds | None),
-    )
-    for name, expected_type in expected_types:
-        value = getattr(model, name)
-        several = name == "requests" and isinstance(value, tuple | list)
-        if not (
-            all(isinstance(each, Requests) for each in value)
-            if several
-            else isinstance(value, expected_type)
-        ):
-            errors.append(f"{name}= takes {name.capitalize()}(...), not {value!r}")
+            yield f"{name}= {not_a_tuple(value)}"
+        for each in value:
+            if not isinstance(each, kind):
+                label = getattr(each, "__name__", repr(each))
+                yield f"{label} is not a {kind.__name__.lower()}: {remedy}"
+    requests: object = model.requests
+    workloads = requests if isinstance(requests, tuple | list) else [requests]
+    is_valid = {
+        "network": isinstance(model.network, Network),
+        "faults": isinstance(model.faults, Faults),
+        "requests": requests is None or all(isinstance(each, Requests) for each in workloads),
+        "rounds": isinstance(model.rounds, UnboundedRounds | None),
+    }
+    for name, valid in is_valid.items():
+        if not valid:
+            yield f"{name}= takes {name.capitalize()}(...), not {getattr(model, name)!r}"
     monitor: object = model.monitor
     if not isinstance(monitor, Monitor):
-        errors.append(f"monitor= takes a Monitor, such as CallMonitor(), not {monitor!r}")
-    return errors
+        yield f"monitor= takes a Monitor, such as CallMonitor(), not {monitor!r}"
 
 
-def _role_errors(model: "Model") -> list[str]:
-    """List the roles without nodes of their own, and the names that stand for no role or node."""
-    errors, owners = [], dict[str, str]()
-    for role, protocol in model.roles.items():
-        if not protocol.nodes:
-            errors.append(f"the role {role!r} has no nodes: leave it out")
-        errors += [
-            f"{node} has two roles, {owners[str(node)]!r} and {role!r}: give each its own nodes"
-            for node in protocol.nodes
-            if owners.setdefault(str(node), role) != role
-        ]
-    selections = [("faults", model.faults.nodes), *(("requests", e.nodes) for e in model.workloads)]
-    references = [
-        *((f"{what}=", nodes) for what, nodes in selections if is_role(nodes)),
-        *(("symmetry=", each) for each in model.symmetry if is_role(each)),
-        *((f"bound {each.name!r}", each.role) for each in model.bounds if each.role is not None),
-        *((f"property {each.name!r}", role) for each in model.properties for role in each.roles),
-        *(
-            ("observe=", each)
-            for each in (model.observe if isinstance(model.observe, Mapping) else ())
-        ),
-    ]
-    known = (
-        f"the roles are {', '.join(model.roles)}"
-        if model.roles
-        else "its protocol is not Roles(...)"
-    )
-    errors += [
-        f"{where} names the unknown role {role!r}: {known}"
-        for where, role in references
-        if role not in [*model.roles]
-    ]
-    errors += [
-        f"{what} go to unknown nodes: {unknown}; the nodes are {', '.join(map(str, model.nodes))}"
-        for what, nodes in selections
-        if (unknown := [each for each in model.select(nodes) if each not in model.nodes])
-    ]
-    errors += [
-        f"{what}=: {name!r} is both a role and a node: rename one of them"
-        for what, nodes in selections
-        if nodes and not isinstance(nodes, str)
-        for name in nodes
-        if is_role(name) and name in model.nodes and model.select(name) != (name,)
-    ]
-    receivers = [node for each in model.workloads for node in model.select(each.nodes)]
-    return errors + [
-        f"{node} is in two Requests: give it one, with all its commands"
-        for node in receivers
-        if receivers.count(node) > 1
-    ]
+def _protocol(argument: str, protocol: object) -> Iterator[str]:
+    if isinstance(protocol, type):
+        name = protocol.__name__
+        yield f"{argument}= takes an object, not the class {name}: write {name}()"
+    elif not isinstance(protocol, Protocol):
+        yield f"{argument}= takes a Protocol, not {protocol!r}"
+    elif isinstance(protocol, Roles):
+        if argument != "protocol":
+            yield f"Roles cannot be nested: list the roles of {argument}= with the others"
+        for name, each in protocol.roles:
+            yield from _protocol(f"Roles: {name}", each)
+            if isinstance(each, TransitionSystem):
+                yield f"a TransitionSystem cannot be a role: make {name}= a Protocol"
+    elif not hasattr(protocol, "nodes"):
+        yield f"{type(protocol).__name__} has no nodes: give it a field of that name"
+    elif not isinstance(protocol.nodes, tuple | list):
+        yield f"{type(protocol).__name__}.nodes {not_a_tuple(protocol.nodes)}"
 
 
-def _lacking(model: "Model", nodes: Iterable[NodeId], handler: str) -> list[str]:
-    """Return the names of the protocol classes of ``nodes`` that do not define ``handler``."""
-    kinds = dict.fromkeys(type(model.protocol_of(node)) for node in nodes)
-    return [each.__name__ for each in kinds if getattr(each, handler) is getattr(Protocol, handler)]
-
-
-def _system_errors(model: "Model") -> list[str]:
-    """List the arguments that do not fit a transition system, or that fit nothing else."""
+def _transition_system(model: "Model") -> Iterator[str]:
+    """The arguments that do not fit a transition system, or that fit nothing else."""
     if not isinstance(model.protocol, TransitionSystem):
-        return [
-            f"property {prop.name!r}: specify the subject, for example "
-            f"@{prop.kind.name.lower()}(Subject.NODES)"
-            for prop in model.all_properties
-            if not prop.has_subject
-        ]
+        for prop in model.all_properties:
+            if not prop.has_subject:
+                example = f"@{prop.kind.name.lower()}(Subject.NODES)"
+                yield f"property {prop.name!r}: specify the subject, for example {example}"
+        return
     unsupported = {
         "network=": model.network != Network(),
         "faults=": model.faults != Faults(),
@@ -173,156 +121,220 @@ def _system_errors(model: "Model") -> list[str]:
         "timer_budgets=": model.timer_budgets,
         "after_gst()": model.after_gst or model.synchrony,
     }
-    errors = [
-        f"a TransitionSystem does not support {name}: model that with variables and actions"
-        for name, is_given in unsupported.items()
-        if is_given
-    ]
+    for name, is_given in unsupported.items():
+        if is_given:
+            yield (
+                f"a TransitionSystem does not support {name}: model that with variables and actions"
+            )
     if model.rounds:
-        errors.append("a TransitionSystem does not support rounds=: limit them with bounds=")
+        yield "a TransitionSystem does not support rounds=: limit them with bounds="
     if not model.protocol.actions:
-        errors.append(f"{type(model.protocol).__name__} has no action: declare one with @action")
-    return errors + [
-        f"property {prop.name!r} reads the state of a TransitionSystem: remove its subject"
-        for prop in model.properties
-        if prop.subject is not Subject.NODE
+        yield f"{type(model.protocol).__name__} has no action: declare one with @action"
+    for prop in model.properties:
+        if prop.subject is not Subject.NODE:
+            yield (
+                f"property {prop.name!r} reads the state of a TransitionSystem: remove its subject"
+            )
+
+
+def _roles(model: "Model") -> Iterator[str]:
+    """Each role has nodes of its own, and each name of a role stands for one."""
+    owners = dict[str, str]()
+    for role, protocol in model.roles.items():
+        if not protocol.nodes:
+            yield f"the role {role!r} has no nodes: leave it out"
+        for node in protocol.nodes:
+            if (owner := owners.setdefault(str(node), role)) != role:
+                yield f"{node} has two roles, {owner!r} and {role!r}: give each its own nodes"
+    observed = model.observe if isinstance(model.observe, Mapping) else ()
+    references = [
+        *((f"{what}=", nodes) for what, nodes in _selections(model) if is_role(nodes)),
+        *(("symmetry=", each) for each in model.symmetry if is_role(each)),
+        *((f"bound {each.name!r}", each.role) for each in model.bounds if each.role is not None),
+        *((f"property {each.name!r}", role) for each in model.properties for role in each.roles),
+        *(("observe=", each) for each in observed),
     ]
+    roles = [*model.roles]
+    known = f"the roles are {', '.join(roles)}" if roles else "its protocol is not Roles(...)"
+    for where, role in references:
+        if role not in roles:
+            yield f"{where} names the unknown role {role!r}: {known}"
 
 
-def _errors(model: "Model") -> list[str]:
-    """List the errors in ``model``, most basic first."""
-    protocol, errors = model.protocol, []
-    kind = type(protocol).__name__
-    if not protocol.nodes or len(set(protocol.nodes)) < len(protocol.nodes):
-        errors.append(f"{kind}.nodes must name at least one node, each once: {protocol.nodes}")
-    if not all(isinstance(node, str) for node in protocol.nodes):
-        errors.append(f"{kind}.nodes must be strings, such as 'n1': {protocol.nodes}")
+def _names(model: "Model") -> Iterator[str]:
+    """The names of nodes and of properties."""
+    nodes, kind = model.nodes, type(model.protocol).__name__
+    for what, chosen in _selections(model):
+        if unknown := [each for each in model.select(chosen) if each not in nodes]:
+            known = ", ".join(map(str, nodes))
+            yield f"{what} go to unknown nodes: {unknown}; the nodes are {known}"
+    for what, chosen in _selections(model):
+        for name in () if chosen is None or isinstance(chosen, str) else chosen:
+            if is_role(name) and name in nodes and model.select(name) != (name,):
+                yield f"{what}=: {name!r} is both a role and a node: rename one of them"
+    receivers = [node for each in model.workloads for node in model.select(each.nodes)]
+    for node in receivers:
+        if receivers.count(node) > 1:
+            yield f"{node} is in two Requests: give it one, with all its commands"
+    if not nodes or len(set(nodes)) < len(nodes):
+        yield f"{kind}.nodes must name at least one node, each once: {nodes}"
+    if not all(isinstance(node, str) for node in nodes):
+        yield f"{kind}.nodes must be strings, such as 'n1': {nodes}"
     names = [prop.name for prop in model.all_properties]
     if len(set(names)) < len(names):
-        errors.append(f"two properties have the same name: {names}")
-    if errors:
-        return errors
-    confine = ": define it, or confine the faults with Faults(nodes=...)" if model.roles else ""
-    errors += [
-        f"it allows crashes, but {each} does not define recover(node, record){confine}"
-        for each in _lacking(
-            model, model.fallible if model.faults.allow_recovery else (), "recover"
+        yield f"two properties have the same name: {names}"
+
+
+def _faults(model: "Model") -> Iterator[str]:
+    if model.faults.allow_recovery and (name := _lacking(model, model.fallible, "recover")):
+        confine = ": define it, or confine the faults with Faults(nodes=...)" if model.roles else ""
+        yield f"it allows crashes, but {name} does not define recover(node, record){confine}"
+    if not model.faults.byzantine:
+        return
+    if model.after_gst or model.synchrony:
+        yield (
+            "after_gst() does not cover what Byzantine nodes do after GST: put the temporal "
+            "properties in properties=, or check silent nodes only, with Faults(crash_stops=...)"
         )
-    ]
-    if model.faults.byzantine:
-        errors += _byzantine_errors(model)
-    errors += _gst_errors(model)
-    if model.skew is not None:
-        errors += _clock_errors(model)
-    if invalid := {each for pair in model.network.partitioned for each in pair} - set(
-        protocol.nodes
-    ):
-        errors.append(f"the partition names unknown nodes: {sorted(invalid)}")
-    is_default = replace(model.network, keeps_ignored=False) == Network()
-    if model.rounds and not is_default and model.synchrony is None:
-        errors.append("UnboundedRounds requires the default Network(): remove network= or rounds=")
-    if model.rounds and model.network.keeps_ignored and not model.drops_only_stale:
-        errors.append("UnboundedRounds drops ignored messages: to keep them, give it is_stale=")
-    errors += [
-        f"it has client requests, but {each} does not define request(state, command)"
-        for each in _lacking(model, model.requests_at, "request")
-    ]
-    return errors + _timer_budget_errors(model) + _property_errors(model)
+    for kind in (type(model.protocol_of(node)) for node in model.fallible):
+        if not issubclass(kind, ByzantineProtocol):
+            yield f"it has Byzantine nodes, so {kind.__name__} must subclass ByzantineProtocol"
+        elif kind.byzantine_messages is ByzantineProtocol.byzantine_messages:
+            yield (
+                f"it has Byzantine nodes, but {kind.__name__} does not define "
+                "byzantine_messages(node): return every message that such a node can sign on "
+                "its own"
+            )
+    if model.network.delivery is not Delivery.DUPLICATING:
+        yield (
+            "Byzantine nodes need Network(delivery=Delivery.DUPLICATING): all their messages are "
+            "sent at once, and may arrive at any time, repeatedly or never"
+        )
+    if model.network.capacity is not None:
+        yield "Byzantine nodes send all their messages at once: remove Network(capacity=...)"
+    if not model.network.senders:
+        yield (
+            "Byzantine nodes need Network(senders=True): a message's sender stands for its "
+            "signature"
+        )
 
 
-def _gst_errors(model: "Model") -> list[str]:
-    """List the errors in a use of :func:`after_gst`."""
-    errors = []
-    fifo = {each.network.delivery is Delivery.FIFO for each in (model, model.after_gst or model)}
+def _gst(model: "Model") -> Iterator[str]:
+    network, after = model.network, model.after_gst
+    fifo = {each.network.delivery is Delivery.FIFO for each in (model, after or model)}
     if len(fifo) > 1 and not model.empty_at_gst:
-        errors.append("its network is FIFO on one side of GST only: pass empty_at_gst=True")
-    if model.after_gst and [*model.after_gst.role_of.items()] != [*model.role_of.items()]:
-        errors.append(
+        yield "its network is FIFO on one side of GST only: pass empty_at_gst=True"
+    if after and [*after.role_of.items()] != [*model.role_of.items()]:
+        yield (
             "its nodes or roles change at GST: give protocol= in after_gst() the same nodes and "
             "roles, in the same order"
         )
-    if model.network.resets is not None and (model.after_gst or model.synchrony):
-        errors.append(
+    if network.resets is not None and (after or model.synchrony):
+        yield (
             "after_gst() does not cover connections that are still broken at GST: put the temporal "
             "properties in properties=, or remove Network(resets=...)"
         )
-    if model.synchrony and model.network.delivery is Delivery.DUPLICATING:
-        errors.append("after GST, each message arrives once: give after_gst() another network=")
-    if model.synchrony and model.synchrony.heartbeats:
-        if not model.election_timers:
-            errors.append("heartbeats= has no effect without election_timers=: name those too")
-        if model.network.lossy:
-            errors.append("a lossy network after GST may lose every heartbeat: pass heartbeats=()")
-    return errors
+    if model.synchrony and network.delivery is Delivery.DUPLICATING:
+        yield "after GST, each message arrives once: give after_gst() another network="
+    if model.synchrony and model.synchrony.heartbeats and not model.election_timers:
+        yield "heartbeats= has no effect without election_timers=: name those too"
+    if model.synchrony and model.synchrony.heartbeats and network.lossy:
+        yield "a lossy network after GST may lose every heartbeat: pass heartbeats=()"
 
 
-def _timer_budget_errors(model: "Model") -> list[str]:
-    """List the errors in ``model.timer_budgets``, and the checks that they would falsify."""
+def _environment(model: "Model") -> Iterator[str]:
+    """Clocks, the network and requests."""
+    network = model.network
+    if model.skew is not None and model.skew < 1:
+        yield f"skew={model.skew}: no clock could tick; choose 1 or more, or None"
+    if model.skew is not None and (name := _lacking(model, model.nodes, "tick")):
+        yield f"it has clocks, but {name} does not define tick(state)"
+    if unknown := {each for pair in network.partitioned for each in pair} - set(model.nodes):
+        yield f"the partition names unknown nodes: {sorted(unknown)}"
+    if model.rounds and replace(network, keeps_ignored=False) != Network() and not model.synchrony:
+        yield "UnboundedRounds requires the default Network(): remove network= or rounds="
+    if model.rounds and network.keeps_ignored and not model.drops_only_stale:
+        yield "UnboundedRounds drops ignored messages: to keep them, give it is_stale="
+    if name := _lacking(model, model.requests_at, "request"):
+        yield f"it has client requests, but {name} does not define request(state, command)"
+
+
+def _timer_budgets(model: "Model") -> Iterator[str]:
     budgets: object = model.timer_budgets
     if not isinstance(budgets, Mapping) or not all(
         type(name) is str and type(limit) is int and 0 <= limit <= MAX_COUNT
         for name, limit in budgets.items()
     ):
         example = "{'heartbeat': 2} for the action 'fire heartbeat'"
-        return [f"timer_budgets= maps names to counts, such as {example}; not {budgets!r}"]
+        yield f"timer_budgets= maps names to counts, such as {example}; not {budgets!r}"
     if budgets and model.synchrony:
-        return ["timer_budgets= cannot apply after GST, when timers must keep firing: remove it"]
-    return [
-        f"{prop.name!r} is a temporal property, which an exhausted timer budget could violate: "
-        "replace timer_budgets= with a Bound, or check the property in after_gst()"
-        for prop in model.temporal_properties
-        if budgets
-    ]
+        yield "timer_budgets= cannot apply after GST, when timers must keep firing: remove it"
+    if budgets and (temporal := model.temporal_properties):
+        yield (
+            f"{temporal[0].name!r} is a temporal property, which an exhausted timer budget could "
+            "violate: replace timer_budgets= with a Bound, or check the property in after_gst()"
+        )
 
 
-def _property_errors(model: "Model") -> list[str]:
-    """List the properties that cannot be evaluated."""
-    errors = []
-    if model.synchrony is None:
-        errors += [
-            f"property {prop.name!r} compares all nodes before and after a step, which is possible "
-            "only after GST: see after_gst()"
-            for prop in model.properties
-            if prop.kind is Kind.STEP and prop.subject is Subject.NODES
-        ]
+def _properties(model: "Model") -> Iterator[str]:
+    """The search keeps what each property reads."""
+    for prop in model.properties:
+        if prop.kind is Kind.STEP and prop.subject is Subject.NODES and not model.synchrony:
+            yield (
+                f"property {prop.name!r} compares all nodes before and after a step, which is "
+                "possible only after GST: see after_gst()"
+            )
     for prop in model.message_properties:
-        if model.synchrony is not None:
-            errors.append(
+        if model.synchrony:
+            yield (
                 f"property {prop.name!r} reads messages in flight, but the search after GST drops "
                 "and merges messages: move it from after_gst() to the model's own properties"
             )
         if model.rounds:
-            errors.append(
+            yield (
                 f"property {prop.name!r} reads messages in flight, but UnboundedRounds drops and "
                 "merges messages: remove rounds=, and limit the rounds with a Bound"
             )
-    errors += [
-        f"property {prop.name!r} selects messages by role, which requires Network(senders=True)"
-        for prop in model.message_properties
-        if prop.role and not model.network.senders
-    ]
-    if not model.has_monitor:
-        errors += [
-            f"property {prop.name!r} reads the history, but there is no monitor: pass monitor="
-            for prop in model.properties
-            if prop.subject.reads_history
-        ]
-    if model.nodes and applied_in_order in model.properties and not _records_apply_order(model):
-        errors.append(
+        if prop.role and not model.network.senders:
+            yield (
+                f"property {prop.name!r} selects messages by role, which requires "
+                "Network(senders=True)"
+            )
+
+
+def _history(model: "Model") -> Iterator[str]:
+    """The monitor records what the properties read."""
+    for prop in model.properties:
+        if prop.subject.reads_history and not model.has_monitor:
+            yield (
+                f"property {prop.name!r} reads the history, but there is no monitor: pass monitor="
+            )
+    if applied_in_order in model.properties and not _records_apply_order(model):
+        yield (
             f"property {applied_in_order.name!r} cannot fail, because "
             f"{type(model.monitor).__name__} does not record the effect OutOfOrder: subclass "
             "LogMonitor, and pass what you do not handle to super().watches and super().record"
         )
     if model.after_gst and model.after_gst.has_monitor:
-        before, after = (
-            (type(m), m.__getstate__()) for m in (model.monitor, model.after_gst.monitor)
-        )
-        if before != after:
-            errors.append(
+        before, after = model.monitor, model.after_gst.monitor
+        if type(before) is not type(after) or before.__getstate__() != after.__getstate__():
+            yield (
                 "the history continues at GST, so the monitor cannot change: record everything "
                 "in the model's monitor, and remove monitor= in after_gst()"
             )
-    return errors
+
+
+def _selections(model: "Model") -> list[tuple[str, Nodes | None]]:
+    """Return the arguments that select nodes, each with its selection."""
+    return [("faults", model.faults.nodes), *(("requests", each.nodes) for each in model.workloads)]
+
+
+def _lacking(model: "Model", nodes: Iterable[NodeId], handler: str) -> str | None:
+    """Return the name of the first protocol class of ``nodes`` that does not define ``handler``."""
+    for kind in (type(model.protocol_of(node)) for node in nodes):
+        if getattr(kind, handler) is getattr(Protocol, handler):
+            return kind.__name__
+    return None
 
 
 def _records_apply_order(model: "Model") -> bool:
@@ -333,50 +345,3 @@ def _records_apply_order(model: "Model") -> bool:
         and monitor.watches(gap)
         and not applied_in_order.predicate(monitor.record(monitor.initial(), gap))
     )
-
-
-def _clock_errors(model: "Model") -> list[str]:
-    """List the errors in a model with clocks."""
-    errors = []
-    if model.skew is not None and model.skew < 1:
-        errors.append(f"skew={model.skew}: no clock could tick; choose 1 or more, or None")
-    return errors + [
-        f"it has clocks, but {each} does not define tick(state)"
-        for each in _lacking(model, model.nodes, "tick")
-    ]
-
-
-def _byzantine_errors(model: "Model") -> list[str]:
-    """List the errors in a model with Byzantine nodes."""
-    network, errors = model.network, []
-    if model.after_gst or model.synchrony is not None:
-        errors.append(
-            "after_gst() does not cover what Byzantine nodes do after GST: put the temporal "
-            "properties in properties=, or check silent nodes only, with Faults(crash_stops=...)"
-        )
-    for kind in dict.fromkeys(type(model.protocol_of(node)) for node in model.fallible):
-        if not issubclass(kind, ByzantineProtocol):
-            errors.append(
-                f"it has Byzantine nodes, so {kind.__name__} must subclass ByzantineProtocol"
-            )
-        elif kind.byzantine_messages is ByzantineProtocol.byzantine_messages:
-            errors.append(
-                f"it has Byzantine nodes, but {kind.__name__} does not define "
-                "byzantine_messages(node): return every message that such a node can sign on "
-                "its own"
-            )
-    if network.delivery is not Delivery.DUPLICATING:
-        errors.append(
-            "Byzantine nodes need Network(delivery=Delivery.DUPLICATING): all their messages are "
-            "sent at once, and may arrive at any time, repeatedly or never"
-        )
-    if network.capacity is not None:
-        errors.append(
-            "Byzantine nodes send all their messages at once: remove Network(capacity=...)"
-        )
-    if not network.senders:
-        errors.append(
-            "Byzantine nodes need Network(senders=True): a message's sender stands for its "
-            "signature"
-        )
-    return errors
