@@ -13,15 +13,6 @@ class LogProtocol(Protocol[State, Message]):
     It emits :class:`~paxiom.Apply` for each committed entry, in log order, and
     :class:`~paxiom.Lead` when a node becomes leader. The defaults describe a log with fixed
     membership that is never compacted and that orders reads like writes.
-
-    Example:
-        >>> from paxiom import LogProtocol, majority, node_ids
-        >>> from paxiom.impl.raft import Raft
-        >>> nodes = node_ids(3)
-        >>> raft = Raft(nodes=nodes, quorum=majority(nodes))
-        >>> isinstance(raft, LogProtocol), raft.leader_hint(raft.start(nodes[0]).state)
-        (True, None)
-
     """
 
     def read(self, state: State, command: Hashable) -> Step[State] | None:

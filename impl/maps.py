@@ -29,17 +29,10 @@ class Map(Mapping[K, V]):
     """An immutable mapping that iterates in key order; lookups and updates take O(log n).
 
     Keys of different types may be mixed: None comes first, then numbers, strings, bytes, tuples,
-    frozensets, mappings, enums and dataclasses.
-
-    Args:
-        items: A mapping, or (key, value) pairs.
+    frozensets, mappings, enums and dataclasses. ``items`` is a mapping, or (key, value) pairs.
 
     Raises:
         TypeError: A key is NaN, or of none of these types.
-
-    Example:
-        >>> Map({"b": 2}).insert("a", 1)
-        Map({'a': 1, 'b': 2})
     """
 
     __slots__ = ("_height", "_last_edit", "_root", "_size")

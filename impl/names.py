@@ -3,13 +3,6 @@
 A ``Round`` is a ballot number, term, view or epoch. Code may only compare and increment it, so that
 :class:`~paxiom.UnboundedRounds` can renumber it. A ``Tally`` is a counter that is read only by a
 model's bounds.
-
-Example:
-    >>> from paxiom import Round
-    >>> term: Round = Round(0)
-    >>> term + 1
-    1
-
 """
 
 from typing import TYPE_CHECKING, Annotated, Final, NewType
@@ -32,27 +25,13 @@ class Label(str):
 
 
 class NodeId(Label):
-    """The name of a node: a string that symmetry reduction can find and permute.
-
-    Example:
-        >>> from paxiom import NodeId
-        >>> NodeId("primary")
-        primary
-
-    """
+    """The name of a node: a string that symmetry reduction can find and permute."""
 
     __slots__ = ()
 
 
 class Value(Label):
-    """A value that a client proposes: a string that symmetry reduction can find and permute.
-
-    Example:
-        >>> from paxiom import Value
-        >>> Value("commit") == "commit"
-        True
-
-    """
+    """A value that a client proposes: a string that symmetry reduction can find and permute."""
 
     __slots__ = ()
 
@@ -71,17 +50,7 @@ Tally = Annotated[int, TALLY]  # an event counter for bounds; handlers must not 
 def node_ids(count: int) -> tuple[NodeId, ...]:
     """Return the node names n1, n2, and so on.
 
-    Args:
-        count: The number of nodes.
-
-    Raises:
-        ValueError: If ``count`` exceeds 1,000.
-
-    Example:
-        >>> from paxiom import node_ids
-        >>> node_ids(3)
-        (n1, n2, n3)
-
+    There may be at most 1,000; more raise ValueError.
     """
     return tuple(NodeId(f"n{number}") for number in _numbers(count))
 
@@ -89,17 +58,7 @@ def node_ids(count: int) -> tuple[NodeId, ...]:
 def values(count: int) -> tuple[Value, ...]:
     """Return the values a, b, ..., z, v27, v28, and so on.
 
-    Args:
-        count: The number of values.
-
-    Raises:
-        ValueError: If ``count`` exceeds 1,000.
-
-    Example:
-        >>> from paxiom import values
-        >>> values(2)
-        (a, b)
-
+    There may be at most 1,000; more raise ValueError.
     """
     letters = "abcdefghijklmnopqrstuvwxyz"
     return tuple(

@@ -31,16 +31,6 @@ class Effect:
 
     The effects of a step are executed in order, and a crash may occur between any two. Subclass
     ``Effect`` to report an event of your own to a :class:`~paxiom.Monitor`.
-
-    Example:
-        >>> from dataclasses import dataclass
-        >>> from paxiom import Effect
-        >>> @dataclass(frozen=True)
-        ... class Acquired(Effect):
-        ...     lock: str
-        >>> Acquired("mutex")
-        Acquired(lock='mutex')
-
     """
 
     __slots__ = ()
@@ -53,12 +43,6 @@ class Send(Effect):
     Attributes:
         to: The receiver, which may be the sender itself.
         message: Any immutable value.
-
-    Example:
-        >>> from paxiom import NodeId, Send
-        >>> Send(NodeId("n2"), "ping")
-        Send(to=n2, message='ping')
-
     """
 
     to: NodeId
@@ -72,13 +56,6 @@ class Persist(Effect):
     Attributes:
         record: The value to store, which replaces the node's previous record. After a crash,
             :meth:`Protocol.recover` receives the last record.
-
-    Example:
-        >>> from paxiom import NodeId, Persist, Send, Step
-        >>> vote = Step("voted", (Persist("voted"), Send(NodeId("n1"), "yes")))
-        >>> vote.effects[0]  # durable before the vote is sent
-        Persist(record='voted')
-
     """
 
     record: Hashable
@@ -90,12 +67,6 @@ class Decide(Effect):
 
     Attributes:
         value: The decided value.
-
-    Example:
-        >>> from paxiom import Decide
-        >>> Decide("commit").value
-        'commit'
-
     """
 
     value: Hashable
@@ -109,12 +80,6 @@ class Apply(Effect):
         index: The position of the entry in the log, starting at 1.
         entry: The entry.
         term: The term (view, epoch) in which the node learned that the entry is committed.
-
-    Example:
-        >>> from paxiom import Apply
-        >>> Apply(index=1, entry="x = 3", term=2).entry
-        'x = 3'
-
     """
 
     index: int
@@ -136,12 +101,6 @@ class Lead(Effect):
 
     Attributes:
         term: The term (view, epoch) that it leads.
-
-    Example:
-        >>> from paxiom import Lead
-        >>> Lead(term=2)
-        Lead(term=2)
-
     """
 
     term: Round
@@ -153,12 +112,6 @@ class Reply(Effect):
 
     Attributes:
         value: The response.
-
-    Example:
-        >>> from paxiom import Reply
-        >>> Reply("ok")
-        Reply(value='ok')
-
     """
 
     value: Hashable
@@ -234,12 +187,6 @@ class Fairness(Enum):
         WEAK: The step is taken if it is continuously enabled from some point on (``WF``).
         STRONG: The step is taken if it is enabled infinitely often (``SF``).
         NONE: The step may be taken, but never has to be.
-
-    Example:
-        >>> from paxiom import Fairness
-        >>> Fairness.WEAK.value
-        'weak'
-
     """
 
     WEAK = "weak"
@@ -367,15 +314,5 @@ def broadcast(nodes: Iterable[NodeId], message: Hashable) -> tuple[Send, ...]:
     """Return the effects that send ``message`` to each of ``nodes``.
 
     The broadcast is not atomic: a crash may occur between any two sends.
-
-    Args:
-        nodes: The receivers.
-        message: Any immutable value.
-
-    Example:
-        >>> from paxiom import broadcast, node_ids
-        >>> broadcast(node_ids(2), "ping")
-        (Send(to=n1, message='ping'), Send(to=n2, message='ping'))
-
     """
     return tuple(Send(node, message) for node in nodes)

@@ -140,12 +140,7 @@ class Joint:
 
 
 def majority(members: Nodes) -> Threshold:
-    """Return the majority quorum system over ``members`` (Thomas 1979).
-
-    Example:
-        >>> majority(("a", "b", "c")).is_quorum({"a", "c"})
-        True
-    """
+    """Return the majority quorum system over ``members`` (Thomas 1979)."""
     return Threshold(members, len(members) // 2 + 1)
 
 
@@ -162,12 +157,6 @@ class QuorumPair:
         first: The quorums of phase 1, or of reads.
         second: The quorums of phase 2, or of writes.
         shared: The intersection of a first and a second quorum must be a quorum of this system.
-
-    Example:
-        >>> from paxiom import flexible, node_ids
-        >>> flexible(node_ids(4), 2, 2).mismatch() is None  # two disjoint quorums exist
-        False
-
     """
 
     first: QuorumSystem
@@ -201,37 +190,16 @@ class QuorumPair:
 
 
 def majorities(members: Nodes) -> QuorumPair:
-    """Return majorities for both phases (Thomas 1979).
-
-    Args:
-        members: The nodes that may be in a quorum.
-
-    Example:
-        >>> from paxiom import majorities, node_ids
-        >>> nodes = node_ids(3)
-        >>> majorities(nodes).first.is_quorum(frozenset(nodes[:2]))
-        True
-
-    """
+    """Return majorities for both phases (Thomas 1979)."""
     return QuorumPair(majority(members), majority(members), Threshold(members, 1))
 
 
 def flexible(members: Nodes, first: int, second: int) -> QuorumPair:
     """Return flexible quorums, whose size differs between the two phases (Howard et al. 2016).
 
-    They intersect if ``first + second`` exceeds the number of members. That is enough for Paxos,
-    where each ballot has one proposer. Raft's election quorums must also intersect each other.
-
-    Args:
-        members: The nodes that may be in a quorum.
-        first: The size of a phase 1 quorum.
-        second: The size of a phase 2 quorum.
-
-    Example:
-        >>> from paxiom import flexible, node_ids
-        >>> flexible(node_ids(4), first=3, second=2).mismatch() is None
-        True
-
+    They intersect if the sizes of phases 1 and 2, ``first + second``, exceed the number of members.
+    That is enough for Paxos, where each ballot has one proposer. Raft's election quorums must also
+    intersect each other.
     """
     return QuorumPair(Threshold(members, first), Threshold(members, second), Threshold(members, 1))
 

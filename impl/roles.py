@@ -13,10 +13,8 @@ class Roles(Protocol[Any, Any]):
 
     Each role is an ordinary :class:`Protocol`, with its own nodes and its own type of state. A node
     may send to a node of any role. :class:`Faults`, :class:`Requests`, :class:`Bound`, properties
-    and a model's ``observe`` and ``symmetry`` can refer to a role by its name.
-
-    Args:
-        **roles: The protocol of each role. :class:`Model` rejects roles that share a node.
+    and a model's ``observe`` and ``symmetry`` can refer to a role by its name, which is its
+    keyword here. :class:`Model` rejects roles that share a node.
 
     Example:
         >>> from dataclasses import dataclass
@@ -37,7 +35,6 @@ class Roles(Protocol[Any, Any]):
         ...         return Step("done")
         >>> Roles(server=Server(), client=Client(node_ids(2))).nodes
         (s, n1, n2)
-
     """
 
     roles: tuple[tuple[str, Protocol[Any, Any]], ...]

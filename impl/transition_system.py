@@ -56,19 +56,6 @@ def action(method: Any = None, /, *, fairness: Fairness = Fairness.WEAK, **domai
 
     Raises:
         TypeError: If the method is not a generator, or the domains do not match its parameters.
-
-    Example:
-        >>> from paxiom import Fairness, TransitionSystem, action
-        >>> class Lock(TransitionSystem):
-        ...     def initial(self):
-        ...         yield "free"
-        ...     @action(process=("p", "q"), fairness=Fairness.STRONG)
-        ...     def acquire(self, owner, process):
-        ...         if owner == "free":
-        ...             yield process
-        >>> list(Lock().acquire("free", "p")), list(Lock().acquire("q", "p"))
-        (['p'], [])
-
     """
 
     def declare(method: Any) -> Any:

@@ -35,19 +35,8 @@ class Obligation:
 def obligations(system: System) -> Iterator[Obligation]:
     """Yield the proof obligations that make the safety properties and invariants inductive.
 
-    Args:
-        system: The ``system`` of a :class:`~paxiom.logic.Spec`.
-
-    Yields:
-        An initiation obligation for each formula, then a consecution obligation for each pair of an
-        action and a formula.
-
-    Example:
-        >>> from paxiom.logic import obligations
-        >>> from paxiom.spec.abstract.consensus import Consensus
-        >>> system = Consensus().system
-        >>> [each.name for each in obligations(system)][:3]
-        ['initially: validity', 'initially: agreement', 'propose: validity']
+    First comes an initiation obligation for each formula, then a consecution obligation for each
+    pair of an action and a formula. ``system`` is that of a :class:`~paxiom.logic.Spec`.
     """
     axioms = named("axiom", system.axioms)
     initial = {**axioms, **initial_conditions(system)}

@@ -108,22 +108,13 @@ def _easy_proofs(
 def prove(system: System, obligation: Obligation, options: Options | None = None) -> Proof:
     """Try to prove one obligation with Z3, for sorts of any size.
 
-    Args:
-        system: The ``system`` of a :class:`~paxiom.logic.Spec`.
-        obligation: One of its :func:`~paxiom.logic.obligations`.
-        options: The resource limit, further random seeds, and whether to cross-check with cvc5.
+    ``obligation`` is one of the :func:`~paxiom.logic.obligations` of ``system``. ``options`` has
+    the resource limit, further random seeds, and whether to cross-check with cvc5.
 
     Returns:
         A result that is true only if the obligation was proved. Its ``outcome`` is "proved",
         "refuted" or "unknown". If Z3 finds a small counterexample to induction, it is in
         ``counterexample``.
-
-    Example:
-        >>> from paxiom.logic import obligations, prove
-        >>> from paxiom.spec.abstract.consensus import Consensus
-        >>> system = Consensus().system
-        >>> all(prove(system, each) for each in obligations(system))
-        True
     """
     options = options or Options()
     return _confirmed(system, _by_z3(system, obligation, options.limits), options)

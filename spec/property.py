@@ -79,16 +79,6 @@ class Subject(Enum):
             that are up. ``sender`` and ``receiver`` are their current observations.
         NETWORK: ``predicate(observations, messages)``, where ``messages`` is a tuple with an
             :class:`~paxiom.Envelope` for each message in flight.
-
-    Example:
-        >>> from paxiom import Subject, always
-        >>> @always(Subject.NODES)
-        ... def one_leader(roles):
-        ...     "At most one node is the leader."
-        ...     return roles.count("leader") <= 1
-        >>> one_leader(("leader", "follower", None))
-        True
-
     """
 
     HISTORY = "history"
@@ -152,14 +142,6 @@ class Observations(tuple[Any, ...]):
 
     A node's name is an index too. The observation of a node that is down is None. If a predicate
     distinguishes nodes that the model declares interchangeable, the checker rejects the model.
-
-    Example:
-        >>> from paxiom import Observations, Subject, always
-        >>> @always(Subject.NODES)
-        ... def durable(nodes: Observations):
-        ...     "Once the client is done, some server has its value."
-        ...     return nodes["c"] != "done" or "value" in nodes.role("server")
-
     """
 
     __slots__ = ()
@@ -200,12 +182,6 @@ class Explanation:
         description: One sentence that names the offending nodes and values.
         parts: The conflicting parts of the history. The trace highlights the steps that recorded
             them.
-
-    Example:
-        >>> from paxiom import Explanation
-        >>> Explanation("n1 decided a, but n2 decided b.").description
-        'n1 decided a, but n2 decided b.'
-
     """
 
     description: str
@@ -233,12 +209,6 @@ class Property:
     Raises:
         TypeError: If ``kind`` or ``subject`` has the wrong type.
         ValueError: If the temporal operator or ``role`` does not suit the subject.
-
-    Example:
-        >>> from paxiom.spec.properties.consensus import agreement
-        >>> agreement.name, agreement.kind.name
-        ('agreement', 'ALWAYS')
-
     """
 
     name: str

@@ -17,22 +17,6 @@ class ByzantineProtocol(Protocol[State, Message]):
         broadcast_types: Message types that correct nodes always send to all other nodes. A
             Byzantine node replays these only to their signer, since every other node has already
             been sent them. This reduces the state space.
-
-    Example:
-        >>> from dataclasses import dataclass
-        >>> from paxiom import ByzantineProtocol, NodeId, Step, node_ids
-        >>> @dataclass(frozen=True)
-        ... class Orders(ByzantineProtocol):
-        ...     nodes: tuple[NodeId, ...]
-        ...     def start(self, node):
-        ...         return Step(None)
-        ...     def receive(self, state, source, message):
-        ...         return Step(state or message)
-        ...     def byzantine_messages(self, node):
-        ...         return ("attack", "retreat")
-        >>> Orders(node_ids(4)).byzantine_messages(NodeId("n1"))
-        ('attack', 'retreat')
-
     """
 
     broadcast_types: ClassVar[tuple[type, ...]] = ()

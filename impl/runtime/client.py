@@ -44,10 +44,6 @@ class OperationError(Exception):
     """The operation was rejected, or ``apply`` raised an exception. Nothing has changed.
 
     ``failure`` has the exception's type name and message.
-
-    Example:
-        >>> str(OperationError(Failure("KeyError", "'x'")))
-        "KeyError: 'x'"
     """
 
     def __init__(self, failure: Failure) -> None:

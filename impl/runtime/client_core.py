@@ -36,24 +36,7 @@ Done = Callable[[Any, Exception | None], object]  # called with a result or an e
 
 
 class UnknownOutcome(Exception):  # noqa: N818 - not necessarily an error
-    """The call timed out. The operation may have been executed, or may be executed later.
-
-    Example:
-        >>> import asyncio
-        >>> from paxiom import UnknownOutcome, connect, serve
-        >>> from paxiom.impl.services.kv import KeyValueStore, Put
-        >>> async def main():
-        ...     peers = {"n1": "127.0.0.1:7001", "n2": "127.0.0.1:7002"}  # n2 is down: no quorum
-        ...     async with serve(KeyValueStore, name="n1", peers=peers, data="n1"):
-        ...         async with connect(KeyValueStore, peers["n1"], timeout=2) as client:
-        ...             try:
-        ...                 await client.call(Put("x", "a"))
-        ...             except UnknownOutcome:
-        ...                 print("a retry could execute it twice")
-        >>> asyncio.run(main())
-        a retry could execute it twice
-
-    """
+    """The call timed out. The operation may have been executed, or may be executed later."""
 
 
 class Transport(Protocol):

@@ -81,20 +81,6 @@ class FakeClock(metaclass=_Incomplete):
 
     Install it in a library with ``library.time = FakeClock`` or
     ``library.monotonic = FakeClock.monotonic``, once, when the model is imported.
-
-    Example:
-        >>> from paxiom import FakeClock, Node, Objects, node_ids
-        >>> class Lease(Node):
-        ...     def __init__(self, name, nodes, disk):
-        ...         self.expiry = FakeClock.monotonic() + 5
-        ...     def fire(self, timer):
-        ...         FakeClock.sleep(2)
-        >>> leases = Objects(Lease, node_ids(1))
-        >>> [booted] = leases.start(leases.nodes[0])
-        >>> [later] = leases.fire(booted.state, "wait")
-        >>> print(booted.state.expiry, later.state.expiry)
-        now+5 now+3
-
     """
 
     @staticmethod

@@ -34,12 +34,6 @@ class Delivery(Enum):
         ONCE: Unordered; each message is delivered at most once.
         DUPLICATING: Unordered; each message may be delivered any number of times.
         FIFO: In order between each pair of nodes, at most once. For TCP, also set ``resets``.
-
-    Example:
-        >>> from paxiom import Delivery, Network
-        >>> Network().delivery is Delivery.ONCE
-        True
-
     """
 
     ONCE = "once"
@@ -72,12 +66,6 @@ class Network:
 
     Raises:
         ModelError: If a number is out of range, or the options contradict each other.
-
-    Example:
-        >>> from paxiom import Delivery, Network
-        >>> Network(delivery=Delivery.FIFO, lossy=True, drops=1).drops
-        1
-
     """
 
     delivery: Delivery = Delivery.ONCE
@@ -190,13 +178,6 @@ class Faults:
 
     Raises:
         ModelError: If a number is out of range.
-
-    Example:
-        >>> from paxiom import Faults
-        >>> from paxiom.protocols import paxos
-        >>> paxos(faults=Faults(crashes=2)).faults.crashes
-        2
-
     """
 
     # The limits are the only list of fault kinds: FAULTS is derived from them.
@@ -238,12 +219,6 @@ class Requests:
 
     Raises:
         ModelError: If ``nodes`` or ``commands`` is empty or not a tuple.
-
-    Example:
-        >>> from paxiom import Requests, node_ids, values
-        >>> Requests(nodes=node_ids(1), commands=values(2))
-        Requests(nodes=(n1,), commands=(a, b), per_node=1)
-
     """
 
     nodes: Nodes
@@ -272,12 +247,6 @@ class Bound:
         name: The name that results print.
         within: A predicate on the state of one node.
         role: The role whose nodes are bounded; None for all nodes.
-
-    Example:
-        >>> from paxiom import Bound
-        >>> Bound("count <= 2", lambda count: count <= 2).within(3)
-        False
-
     """
 
     name: str
@@ -306,12 +275,6 @@ class UnboundedRounds:
 
     Raises:
         ModelError: If ``max_gap`` or ``period`` is out of range.
-
-    Example:
-        >>> from paxiom import UnboundedRounds
-        >>> UnboundedRounds(current=lambda server: server.term, max_gap=2).bound
-        'rounds at most 2 apart'
-
     """
 
     current: Callable[[Any], int | None]

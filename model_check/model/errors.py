@@ -6,28 +6,11 @@ MAX_COUNT = 1_000_000  # the limit on a model's numeric options; far more than a
 
 
 class UserError(Exception):
-    """An error that the user can correct. The message states the problem and a remedy.
-
-    Example:
-        >>> from paxiom import ModelError, UserError
-        >>> issubclass(ModelError, UserError)
-        True
-
-    """
+    """An error that the user can correct. The message states the problem and a remedy."""
 
 
 class ModelError(UserError):
-    """The model is invalid, or its protocol breaks a rule of the checker, such as purity.
-
-    Example:
-        >>> from paxiom import ModelError, Network
-        >>> try:
-        ...     Network(drops=1)
-        ... except ModelError as error:
-        ...     print(error)
-        Network(drops=1) requires lossy=True
-
-    """
+    """The model is invalid, or its protocol breaks a rule of the checker, such as purity."""
 
 
 class NoInstanceError(ModelError):

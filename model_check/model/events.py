@@ -16,12 +16,6 @@ class Requested:
     Attributes:
         node: The node.
         command: The client's command.
-
-    Example:
-        >>> from paxiom import NodeId, Requested
-        >>> Requested(NodeId("n1"), "lock")
-        Requested(node=n1, command='lock')
-
     """
 
     node: NodeId
@@ -36,12 +30,6 @@ class Received:
         node: The receiver.
         source: The sender, or None on a network without senders.
         message: The message.
-
-    Example:
-        >>> from paxiom import NodeId, Received
-        >>> Received(NodeId("n1"), NodeId("n2"), "ping").source
-        n2
-
     """
 
     node: NodeId
@@ -56,12 +44,6 @@ class Emitted:
     Attributes:
         node: The node.
         effect: The effect. Effects that a crash preempted are not reported.
-
-    Example:
-        >>> from paxiom import Decide, Emitted, NodeId
-        >>> Emitted(NodeId("n1"), Decide("a")).effect
-        Decide(value='a')
-
     """
 
     node: NodeId
@@ -80,12 +62,6 @@ class Entered:
         state: The new state itself, not its observation. The state of an adapter is opaque, so for
             an adapter it is the observation. The event then follows the effects of each
             uninterrupted step that changes the observation.
-
-    Example:
-        >>> from paxiom import Entered, NodeId
-        >>> Entered(NodeId("n1"), "leader").state
-        'leader'
-
     """
 
     node: NodeId

@@ -29,15 +29,6 @@ class ConsensusMonitor(Monitor):
     """Records proposals and decisions, for :mod:`paxiom.spec.properties.consensus`.
 
     Each accepted request is a proposal, and each :class:`~paxiom.Decide` a decision.
-
-    Example:
-        >>> from paxiom import ConsensusMonitor, Decide, Emitted, NodeId
-        >>> from paxiom.spec.properties.consensus import validity
-        >>> monitor = ConsensusMonitor()
-        >>> history = monitor.record(monitor.initial(), Emitted(NodeId("n1"), Decide("a")))
-        >>> validity(history)  # nobody proposed a
-        False
-
     """
 
     def initial(self) -> ConsensusHistory:
@@ -69,14 +60,6 @@ class LogMonitor(Monitor):
     Args:
         observe_entry: Maps a log entry to the value to record; by default, the entry itself.
         initial_commands: Commands that clients sent before the initial state.
-
-    Example:
-        >>> from paxiom import Emitted, Lead, LogMonitor, NodeId
-        >>> from paxiom.spec.properties.replicated_log import some_leader
-        >>> monitor = LogMonitor()
-        >>> some_leader(monitor.record(monitor.initial(), Emitted(NodeId("n1"), Lead(1))))
-        True
-
     """
 
     checks_apply_order = True
@@ -125,14 +108,6 @@ class RaftMonitor(LogMonitor):
     Args:
         observe_entry: Maps the entry of an Apply to the entry as ``observe`` shows it.
         initial_commands: Commands that clients sent before the initial state.
-
-    Example:
-        >>> from paxiom import Entered, NodeId, RaftMonitor
-        >>> from paxiom.spec.properties.raft import raft_replica
-        >>> monitor, leader = RaftMonitor(), raft_replica(term=2, leads=True, log=[], commit=0)
-        >>> monitor.record(monitor.initial(), Entered(NodeId("n1"), leader)).leaders
-        frozenset({(2, n1)})
-
     """
 
     watches_states = True
@@ -189,18 +164,6 @@ class CallMonitor(Monitor):
         observe_command: Maps a command to the operation to record; by default, the command itself.
         overlap: Allow a node to accept a request while a call is pending, for example after a crash
             or a timeout. Each reply must then belong to the node's latest pending call.
-
-    Example:
-        >>> from paxiom import CallMonitor, Emitted, NodeId, Reply, Requested, linearizable
-        >>> class Counter:
-        ...     initial = 0
-        ...     def apply(self, count, command):
-        ...         return count + 1, count + 1
-        >>> monitor, node = CallMonitor(), NodeId("n1")
-        >>> history = monitor.record(monitor.initial(), Requested(node, "increment"))
-        >>> linearizable(Counter())(monitor.record(history, Emitted(node, Reply(2))))
-        False
-
     """
 
     def __init__(

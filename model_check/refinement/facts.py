@@ -25,13 +25,6 @@ class Fact(NamedTuple):
         relation: The name of the relation, or of a variable.
         arguments: One element for each argument. For a variable, its value comes last, and the
             history must hold exactly one fact for all arguments.
-
-    Example:
-        >>> from paxiom import NodeId
-        >>> from paxiom.logic import Fact
-        >>> Fact("leader", (NodeId("n1"),))
-        Fact(relation='leader', arguments=(n1,))
-
     """
 
     relation: str

@@ -107,23 +107,6 @@ class Refinement:
         ModelError: If these elements, relations and functions do not fit the spec's vocabulary or
             violate one of its axioms, or if the instance has no initial state or too many inputs of
             an action to enumerate.
-
-    Example:
-        >>> from paxiom import node_ids
-        >>> from paxiom.logic import Refinement
-        >>> from paxiom.logic import Relation, Sort, Spec, action, forall, implies, safety, when
-        >>> class Node(Sort): ...
-        >>> class Election(Spec):
-        ...     leader: Relation[Node]
-        ...     @action
-        ...     def win(self, n: Node):
-        ...         return when(forall(Node, lambda m: ~self.leader(m))).then(self.leader.add(n))
-        ...     @safety
-        ...     def one_leader(self, m: Node, n: Node):
-        ...         return implies(self.leader(m) & self.leader(n), m == n)
-        >>> Refinement(Election().system, {Node: node_ids(2)}).steps
-        1
-
     """
 
     def __init__(

@@ -22,12 +22,6 @@ class AdapterError(ModelError):
     """An adapter cannot run or capture a node, or a live node contradicts the search.
 
     This is never a violation, whereas any other exception of a handler is one.
-
-    Example:
-        >>> from paxiom import AdapterError, ModelError
-        >>> issubclass(AdapterError, ModelError)
-        True
-
     """
 
 
@@ -147,9 +141,7 @@ class Adapter(Protocol[State, Hashable]):
 
         A check repeats a step that this adapter has computed, on a node that reached the same
         stored state by other events. The checks must not depend on the hash seed or the clock.
-
-        Args:
-            budget: The maximum number of checks.
+        There are at most ``budget`` checks.
 
         Raises:
             AdapterError: If a check fails. The message names the event and what differed.

@@ -97,12 +97,6 @@ class Envelope(HashedOnce):
         source: The sender, or None on a network without senders.
         to: The receiver.
         message: The message.
-
-    Example:
-        >>> from paxiom import Envelope, NodeId
-        >>> Envelope(NodeId("n1"), NodeId("n2"), "ping").to
-        n2
-
     """
 
     __hash__ = HashedOnce.__hash__

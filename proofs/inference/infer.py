@@ -46,12 +46,6 @@ def infer(
     Raises:
         LogicError: If the spec has no safety property, contradictory axioms or no initial state, or
             if ``seconds`` or ``seed`` is out of range.
-
-    Example:
-        >>> from paxiom.proofs.inference.infer import infer
-        >>> from paxiom.spec.abstract.consensus import Consensus
-        >>> print(infer(Consensus().system).outcome)
-        proved
     """
     if not system.safety:
         raise LogicError(f"{system.name} has nothing to prove: mark a method with @safety")

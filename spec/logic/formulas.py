@@ -29,22 +29,12 @@ class Sort:
     """Base class of sorts: each subclass is an uninterpreted sort, and its instances are terms.
 
     ``==`` and ``!=`` on terms build formulas. Variables are distinguished by identity, not by name.
-    In a spec, an annotation such as ``first: Node`` declares a constant.
-
-    Args:
-        name: The name of the variable or function symbol.
-        arguments: The arguments of a function application; ``()`` for a constant, and None for a
-            variable.
+    In a spec, an annotation such as ``first: Node`` declares a constant. As a term, it is a
+    variable if ``arguments`` is None, a constant if it is ``()``, and otherwise a function
+    application.
 
     Raises:
         LogicError: If terms of different sorts are compared.
-
-    Example:
-        >>> from paxiom.logic import Sort
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> Node("leader", ())
-        leader
     """
 
     __slots__ = ("arguments", "name")
@@ -74,16 +64,6 @@ class Ordered(Sort):
 
     A spec that uses such a sort gets the axioms of a total order. The arguments are those of
     :class:`Sort`.
-
-    Raises:
-        LogicError: If terms of different sorts are compared.
-
-    Example:
-        >>> from paxiom.logic import Formula, Ordered
-        >>> class Round(Ordered):
-        ...     "A ballot."
-        >>> isinstance(Round("r") < Round("s"), Formula)
-        True
     """
 
     __slots__ = ()
@@ -120,23 +100,8 @@ def if_else(
 ) -> Conditional[R]:
     """Build a conditional value, to be assigned to a :class:`Variable`.
 
-    Args:
-        condition: A formula about the state before the action.
-        if_true: The value if the condition holds: a term, or another conditional value.
-        if_false: The value otherwise.
-
-    Returns:
-        A value for :meth:`Variable.set` and :meth:`Variable.becomes`.
-
-    Raises:
-        LogicError: If the condition is not a formula.
-
-    Example:
-        >>> from paxiom.logic import Ordered, Variable, if_else
-        >>> class Term(Ordered):
-        ...     "An election term."
-        >>> highest, t = Variable("highest", (), Term), Term("t")
-        >>> maximum = highest.set(to=if_else(highest() < t, t, highest()))
+    ``condition`` reads the state before the action. Conditional values may be nested, and are
+    passed to :meth:`Variable.set` or :meth:`Variable.becomes`.
     """
     return Conditional(_formula(condition), if_true, if_false)
 
@@ -191,20 +156,8 @@ class Rigid(Symbol, Generic[*Ts]):
     :func:`axiom`. As the annotation of an action's parameter, it stands for a relation that each
     step chooses nondeterministically.
 
-    Args:
-        name: The name of the symbol.
-        sorts: The sorts of its arguments.
-
     Raises:
         LogicError: If it is applied to the wrong number of terms, or to terms of the wrong sorts.
-
-    Example:
-        >>> from paxiom.logic import Formula, Rigid, Sort
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> honest = Rigid("honest", (Node,))
-        >>> isinstance(honest(Node("n")), Formula)
-        True
     """
 
     def __call__(self, *terms: *Ts) -> "Formula":
@@ -218,20 +171,8 @@ class Relation(Symbol, Generic[*Ts]):
     In a spec, declare it with an annotation, ``vote: Relation[Node, Round]``. Calling it builds a
     formula; its other methods build updates for :meth:`Action.then`.
 
-    Args:
-        name: The name of the symbol.
-        sorts: The sorts of its arguments.
-
     Raises:
         LogicError: If it is applied to the wrong number of terms, or to terms of the wrong sorts.
-
-    Example:
-        >>> from paxiom.logic import Relation, Sort, when
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> holds, n = Relation("holds", (Node,)), Node("n")
-        >>> list(when(holds(n)).then(holds.remove(n)).updates)
-        ['holds']
     """
 
     def __call__(self, *terms: *Ts) -> "Formula":
@@ -269,20 +210,8 @@ class Function(Generic[*Ts, R]):
     ``primary: Function[View, Node]``. As the annotation of an action's parameter, it stands for a
     function that each step chooses nondeterministically.
 
-    Args:
-        name: The name of the symbol.
-        sorts: The sorts of its arguments.
-        result: The sort of its result.
-
     Raises:
         LogicError: If it is applied to the wrong number of terms, or to terms of the wrong sorts.
-
-    Example:
-        >>> from paxiom.logic import Function, Sort
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> Function("parent", (Node,), Node)(Node("n"))
-        parent(n)
     """
 
     def __init__(self, name: str, sorts: tuple[type[Sort], ...], result: type[R]) -> None:
@@ -313,22 +242,9 @@ class Variable(Function[*Ts, R]):
     ``self.term(n)`` and ``self.leader()``; its other methods build updates for :meth:`Action.then`.
     Its initial value is arbitrary unless :meth:`Spec.initial` sets it.
 
-    Args:
-        name: The name of the symbol.
-        sorts: The sorts of its arguments.
-        result: The sort of its result.
-
     Raises:
         LogicError: If it is applied to the wrong number of terms, or if an argument or an assigned
             value has the wrong sort.
-
-    Example:
-        >>> from paxiom.logic import Sort, Variable, when
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> leader, n = Variable("leader", (), Node), Node("n")
-        >>> list(when(leader() != n).then(leader.set(to=n)).updates)
-        ['leader']
     """
 
     def becomes(self, value: Callable[[*Ts], R | Conditional[R]]) -> "Update":
@@ -433,14 +349,6 @@ class Formula:
     Raises:
         LogicError: If it is used with ``and``, ``or``, ``not``, ``if``, ``==`` or in a chained
             comparison, all of which Python would evaluate immediately.
-
-    Example:
-        >>> from paxiom.logic import Formula, Sort
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> a, b, c = Node("a"), Node("b"), Node("c")
-        >>> isinstance((a == b) & ~(b == c), Formula)
-        True
     """
 
     __slots__ = ()
@@ -493,24 +401,14 @@ class Not(Formula):
 
 @dataclass(frozen=True, eq=False, slots=True)
 class And(Formula):
-    """Conjunction. The empty one is ``TRUE``.
-
-    Example:
-        >>> from paxiom.logic import TRUE, Relation
-        >>> update = Relation("done", ()).becomes(lambda: TRUE)
-    """
+    """Conjunction. The empty one is ``TRUE``."""
 
     parts: tuple[Formula, ...]
 
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Or(Formula):
-    """Disjunction. The empty one is ``FALSE``.
-
-    Example:
-        >>> from paxiom.logic import FALSE, Relation
-        >>> update = Relation("done", ()).becomes(lambda: FALSE)
-    """
+    """Disjunction. The empty one is ``FALSE``."""
 
     parts: tuple[Formula, ...]
 
@@ -564,48 +462,12 @@ def disjunction(*parts: Formula) -> Formula:
 
 
 def implies(premise: Formula, conclusion: Formula) -> Formula:
-    """Build the implication from ``premise`` to ``conclusion``.
-
-    Args:
-        premise: The left side.
-        conclusion: The right side.
-
-    Returns:
-        The formula ``premise → conclusion``.
-
-    Raises:
-        LogicError: If an argument is not a formula.
-
-    Example:
-        >>> from paxiom.logic import Sort, implies
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> a, b = Node("a"), Node("b")
-        >>> symmetry = implies(a == b, b == a)
-    """
+    """Build the implication from ``premise`` to ``conclusion``."""
     return Implies(_formula(premise), _formula(conclusion))
 
 
 def iff(left: Formula, right: Formula) -> Formula:
-    """Build the equivalence of two formulas.
-
-    Args:
-        left: The left side.
-        right: The right side.
-
-    Returns:
-        The formula ``left ↔ right``.
-
-    Raises:
-        LogicError: If an argument is not a formula.
-
-    Example:
-        >>> from paxiom.logic import Sort, iff
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> a, b = Node("a"), Node("b")
-        >>> symmetry = iff(a == b, b == a)
-    """
+    """Build the equivalence of two formulas."""
     return Iff(_formula(left), _formula(right))
 
 
@@ -633,23 +495,13 @@ def forall(
     a: type[S1], b: type[S2], c: type[S3], d: type[S4], body: Callable[[S1, S2, S3, S4], Formula], /
 ) -> Formula: ...
 def forall(*sorts_and_body: Any) -> Formula:
-    """Build a universally quantified formula.
+    """Build a universally quantified formula: ``forall(Node, Node, lambda m, n: m == n)``.
 
-    Args:
-        *sorts_and_body: The sort of each bound variable, followed by a function from those
-            variables to a formula. Its parameter names become the names of the variables.
-
-    Returns:
-        The quantified formula.
+    The sort of each bound variable is followed by a function from those variables to a formula. Its
+    parameter names become the names of the variables.
 
     Raises:
         LogicError: If the numbers of sorts and parameters differ, or the body is not a formula.
-
-    Example:
-        >>> from paxiom.logic import Sort, forall
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> singleton = forall(Node, Node, lambda m, n: m == n)
     """
     return quantified(ForAll, *sorts_and_body)
 
@@ -667,24 +519,7 @@ def exists(
     a: type[S1], b: type[S2], c: type[S3], d: type[S4], body: Callable[[S1, S2, S3, S4], Formula], /
 ) -> Formula: ...
 def exists(*sorts_and_body: Any) -> Formula:
-    """Build an existentially quantified formula.
-
-    Args:
-        *sorts_and_body: The sort of each bound variable, followed by a function from those
-            variables to a formula. Its parameter names become the names of the variables.
-
-    Returns:
-        The quantified formula.
-
-    Raises:
-        LogicError: If the numbers of sorts and parameters differ, or the body is not a formula.
-
-    Example:
-        >>> from paxiom.logic import Sort, exists
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> two_nodes = exists(Node, Node, lambda m, n: m != n)
-    """
+    """Build an existentially quantified formula. The arguments are those of :func:`forall`."""
     return quantified(Exists, *sorts_and_body)
 
 

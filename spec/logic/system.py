@@ -85,12 +85,6 @@ class Action(Part):
         unneeded: The positions of the guards that no proof needs.
         symbols: The parameters that are relations or functions, followed by the new value of each
             symbol that becomes arbitrary. Their names start with the action's, as in "lose.lost".
-
-    Example:
-        >>> from paxiom.logic import Relation, when
-        >>> done = Relation("done", ())
-        >>> list(when(~done()).then(done.add()).updates)
-        ['done']
     """
 
     guards: tuple[Formula, ...]
@@ -127,19 +121,8 @@ class Action(Part):
 def when(*guards: Formula) -> Action:
     """Start building an action from its guards.
 
-    Args:
-        *guards: The formulas that must all hold; without any, the action is always enabled.
-
-    Returns:
-        An action without updates. Add them with :meth:`Action.then`.
-
-    Raises:
-        LogicError: If a guard is not a formula.
-
-    Example:
-        >>> from paxiom.logic import Relation, when
-        >>> done = Relation("done", ())
-        >>> finish = when(~done()).then(done.add())
+    The guards must all hold; without any, the action is always enabled. Add updates with
+    :meth:`Action.then`.
     """
     for each in cast("tuple[object, ...]", guards):
         if not isinstance(each, Formula):
@@ -215,25 +198,8 @@ ORDER = "numbers are totally ordered, and there is a least number"
 def action(method: Method) -> Method:
     """Mark a method of a :class:`Spec` as an action.
 
-    Args:
-        method: Returns an :class:`Action`. Its parameters are chosen nondeterministically. Each is
-            annotated with a sort, with ``Rigid[...]`` or with ``Function[...]``.
-
-    Returns:
-        The same method.
-
-    Raises:
-        LogicError: If the method already has a role.
-
-    Example:
-        >>> from paxiom.logic import Relation, Spec, action, when
-        >>> class Once(Spec):
-        ...     started: Relation
-        ...     done: Relation
-        ...
-        ...     @action
-        ...     def finish(self):
-        ...         return when(self.started()).then(self.done.add())
+    The method returns an :class:`Action`. Its parameters are chosen nondeterministically. Each is
+    annotated with a sort, with ``Rigid[...]`` or with ``Function[...]``.
     """
     return marked("action")(method)
 
@@ -241,24 +207,7 @@ def action(method: Method) -> Method:
 def safety(method: Method) -> Method:
     """Mark a method of a :class:`Spec` as a safety property, which the spec guarantees.
 
-    Args:
-        method: Returns a formula; its parameters are universally quantified.
-
-    Returns:
-        The same method.
-
-    Raises:
-        LogicError: If the method already has a role.
-
-    Example:
-        >>> from paxiom.logic import Relation, Spec, implies, safety
-        >>> class Once(Spec):
-        ...     started: Relation
-        ...     done: Relation
-        ...
-        ...     @safety
-        ...     def done_after_start(self):
-        ...         return implies(self.done(), self.started())
+    The method returns a formula; its parameters are universally quantified.
     """
     return marked("safety")(method)
 
@@ -266,26 +215,8 @@ def safety(method: Method) -> Method:
 def invariant(method: Method) -> Method:
     """Mark a method of a :class:`Spec` as an auxiliary invariant.
 
-    The conjunction of all safety properties and invariants must be inductive.
-
-    Args:
-        method: Returns a formula; its parameters are universally quantified.
-
-    Returns:
-        The same method.
-
-    Raises:
-        LogicError: If the method already has a role.
-
-    Example:
-        >>> from paxiom.logic import Relation, Spec, implies, invariant
-        >>> class Once(Spec):
-        ...     started: Relation
-        ...     done: Relation
-        ...
-        ...     @invariant
-        ...     def done_after_start(self):
-        ...         return implies(self.done(), self.started())
+    The conjunction of all safety properties and invariants must be inductive. The method returns a
+    formula; its parameters are universally quantified.
     """
     return marked("invariant")(method)
 
@@ -297,29 +228,10 @@ def axiom(*, because: str) -> Callable[[Method], Method]: ...
 def axiom(method: Any = None, /, *, because: str = "") -> Any:
     """Mark a method of a :class:`Spec` as an axiom: an assumption about its immutable symbols.
 
-    Args:
-        method: Returns a formula; its parameters are universally quantified.
-        because: The theorem that the axiom instantiates, as listed by ``paxiom prove quorum``.
-            ``paxiom verify`` checks the claim against the model's quorums.
-
-    Returns:
-        The same method or, if only ``because`` is given, a decorator.
-
-    Raises:
-        LogicError: If the method already has a role.
-
-    Example:
-        >>> from paxiom.logic import Rigid, Sort, Spec, axiom, exists
-        >>> class Node(Sort):
-        ...     "A server."
-        >>> class Quorum(Sort):
-        ...     "A set of servers."
-        >>> class Voting(Spec):
-        ...     member: Rigid[Node, Quorum]
-        ...
-        ...     @axiom(because="majorities intersect")
-        ...     def quorums_intersect(self, p: Quorum, q: Quorum):
-        ...         return exists(Node, lambda n: self.member(n, p) & self.member(n, q))
+    The method returns a formula; its parameters are universally quantified.
+    ``@axiom(because="majorities intersect")`` names the theorem that the axiom instantiates, as
+    listed by ``paxiom prove quorum``. ``paxiom verify`` checks the claim against the model's
+    quorums.
     """
 
     def mark(each: Method) -> Method:
@@ -332,27 +244,9 @@ def axiom(method: Any = None, /, *, because: str = "") -> Any:
 def reachable(*steps: str) -> Callable[[Method], Method]:
     """Mark a method of a :class:`Spec` as a reachability goal, to guard against vacuous proofs.
 
-    The method returns a formula; its parameters are existentially quantified.
-
-    Args:
-        *steps: The names of the actions that, in this order, lead from the initial state to the
-            goal. The solver chooses their parameters.
-
-    Returns:
-        A decorator, which raises LogicError if the method already has a role.
-
-    Raises:
-        LogicError: If a step is not a string.
-
-    Example:
-        >>> from paxiom.logic import Relation, Spec, reachable
-        >>> class Once(Spec):
-        ...     started: Relation
-        ...     done: Relation
-        ...
-        ...     @reachable("start", "finish")
-        ...     def finishes(self):
-        ...         return self.done()
+    The method returns a formula; its parameters are existentially quantified. ``steps`` names the
+    actions that, in this order, lead from the initial state to the goal. The solver chooses their
+    parameters.
     """
     if not all(isinstance(each, str) for each in steps):
         raise LogicError('@reachable takes the names of actions, as in @reachable("ask", "take")')
@@ -380,7 +274,8 @@ class Spec(metaclass=SpecType):
             checked by ``paxiom prove --audit``.
 
     Raises:
-        LogicError: If the spec is not well formed. Most checks run on first use of :attr:`system`.
+        LogicError: If the spec is not well formed, for example if a method has two of these marks.
+            Most checks run on first use of :attr:`system`.
 
     Example:
         >>> from paxiom.logic import Relation, Sort, Spec, action, forall, implies, safety, when

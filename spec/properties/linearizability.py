@@ -195,7 +195,7 @@ def _not_linearizable(calls: Calls) -> Explanation:
 
 
 def linearizable(specification: SequentialObject) -> Property:
-    """Return the invariant that the history of client calls is linearizable.
+    """Return the invariant "linearizability": the history of client calls is linearizable.
 
     The model must record that history with :class:`~paxiom.CallMonitor`. Source: Herlihy and Wing,
     "Linearizability: A Correctness Condition for Concurrent Objects", TOPLAS 1990.
@@ -205,19 +205,8 @@ def linearizable(specification: SequentialObject) -> Property:
             method ``apply(state, operation)`` that returns the next state and the result. States
             must be immutable, and ``apply`` pure.
 
-    Returns:
-        A property named "linearizability".
-
     Raises:
         TypeError: If ``specification`` is a class, or lacks ``apply`` or an immutable ``initial``.
-
-    Example:
-        >>> from paxiom import linearizable
-        >>> from paxiom.spec.properties.linearizability import Calls, Read, Register, Write
-        >>> written = Calls().invoke("a", Write(1)).respond("a", None)
-        >>> stale = written.invoke("b", Read()).respond("b", None)
-        >>> linearizable(Register())(written), linearizable(Register())(stale)
-        (True, False)
     """
     given: object = specification
     if isinstance(given, type) or not (hasattr(given, "initial") and hasattr(given, "apply")):

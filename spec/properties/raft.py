@@ -85,11 +85,6 @@ def raft_replica(
         applied: The index of the last entry applied; by default, the commit index.
         progress: For each peer of a leader, its name, next index and match index. Without them,
             the properties of those indexes hold vacuously.
-
-    Example:
-        >>> commit_within_log(raft_replica(term=1, leads=True, log=[(1, "a")], commit=2))
-        False
-
     """
     return RaftReplica(
         term,

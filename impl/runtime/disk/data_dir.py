@@ -21,15 +21,6 @@ class RefusedError(Exception):
     """A node cannot start, or an administrative command was rejected.
 
     The message gives the reason and a remedy.
-
-    Example:
-        >>> from paxiom import connect
-        >>> from paxiom.impl.services.kv import KeyValueStore
-        >>> try:
-        ...     connect(KeyValueStore, "nowhere")
-        ... except RefusedError as error:
-        ...     print(error)
-        'nowhere' is not an address: write HOST:PORT, such as 127.0.0.1:7001
     """
 
 
