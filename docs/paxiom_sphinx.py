@@ -13,7 +13,9 @@ from html import escape
 from importlib import import_module
 from inspect import Signature, isclass, isfunction, signature
 from io import StringIO
+from itertools import takewhile
 from pathlib import Path
+from pkgutil import walk_packages
 
 from docutils.nodes import Node
 from pygments import highlight
@@ -23,7 +25,9 @@ from sphinx.application import Sphinx
 from sphinx.util import logging
 from sphinx.util.docutils import SphinxDirective
 
-from paxiom import Model
+import paxiom
+from paxiom import ByzantineProtocol, LogProtocol, Model, Protocol, impl
+from paxiom.impl.service import Service, Sessions
 from paxiom.model_check.cli.app import run
 from paxiom.model_check.protocols import MODELS
 from paxiom.spec.property import PropertyDecorator
@@ -35,6 +39,7 @@ ALIASES = {
     "Round": "An ``int`` that is a ballot, term or view. :class:`~paxiom.UnboundedRounds` "
     "renumbers the fields that have this annotation. 0 means no round yet.",
 }
+HANDLERS = {*dir(LogProtocol), *dir(ByzantineProtocol), *dir(Service)}
 LANGUAGES = {".py": "python", ".md": "markdown", ".toml": "toml"}
 
 
@@ -70,6 +75,45 @@ class PublicNames(SphinxDirective):
                 directive = autodoc(module.__name__, alias.asname, getattr(module, alias.asname))
                 text.append(f"```{{eval-rst}}\n.. {directive}\n```")
         return self.parse_text_to_nodes("\n".join(text), allow_section_headings=True)
+
+
+class BuiltInProtocols(SphinxDirective):
+    """One section for each module of ``impl`` with a protocol, which lists the protocol's rules."""
+
+    def run(self) -> list[Node]:
+        """Return the sections."""
+        text = []
+        for found in walk_packages(impl.__path__, "paxiom.impl."):
+            if ".runtime" in found.name or not (classes := protocols_in(found.name)):
+                continue
+            text.append(f"### {found.name.removeprefix('paxiom.')}")
+            directives = [f".. automodule:: {found.name}"]
+            for each in classes:
+                directives.append(f".. autoclass:: {each.__name__}\n   :show-inheritance:")
+                directives += [f"   .. automethod:: {rule}" for rule in rules_of(each)]
+            text.append("```{eval-rst}\n" + "\n\n".join(directives) + "\n```")
+        return self.parse_text_to_nodes("\n".join(text), allow_section_headings=True)
+
+
+def protocols_in(module: str) -> list[type]:
+    """Return the protocols that a module defines, except the base classes that paxiom exports."""
+    return [
+        value
+        for name, value in vars(import_module(module)).items()
+        if isclass(value) and value.__module__ == module and name not in paxiom.__all__
+        if issubclass(value, Protocol | Sessions)
+    ]
+
+
+def rules_of(protocol: type) -> list[str]:
+    """Return the public methods that precede the first handler of a class."""
+    methods = (
+        name
+        for name, value in vars(protocol).items()
+        if isfunction(value) and not name.startswith("_")
+        if name not in protocol.__dataclass_fields__
+    )
+    return list(takewhile(lambda name: name not in HANDLERS, methods))
 
 
 def autodoc(module: str, name: str, value: object) -> str:
@@ -147,6 +191,7 @@ def source_pages(_app: Sphinx) -> Iterator[tuple[str, dict[str, str], str]]:
 def setup(app: Sphinx) -> None:
     """Register the extension."""
     app.add_directive("built-in-models", BuiltInModels)
+    app.add_directive("built-in-protocols", BuiltInProtocols)
     app.add_directive("public-names", PublicNames)
     app.connect("autodoc-process-signature", simplify_signature)
     app.connect("source-read", redirect_links)

@@ -10,6 +10,7 @@ if there is none (accept, 2a); an *acceptor* that has promised no higher ballot 
 2b). A *learner* decides a value once a quorum has voted for it in one ballot.
 
 Why it is safe:
+
 - P2b: if a value is chosen, every proposal with a higher ballot has that value.
 - P2c: for each proposal in ballot b, there is a quorum such that either none of its members ever
   votes in a ballot below b, or the proposal has the value of their highest-ballot vote below b.

@@ -14,6 +14,7 @@ epoch with it (NEWLEADER); once a quorum has adopted it (ACK-LD), it is committe
 (ACK) is committed (COMMIT).
 
 Why it is safe:
+
 - An epoch has one leader: a node promises each epoch only once, and quorums intersect.
 - A transaction committed in an epoch was stored on a quorum. Any quorum that promises a later epoch
   contains one of these nodes, so the initial history of the later epoch includes the transaction.
