@@ -9,7 +9,7 @@ from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     DUPLICATING,
     NodeCount,
     OneToThree,

@@ -6,7 +6,7 @@ from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
-from paxiom.model_check.protocols.ranges import ByzantineFaults, ByzantineNodeCount
+from paxiom.model_check.protocols.parameters import ByzantineFaults, ByzantineNodeCount
 from paxiom.spec.properties.consensus import agreement, integrity, some_decision
 
 

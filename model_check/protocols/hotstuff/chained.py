@@ -28,7 +28,7 @@ from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     ByzantineNodeCount,
 )
 from paxiom.model_check.semantics.environment import out_of_order

@@ -31,7 +31,7 @@ from paxiom.impl.quorum import byzantine
 from paxiom.model_check.model.environment import UnboundedRounds
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.ranges import ByzantineNodeCount, ZeroToTwo
+from paxiom.model_check.protocols.parameters import ByzantineNodeCount, ZeroToTwo
 from paxiom.spec.property import Subject, always_eventually
 
 

@@ -7,7 +7,7 @@ from paxiom.model_check.model.environment import Bound, Delivery, Faults, Networ
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LogMonitor
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     ByzantineFaults,
     ByzantineNodeCount,
     OneOrTwo,

@@ -12,7 +12,7 @@ from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.monitors import CallMonitor, LoggedCallMonitor, register_operation
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     CrashFaults,
     LeaseTicks,

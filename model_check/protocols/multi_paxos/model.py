@@ -13,8 +13,7 @@ from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.multi_paxos.refinement import MultiPaxosMapping
 from paxiom.model_check.protocols.multi_paxos.refinement import refinement as refinement_of
-from paxiom.model_check.protocols.quorums import phases
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     NodeCount,
     OneOrTwo,
@@ -23,6 +22,7 @@ from paxiom.model_check.protocols.ranges import (
     Phase2Size,
     default_faults,
 )
+from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import multi_paxos as spec
 from paxiom.spec.properties.replicated_log import some_commit, some_leader

@@ -10,10 +10,7 @@ from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.paxos.refinement import PaxosMapping
-from paxiom.model_check.protocols.paxos.refinement import refinement as refinement_of
-from paxiom.model_check.protocols.quorums import phases
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     NodeCount,
     OneOrTwo,
@@ -22,6 +19,9 @@ from paxiom.model_check.protocols.ranges import (
     Phase2Size,
     default_faults,
 )
+from paxiom.model_check.protocols.paxos.refinement import PaxosMapping
+from paxiom.model_check.protocols.paxos.refinement import refinement as refinement_of
+from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties.consensus import (
     ProposalStatus,

@@ -32,14 +32,14 @@ from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.pbft.refinement import PbftMapping
-from paxiom.model_check.protocols.pbft.refinement import refinement as refinement_of
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     ByzantineFaults,
     ByzantineNodeCount,
     OneOrTwo,
     OneToThree,
 )
+from paxiom.model_check.protocols.pbft.refinement import PbftMapping
+from paxiom.model_check.protocols.pbft.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties.pbft import PROPERTIES, some_result_is_accepted
 

@@ -12,14 +12,14 @@ from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.raft.refinement import RaftMapping
-from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     NodeCount,
     OptionalCrashFaults,
     default_faults,
 )
+from paxiom.model_check.protocols.raft.refinement import RaftMapping
+from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.properties.replicated_log import (

@@ -13,13 +13,13 @@ from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, after_gst, extended
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.raft.extensions.witness import observe_data_replica
-from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     OneOrTwo,
     OneToThree,
     ZeroOrOne,
 )
+from paxiom.model_check.protocols.raft.extensions.witness import observe_data_replica
+from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties.raft_partition import (
     commits_agree,
     cut_off_write,

@@ -13,11 +13,11 @@ from paxiom.model_check.model.environment import Delivery, Network, Requests
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     OneToThree,
 )
+from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
 from paxiom.spec.properties.replicated_log import (
     applied_in_order,
     some_commit,

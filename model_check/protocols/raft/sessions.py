@@ -16,8 +16,7 @@ from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     CrashFaults,
     NodeCount,
@@ -26,6 +25,7 @@ from paxiom.model_check.protocols.ranges import (
     OneToThree,
     ZeroToTwo,
 )
+from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import services as spec
 from paxiom.spec.properties.linearizability import linearizable

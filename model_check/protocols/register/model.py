@@ -11,14 +11,14 @@ from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import CallMonitor, register_operation
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.quorums import phases
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     NodeCount,
     OneOrTwo,
     ZeroOrOne,
     is_safe_quorum,
 )
+from paxiom.model_check.protocols.quorums import phases
 from paxiom.spec.properties import linearizability as spec
 
 READ_SIZES = Vary(None, 1, 3, where=partial(is_safe_quorum, "queried", "stored"))

@@ -18,7 +18,7 @@ from paxiom.model_check.model.errors import ModelError, require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     NodeCount,
     OneOrTwo,

@@ -11,7 +11,7 @@ from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     NodeCount,
     OneOrTwo,
     OptionalCrashFaults,

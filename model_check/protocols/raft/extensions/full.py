@@ -14,6 +14,14 @@ from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
+from paxiom.model_check.protocols.parameters import (
+    CrashFaults,
+    LowCapacityFirst,
+    OneOrTwo,
+    OneToThree,
+    ZeroOrOne,
+    ZeroToTwo,
+)
 from paxiom.model_check.protocols.raft.extensions.membership import (
     observe_entry,
     observe_member,
@@ -34,14 +42,6 @@ from paxiom.model_check.protocols.raft.extensions.snapshots import (
     uncompacted,
 )
 from paxiom.model_check.protocols.raft.model import with_fields
-from paxiom.model_check.protocols.ranges import (
-    CrashFaults,
-    LowCapacityFirst,
-    OneOrTwo,
-    OneToThree,
-    ZeroOrOne,
-    ZeroToTwo,
-)
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft_members as spec

@@ -12,14 +12,14 @@ from paxiom.impl.service import Replica
 from paxiom.model_check.model.environment import Bound, Faults, Network, Requests
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     CrashFaults,
     LeaseTicks,
     LowCapacityFirst,
     NodeCount,
     OneToThree,
 )
+from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 
 
 def raft_leases(

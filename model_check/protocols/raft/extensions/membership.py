@@ -21,6 +21,15 @@ from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.protocols.parameters import (
+    AnyNetwork,
+    CrashFaults,
+    OffOrOn,
+    OneOrTwo,
+    OneToThree,
+    OnOrOff,
+    ZeroToTwo,
+)
 from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
     MembershipMapping,
     majorities,
@@ -30,15 +39,6 @@ from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
 )
 from paxiom.model_check.protocols.raft.model import observe_entry as observe_command
 from paxiom.model_check.protocols.raft.model import raft, replica, with_fields
-from paxiom.model_check.protocols.ranges import (
-    AnyNetwork,
-    CrashFaults,
-    OffOrOn,
-    OneOrTwo,
-    OneToThree,
-    OnOrOff,
-    ZeroToTwo,
-)
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as plain_spec
 from paxiom.spec.properties import raft_members as spec

@@ -8,8 +8,7 @@ from paxiom.impl.raft.pre_vote import PreCandidate, PreVoteRaft
 from paxiom.model_check.model.environment import Bound, Faults, Network
 from paxiom.model_check.model.errors import ModelError, require_counts
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     CrashFaults,
     LowCapacityFirst,
     NodeCount,
@@ -17,6 +16,7 @@ from paxiom.model_check.protocols.ranges import (
     OnOrOff,
     ZeroOrOne,
 )
+from paxiom.model_check.protocols.raft.model import raft
 from paxiom.spec.properties import replicated_log as spec
 from paxiom.spec.property import Property
 

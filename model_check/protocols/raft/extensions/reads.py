@@ -12,8 +12,7 @@ from paxiom.model_check.model.environment import Faults, Network, Requests, Unbo
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
-from paxiom.model_check.protocols.raft.model import raft
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     CrashFaults,
     LowCapacityFirst,
     NodeCount,
@@ -21,6 +20,7 @@ from paxiom.model_check.protocols.ranges import (
     OneToThree,
     OnOrOff,
 )
+from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties.replicated_log import applied_in_order

@@ -19,10 +19,7 @@ from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.raft.model import observe_entry, raft, replica, with_fields
-from paxiom.model_check.protocols.raft.refinement import RaftMapping
-from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     CrashFaults,
     NodeCount,
@@ -32,6 +29,9 @@ from paxiom.model_check.protocols.ranges import (
     ZeroOrOne,
     ZeroToTwo,
 )
+from paxiom.model_check.protocols.raft.model import observe_entry, raft, replica, with_fields
+from paxiom.model_check.protocols.raft.refinement import RaftMapping
+from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec

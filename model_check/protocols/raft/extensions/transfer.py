@@ -7,9 +7,7 @@ from paxiom.impl.raft.core import AppendEntries
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.model_check.model.environment import Bound, Faults, Network, Requests
 from paxiom.model_check.model.model import Model, after_gst
-from paxiom.model_check.protocols.raft.extensions.pre_vote import restrict_candidates
-from paxiom.model_check.protocols.raft.model import raft, replica, with_fields
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     CrashFaults,
     LowCapacityFirst,
     NodeCount,
@@ -17,6 +15,8 @@ from paxiom.model_check.protocols.ranges import (
     OneToThree,
     OnOrOff,
 )
+from paxiom.model_check.protocols.raft.extensions.pre_vote import restrict_candidates
+from paxiom.model_check.protocols.raft.model import raft, replica, with_fields
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.property import Down
 

@@ -11,8 +11,7 @@ from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.raft.model import raft, replica
-from paxiom.model_check.protocols.ranges import (
+from paxiom.model_check.protocols.parameters import (
     AnyNetwork,
     CrashFaults,
     OneOrTwo,
@@ -20,6 +19,7 @@ from paxiom.model_check.protocols.ranges import (
     OnOrOff,
     ZeroToTwo,
 )
+from paxiom.model_check.protocols.raft.model import raft, replica
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.property import DOWN, Down
 

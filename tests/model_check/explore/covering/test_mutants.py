@@ -6,7 +6,7 @@ import pytest
 
 from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.ranges import DUPLICATING
+from paxiom.model_check.protocols.parameters import DUPLICATING
 from support.covering import assert_replays, check_covering_first
 from support.mutants import each, explore
 

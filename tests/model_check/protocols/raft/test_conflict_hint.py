@@ -10,8 +10,8 @@ import pytest
 
 from paxiom.impl.raft import AppendEntries, Raft, Server
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.protocols.parameters import LOW_CAPACITY
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
-from paxiom.model_check.protocols.ranges import LOW_CAPACITY
 from support.agreement import both_hold
 from support.fault_free import raft
 from support.mutants import assert_holds
