@@ -54,7 +54,8 @@ class BuiltInModels(SphinxDirective):
                 if run(["models", name]):
                     raise self.error(f"paxiom models {name} failed")
             function = f"paxiom.protocols.{name.replace('-', '_')}"
-            sections.append(f"## {name}\n\n`{function}()`\n\n```text\n{output.getvalue()}```\n")
+            names = f"`{function}()`, `{name.title().replace('-', '')}Model`"
+            sections.append(f"## {name}\n\n{names}\n\n```text\n{output.getvalue()}```\n")
         return self.parse_text_to_nodes("\n".join(sections), allow_section_headings=True)
 
 

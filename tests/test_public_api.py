@@ -29,7 +29,10 @@ def test_dir_lists_the_exported_names() -> None:
 
 
 def test_every_built_in_model_is_exported() -> None:
-    assert set(dir(paxiom.protocols)) == {name.replace("-", "_") for name in MODELS}
+    functions = {name.replace("-", "_") for name in MODELS}
+    classes = {f"{name.title().replace('-', '')}Model" for name in MODELS}
+
+    assert set(dir(paxiom.protocols)) == functions | classes
 
 
 def test_equal_names_in_two_modules_stay_distinct() -> None:

@@ -1,7 +1,7 @@
 """Render the help text of a model and its options."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from inspect import getdoc
 
 from rich.text import Text
@@ -9,6 +9,7 @@ from rich.text import Text
 from paxiom.model_check.cli.output import show
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.model.options import metadata, type_hints
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.report.layout import HEAD, hang
 from paxiom.model_check.targets.models import Target
@@ -46,14 +47,22 @@ def model_lines(target: Target, width: int) -> Iterator[Text]:
     yield Text(plain(target.name), "bold")
     options = target.options()
     flags = {option.field or option.parameter: str(option) for option in options}
-    doc = PARAMETER.sub(lambda name: flags.get(name[1], name[1]), getdoc(target.source) or "")
+
+    def wrapped(indent: int, text: str) -> Iterable[Text]:
+        text = PARAMETER.sub(lambda name: flags.get(name[1], name[1]), " ".join(text.split()))
+        return hang(" " * indent, plain(text), width)
+
+    doc = getdoc(target.source) or ""
     prose, helps = SECTION.split(doc)[0].strip(), dict(ARGUMENT.findall(doc))
+    if callable(target.source):
+        hints = type_hints(target.source, include_extras=True)
+        helps |= {name: text for name, hint in hints.items() for text in metadata(hint, str)}
     for paragraph in prose.split("\n\n") if prose else ():
-        yield from hang("  ", plain(" ".join(paragraph.split())), width)
+        yield from wrapped(2, paragraph)
         yield Text()
     if not options:
         yield Text("  It has no options.")
     for option in options:
         yield Text(f"    {plain(option.usage())}")
         if option.field is None and option.parameter in helps:
-            yield from hang(" " * 8, plain(" ".join(helps[option.parameter].split())), width)
+            yield from wrapped(8, helps[option.parameter])

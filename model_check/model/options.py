@@ -17,9 +17,9 @@ from difflib import get_close_matches
 from enum import Enum
 from functools import lru_cache, partial
 from types import NoneType, UnionType
-from typing import Any, Literal, Union, get_args, get_origin
+from typing import Any, Literal, TypeVar, Union, get_args, get_origin
 
-from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.errors import MAX_COUNT, UserError
 
 # Options whose name differs from that of their field or parameter.
 SPELLINGS = {"delivery": "network", "value_count": "values", "view": "views"}
@@ -28,6 +28,7 @@ TYPE_DESCRIPTIONS = {int: "an integer", float: "a number", bool: "true or false"
 REQUIRED = inspect.Parameter.empty
 # The options that the running command took for itself, from a command line without "--".
 taken_by_command = ContextVar[Sequence[str]]("taken_by_command", default=())
+T = TypeVar("T")
 
 
 def suggestion(name: str, known: Iterable[str]) -> str:
@@ -51,6 +52,14 @@ class UnknownOptionError(UserError):
         hint = suggestion(self.name, [*self.known, *command_options])
         available = ", ".join(self.known) or "none of its own"
         return f"{self.owner} has no option {self.name}{hint}; it has {available}"
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """The lowest and highest value of an integer field of :class:`Parameters`. None is allowed."""
+
+    minimum: int
+    maximum: int = MAX_COUNT
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,6 +131,10 @@ class Option:
 def options_of(factory: Callable[..., Any]) -> tuple[Option, ...]:
     """List the options of ``factory``."""
     hints, options = type_hints(factory), list[Option]()
+    if inspect.isfunction(factory) and not hasattr(factory, "checks_limits"):
+        for name, hint in type_hints(factory, include_extras=True).items():
+            if metadata(hint, Limits):
+                raise UserError(f"the Limits of {name!r} work only in a subclass of Parameters")
     for parameter in inspect.signature(factory).parameters.values():
         if parameter.kind not in (parameter.KEYWORD_ONLY, parameter.POSITIONAL_OR_KEYWORD):
             continue
@@ -152,6 +165,12 @@ def type_hints(factory: Callable[..., Any], *, include_extras: bool = False) -> 
         return typing.get_type_hints(factory, include_extras=include_extras)
     except (NameError, TypeError, AttributeError):  # annotations that cannot be evaluated
         return {}
+
+
+def metadata(hint: object, kind: type[T]) -> list[T]:
+    """Return the ``Annotated`` metadata of type ``kind`` in ``hint``, or in a member of a union."""
+    items = (item for part in (hint, *get_args(hint)) for item in getattr(part, "__metadata__", ()))
+    return [item for item in items if isinstance(item, kind)]
 
 
 def _field_options(parameter: str, record: Any) -> list[Option]:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, fields
 from functools import partial
 from itertools import product
 from math import inf, prod
-from typing import Any, get_args
+from typing import Any
 
 from paxiom.model_check.model.errors import ModelError, NoInstanceError, UserError
 from paxiom.model_check.model.model import Model
@@ -19,6 +19,7 @@ from paxiom.model_check.model.options import (
     defaults,
     flags,
     instantiate,
+    metadata,
     option_values,
     options_of,
     parse_options,
@@ -318,10 +319,8 @@ def _declared(function: ModelFunction, options: Sequence[Option]) -> dict[str, V
                 f"the range of {name} cannot be read, because an annotation uses a name that is "
                 "not global: remove 'from __future__ import annotations'"
             )
-        for part in (hint, *get_args(hint)):  # Annotated[...] may be a member of a union
-            for each in getattr(part, "__metadata__", ()):
-                if isinstance(each, Vary):
-                    declared[name] = each
+        for vary in metadata(hint, Vary):
+            declared[name] = vary
     if declared and any(each.name == REFINEMENT and each.kind is bool for each in options):
         declared.setdefault(REFINEMENT, Vary((False, True)))
     return declared

@@ -1,20 +1,39 @@
-"""Ranges and defaults that the built-in models share.
+"""The base class, parameters and ranges that the built-in models share.
 
 The protocols with crash recovery also tolerate disk loss: a node that restarts without its disk no
 longer participates.
 """
 
 from functools import partial
-from typing import Annotated
+from typing import Annotated, Any
 
+from paxiom.impl.names import MAX_LABELS, NodeId, node_ids
 from paxiom.impl.quorum import QuorumPair, Threshold, majority, max_byzantine
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.options import Limits
+from paxiom.model_check.model.parameters import Parameters
 from paxiom.model_check.model.ranges import Vary
 
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
 # With at most one message in flight to each node, a search can afford to raise the other bounds.
 LOW_CAPACITY = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
+
+
+class ProtocolModel(Parameters):
+    """The base of the built-in models. To check a variant or a mutant, pass it as ``protocol``."""
+
+    protocol: type[Any]
+    nodes: Annotated[int, "Number of nodes.", Limits(1, MAX_LABELS)] = 3
+
+    @property
+    def names(self) -> tuple[NodeId, ...]:
+        """The names of all nodes."""
+        return node_ids(self.nodes)
+
+    def extra_fields(self) -> dict[str, Any]:
+        """Return the arguments for the fields that a subclass of the protocol adds."""
+        return {}
 
 
 def default_faults(*, liveness: bool, refinement: bool) -> Faults:
@@ -47,24 +66,57 @@ def byzantine_within_tolerance(model: Model) -> bool:
 
 
 NodeCount = Annotated[int, Vary(3, 2, 4, 5, 1)]
-ZeroOrOne = Annotated[int, Vary(0, 1)]
-ZeroToTwo = Annotated[int, Vary(0, 1, 2)]
-OneOrTwo = Annotated[int, Vary(1, 2)]
-OneToThree = Annotated[int, Vary(1, 2, 3)]
-OnOrOff = Annotated[bool, Vary(True, False)]
-OffOrOn = Annotated[bool, Vary(False, True)]
-FEW_CRASHES = Vary(crashes=range(4), disk_losses=range(3), where=supports_restarts)
-CrashFaults = Annotated[Faults, FEW_CRASHES]
-OptionalCrashFaults = Annotated[Faults | None, FEW_CRASHES]
+ValueCount = Annotated[
+    int, "Number of distinct values that clients propose.", Limits(1, MAX_LABELS)
+]
+RequestCount = Annotated[int, "Maximum number of client requests per node.", Limits(1), Vary(1, 2)]
+Terms = Annotated[int, "Maximum number of terms.", Limits(1), Vary(1, 2, 3)]
+Views = Annotated[int, "Maximum number of views.", Limits(1), Vary(1, 2, 3)]
+Slots = Annotated[int, "Maximum number of log slots.", Limits(1)]
+Refines = Annotated[
+    bool,
+    "Instead of the usual properties, check that the protocol refines its abstract spec. The spec "
+    "is proved safe for any number of nodes.",
+]
+CrashFaults = Annotated[
+    Faults | None, Vary(crashes=range(4), disk_losses=range(3), where=supports_restarts)
+]
 AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY)]
-Phase1Size = Annotated[int | None, Vary(None, 1, where=partial(is_safe_quorum, "phase1", "phase2"))]
-Phase2Size = Annotated[int | None, Vary(None, 1, where=partial(is_safe_quorum, "phase2", "phase1"))]
 # Tries the low-capacity network first. Use it for models that can be exhausted on the other
 # networks only at the lowest bounds.
 LowCapacityFirst = Annotated[Network, Vary(Network(lossy=True, capacity=1), DUPLICATING, Network())]
+
+Ballots = Annotated[int, "Maximum number of ballots.", Limits(1)]
+Acceptors = Annotated[
+    int | None,
+    "Number of acceptors, the nodes that count towards quorums (default: all).",
+    Vary(None, 1),
+]
+Phase1Size = Annotated[
+    int | None,
+    "Size of a phase 1 quorum (default: a majority).",
+    Vary(None, 1, where=partial(is_safe_quorum, "phase1", "phase2")),
+]
+Phase2Size = Annotated[
+    int | None,
+    "Size of a phase 2 quorum (default: a majority).",
+    Vary(None, 1, where=partial(is_safe_quorum, "phase2", "phase1")),
+]
+GridRows = Annotated[
+    int | None,
+    "Arrange the acceptors in a grid with this many rows. Phase 1 quorums are rows, and phase 2 "
+    "quorums are columns.",
+    Vary(None, 2),
+]
+
 # Only the lease's duration varies. The skew is fixed, and the margin defaults to its smallest safe
 # value.
-LeaseTicks = Annotated[int, Vary(3, 4)]
+LeaseTicks = Annotated[
+    int, "Duration of a lease at the node that grants it, in clock ticks.", Limits(1), Vary(3, 4)
+]
+LeaseMargin = Annotated[
+    int, "The leader gives up its lease this many ticks early, to allow for clock skew."
+]
 
 # Both ranges have the constraint, so that it still applies if one of them is fixed. The network
 # does not vary, because Byzantine faults need a duplicating one.

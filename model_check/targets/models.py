@@ -28,6 +28,7 @@ from paxiom.model_check.model.options import (
     parse_options,
     suggestion,
 )
+from paxiom.model_check.model.parameters import Parameters
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.semantics.purity.calls import describe_error
 
@@ -164,6 +165,11 @@ def _in_file(path: Path, name: str) -> Target:
     source = getattr(module, name)
     if isinstance(source, Model) or (callable(source) and not isinstance(source, type | Protocol)):
         return Target(label, source, path)
+    if isinstance(source, type) and issubclass(source, Parameters):
+        raise UserError(
+            f"{label} is a class: add `{DEFAULT_NAME} = paxiom.model_function({name})` to the "
+            f"file, and name {path}:{DEFAULT_NAME}"
+        )
     raise UserError(
         f"{label} is {describe_value(source)}, not a Model or a function that returns one"
     )

@@ -45,6 +45,8 @@ from .model_check.model.environment import (
     UnboundedRounds as UnboundedRounds,
 )
 from .model_check.model.errors import ModelError as ModelError, UserError as UserError
+from .model_check.model.parameters import Parameters as Parameters, model_function as model_function
+from .model_check.model.options import Limits as Limits
 from .model_check.model.ranges import Vary as Vary
 from .model_check.semantics.adapter import AdapterError as AdapterError
 

@@ -1,6 +1,7 @@
 """The built-in models: each function returns a :class:`~paxiom.Model`.
 
-``paxiom check raft-pre-vote`` checks ``raft_pre_vote()``. The protocols themselves are in
+``paxiom check raft-pre-vote`` checks ``raft_pre_vote()``. To extend that model, subclass
+``RaftPreVoteModel``: see :class:`~paxiom.Parameters`. The protocols themselves are in
 :mod:`paxiom.impl`.
 """
 

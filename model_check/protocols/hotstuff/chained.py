@@ -20,17 +20,15 @@ from typing import Annotated, Never
 
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Proposal, Replica, Vote
-from paxiom.impl.names import MAX_LABELS, NodeId, node_ids
+from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
-from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.parameters import (
-    ByzantineNodeCount,
-)
+from paxiom.model_check.protocols.parameters import ByzantineNodeCount, ProtocolModel, Views
 from paxiom.model_check.semantics.environment import out_of_order
 from paxiom.spec.properties.replicated_log import (
     LogHistory,
@@ -201,76 +199,49 @@ def canonical(replicas: Iterable[Replica]) -> tuple[Replica, ...]:
     return tuple(sorted(replicas, key=sort_key))
 
 
-def hotstuff_chained(
-    *,
-    protocol: type[ChainedHotStuff] = ChainedHotStuff,
-    nodes: ByzantineNodeCount = 4,
-    views: Annotated[int, Vary(4, 5, 6, 7)] = 5,
-) -> Model:
+class HotstuffChainedModel(ProtocolModel):
     """Chained HotStuff with Byzantine leaders.
 
     Checks state machine safety. The number of Byzantine replicas is the maximum that the protocol
     tolerates, and they lead every view. Source: Yin et al., HotStuff, PODC 2019, section 5.
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        views: Maximum number of views.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import hotstuff_chained
-        >>> check(hotstuff_chained(views=4)).verdict.name
-        'HOLDS'
     """
-    require_counts("hotstuff-chained", 1, MAX_LABELS, nodes=nodes)
-    require_counts("hotstuff-chained", 1, views=views)
-    names = node_ids(nodes)
-    replicas = protocol(nodes=names, quorum=byzantine(names).first, leaders=names[:1], commands=())
-    return Model(
-        name="hotstuff-chained",
-        protocol=ChainedViews(protocol=replicas, views=views),
-        properties=(state_machine_safety, applied_in_order, some_commit),
-        monitor=ExecutionMonitor(),
-        assumptions=(
-            f"{replicas.tolerates} of {nodes} replicas are Byzantine and lead every view",
-        ),
-    )
+
+    protocol: type[ChainedHotStuff] = ChainedHotStuff
+    nodes: ByzantineNodeCount = 4
+    views: Annotated[Views, Vary(4, 5, 6, 7)] = 5
+
+    def build(self) -> Model:
+        """Return the model."""
+        names = self.names
+        replicas = self.protocol(
+            nodes=names,
+            quorum=byzantine(names).first,
+            leaders=names[:1],
+            commands=(),
+            **self.extra_fields(),
+        )
+        return Model(
+            name=self.model_name,
+            protocol=ChainedViews(protocol=replicas, views=self.views),
+            properties=(state_machine_safety, applied_in_order, some_commit),
+            monitor=ExecutionMonitor(),
+            assumptions=(
+                f"{replicas.tolerates} of {self.nodes} replicas are Byzantine and lead every view",
+            ),
+        )
 
 
-def hotstuff_two_phase(
-    *,
-    protocol: type[TwoPhaseHotStuff] = TwoPhaseHotStuff,
-    nodes: ByzantineNodeCount = 4,
-    views: Annotated[int, Vary(3, 4, 5, 6)] = 5,
-) -> Model:
+hotstuff_chained = model_function(HotstuffChainedModel)
+
+
+class HotstuffTwoPhaseModel(HotstuffChainedModel):
     """Chained HotStuff with a two-chain commit rule.
 
     The environment and the properties are those of hotstuff-chained.
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        views: Maximum number of views.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import hotstuff_two_phase
-        >>> check(hotstuff_two_phase(views=3)).verdict.name
-        'HOLDS'
     """
-    return replace(
-        hotstuff_chained(protocol=protocol, nodes=nodes, views=views), name="hotstuff-two-phase"
-    )
+
+    protocol: type[TwoPhaseHotStuff] = TwoPhaseHotStuff
+    views: Annotated[int, Vary(3, 4, 5, 6)] = 5
+
+
+hotstuff_two_phase = model_function(HotstuffTwoPhaseModel)

@@ -14,7 +14,7 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, replace
 from functools import cache
 from itertools import combinations, product
-from typing import Any, Never
+from typing import Annotated, Any, Never
 
 from paxiom.impl.byzantine.hotstuff import (
     GENESIS,
@@ -25,13 +25,15 @@ from paxiom.impl.byzantine.hotstuff import (
     Phase,
     Replica,
 )
-from paxiom.impl.names import MAX_LABELS, NodeId, Round, node_ids, values
+from paxiom.impl.names import NodeId, Round, values
 from paxiom.impl.protocol import Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
 from paxiom.model_check.model.environment import UnboundedRounds
-from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.parameters import ByzantineNodeCount, ZeroToTwo
+from paxiom.model_check.model.options import Limits
+from paxiom.model_check.model.parameters import model_function
+from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.protocols.parameters import ByzantineNodeCount, ProtocolModel
 from paxiom.spec.property import Subject, always_eventually
 
 
@@ -213,49 +215,39 @@ def a_block_is_decided(decided: bool) -> bool:  # noqa: FBT001
     return decided
 
 
-def hotstuff_liveness(
-    *,
-    protocol: type[HotStuff] = HotStuff,
-    nodes: ByzantineNodeCount = 4,
-    views_before_gst: ZeroToTwo = 1,
-) -> Model:
+class HotstuffLivenessModel(ProtocolModel):
     """Liveness of basic HotStuff over unbounded views.
 
     Checks that a block is decided after GST. One step of the model is one view. The number of
     Byzantine replicas is the maximum that the protocol tolerates, and the honest replicas lead in
     rotation. Source: Yin et al., HotStuff, PODC 2019, section 4.4.
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        views_before_gst: Number of initial views in which all votes are late.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import hotstuff_liveness
-        >>> check(hotstuff_liveness(views_before_gst=0)).verdict.name
-        'HOLDS'
     """
-    require_counts("hotstuff-liveness", 1, MAX_LABELS, nodes=nodes)
-    require_counts("hotstuff-liveness", 0, views_before_gst=views_before_gst)
-    names = node_ids(nodes)
-    quorum, commands = byzantine(names).first, values(1)
-    replicas = protocol(nodes=names, quorum=quorum, leaders=names[:1], commands=commands)
-    return Model(
-        name="hotstuff-liveness",
-        protocol=BasicViews(protocol=replicas, views_before_gst=views_before_gst),
-        properties=(a_block_is_decided,),
-        observe=has_decided,
-        rounds=UnboundedRounds(current=lambda each: each.view),
-        assumptions=(
-            f"{replicas.tolerates} of {nodes} replicas are Byzantine; the others lead in turn",
-            f"views before GST: {views_before_gst}; after GST, only Byzantine replicas vote late",
-            "all honest replicas enter each view together; the number of views is unbounded",
-        ),
-    )
+
+    protocol: type[HotStuff] = HotStuff
+    nodes: ByzantineNodeCount = 4
+    views_before_gst: Annotated[
+        int, "Number of initial views in which all votes are late.", Limits(0), Vary(0, 1, 2)
+    ] = 1
+
+    def build(self) -> Model:
+        """Return the model."""
+        names, nodes, late_views = self.names, self.nodes, self.views_before_gst
+        quorum, commands = byzantine(names).first, values(1)
+        replicas = self.protocol(
+            nodes=names, quorum=quorum, leaders=names[:1], commands=commands, **self.extra_fields()
+        )
+        return Model(
+            name=self.model_name,
+            protocol=BasicViews(protocol=replicas, views_before_gst=late_views),
+            properties=(a_block_is_decided,),
+            observe=has_decided,
+            rounds=UnboundedRounds(current=lambda each: each.view),
+            assumptions=(
+                f"{replicas.tolerates} of {nodes} replicas are Byzantine; the others lead in turn",
+                f"views before GST: {late_views}; after GST, only Byzantine replicas vote late",
+                "all honest replicas enter each view together; the number of views is unbounded",
+            ),
+        )
+
+
+hotstuff_liveness = model_function(HotstuffLivenessModel)

@@ -1,12 +1,15 @@
 """Dueling proposers in Paxos, with unbounded ballots: they can preempt each other forever."""
 
 from dataclasses import dataclass, replace
+from typing import Annotated
 
 from paxiom.impl.paxos import Paxos, Server
 from paxiom.model_check.model.environment import Bound, Faults, Network, UnboundedRounds
 from paxiom.model_check.model.events import NoMonitor
-from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.paxos.model import paxos
+from paxiom.model_check.model.model import Model, extended
+from paxiom.model_check.model.parameters import model_function
+from paxiom.model_check.protocols.parameters import ProtocolModel
+from paxiom.model_check.protocols.paxos.model import last_round, paxos
 from paxiom.spec.property import Subject, leads_to
 
 
@@ -28,50 +31,39 @@ def has_voted(server: Server) -> bool:
     return server.acceptor is not None and server.acceptor.accepted is not None
 
 
-def last_round(server: Server) -> int:
-    """Return the highest round that a node has used or promised."""
-    promised = server.acceptor.promised if server.acceptor else None
-    return max((ballot.round for ballot in (server.used, promised) if ballot), default=0)
-
-
 @leads_to(Subject.NODES, after=lambda nodes: sum(node.has_proposed for node in nodes) >= 2)  # noqa: PLR2004
 def an_acceptor_votes(nodes: tuple[DuelProgress, ...]) -> bool:
     """Once two nodes have proposed, some acceptor votes."""
     return any(node.has_voted for node in nodes)
 
 
-def paxos_dueling(*, protocol: type[Paxos] = Paxos, nodes: int = 2, max_gap: int = 1) -> Model:
+class PaxosDuelingModel(ProtocolModel):
     """Dueling proposers in Paxos: a livelock.
 
     Two proposers can preempt each other forever, each preparing a higher ballot before the other's
     proposal is accepted. The expected result is a lasso-shaped counterexample. Electing a leader
     prevents this livelock (Lamport, Paxos Made Simple, section 2.4).
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        max_gap: Maximum difference between the rounds of two nodes. Rounds are otherwise
-            unbounded.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import paxos_dueling
-        >>> check(paxos_dueling()).verdict.name
-        'VIOLATED'
     """
-    return replace(
-        paxos(protocol=protocol, nodes=nodes, value_count=1, network=Network(), faults=Faults()),
-        name="paxos-dueling",
-        properties=(an_acceptor_votes,),
-        monitor=NoMonitor(),
-        observe=duel_progress,
-        bounds=(Bound("no vote yet", lambda server: not has_voted(server)),),
-        symmetry=(),
-        rounds=UnboundedRounds(current=last_round, max_gap=max_gap),
-    )
+
+    protocol: type[Paxos] = Paxos
+    nodes: int = 2
+    max_gap: Annotated[
+        int, "Maximum difference between the rounds of two nodes. Rounds are otherwise unbounded."
+    ] = 1
+
+    def build(self) -> Model:
+        """Return the model."""
+        model = paxos(nodes=self.nodes, value_count=1, network=Network(), faults=Faults())
+        return replace(
+            extended(model, self.protocol, **self.extra_fields()),
+            name=self.model_name,
+            properties=(an_acceptor_votes,),
+            monitor=NoMonitor(),
+            observe=duel_progress,
+            bounds=(Bound("no vote yet", lambda server: not has_voted(server)),),
+            symmetry=(),
+            rounds=UnboundedRounds(current=last_round, max_gap=self.max_gap),
+        )
+
+
+paxos_dueling = model_function(PaxosDuelingModel)

@@ -17,7 +17,7 @@ from paxiom.impl.byzantine.pbft import (
     ViewChange,
     entry_at,
 )
-from paxiom.impl.names import MAX_LABELS, node_ids
+from paxiom.impl.names import MAX_LABELS
 from paxiom.impl.quorum import Threshold, byzantine
 from paxiom.impl.requests import Client, Request
 from paxiom.model_check.model.environment import (
@@ -31,12 +31,16 @@ from paxiom.model_check.model.environment import (
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.options import Limits
+from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import (
     ByzantineFaults,
     ByzantineNodeCount,
-    OneOrTwo,
-    OneToThree,
+    ProtocolModel,
+    Refines,
+    Slots,
+    Views,
 )
 from paxiom.model_check.protocols.pbft.refinement import PbftMapping
 from paxiom.model_check.protocols.pbft.refinement import refinement as refinement_of
@@ -71,125 +75,117 @@ def uses_byzantine_node(model: Model) -> bool:
     return model.faults.byzantine > 0 or model.protocol.byzantine_node is None
 
 
-def pbft(
-    *,
-    protocol: type[Pbft] = Pbft,
-    nodes: ByzantineNodeCount = 4,
-    views: OneToThree = 2,
-    slots: OneOrTwo = 1,
-    requests: OneOrTwo = 2,
-    quorum: int | None = None,
-    interval: Annotated[int, Vary(100, 1, 2)] = 100,
-    network: Network = Network(delivery=Delivery.DUPLICATING, keeps_ignored=True),
-    faults: ByzantineFaults = Faults(byzantine=1),
-    byzantine_node: Annotated[int | None, Vary(None, 1, 2, where=uses_byzantine_node)] = None,
-    liveness: bool = False,
-    refinement: bool = False,
-) -> Model:
+class PbftModel(ProtocolModel):
     """PBFT with view changes and checkpoints.
 
     Checks the safety of the replicated log with a Byzantine replica. Source: Castro and Liskov,
     Practical Byzantine Fault Tolerance, OSDI 1999.
 
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        views: Maximum number of views.
-        slots: Maximum number of log slots.
-        requests: Number of clients. Each sends one request to all replicas.
-        quorum: Size of a certificate (default: 2f+1 of 3f+1).
-        interval: Number of slots between checkpoints.
-        network: Delivery guarantees, message loss and capacity. A replica buffers no early message,
-            so by default the network keeps it.
-        faults: Maximum number of faults of each kind.
-        byzantine_node: The only replica that may be Byzantine, numbered from 1 (default: any).
-            A refinement check needs a fixed replica; it defaults to the primary of the last view,
-            which can misreport every view.
-        liveness: Also check that a client receives its result after GST. No replica is Byzantine
-            then.
-        refinement: Instead of the usual properties, check that the protocol refines its abstract
-            spec. The spec is proved safe for any number of nodes.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import Faults, check
-        >>> from paxiom.protocols import pbft
-        >>> check(pbft(nodes=2, views=1, requests=1, faults=Faults())).verdict.name
-        'HOLDS'
+    A replica buffers no early message, so by default the network keeps it.
     """
-    require_counts("pbft", 1, MAX_LABELS, nodes=nodes, requests=requests)
-    require_counts("pbft", 1, nodes, quorum=quorum, byzantine_node=byzantine_node)
-    require_counts("pbft", 1, views=views, slots=slots, interval=interval)
-    names = node_ids(nodes)
-    clients = tuple(Client(f"c{number}") for number in range(1, requests + 1))
-    commands = tuple(Request(client, 1) for client in clients)
-    quorum_pair = byzantine(names)
-    if refinement and faults.byzantine:
-        byzantine_node = byzantine_node or (views - 1) % nodes + 1
-    faulty = names[byzantine_node - 1] if byzantine_node else None
-    assumptions = (
-        (f"only {faulty} may be Byzantine; --byzantine-node chooses another",) if faulty else ()
-    )
-    if liveness:
-        faults, assumptions = replace(faults, byzantine=0), ("no replica is Byzantine",)
-    instance = protocol(
-        nodes=names,
-        quorum=quorum_pair.first if quorum is None else Threshold(names, quorum),
-        weak=quorum_pair.shared,
-        initial_requests=frozenset(commands),
-        interval=interval,
-        views=views,
-        slots=slots,
-        byzantine_node=faulty,
-    )
 
-    expected_messages: list[type[Message]] = [PrePrepare, Prepare, Commit]
-    expected_messages += [ViewChange, NewView] if views > 1 else []
-    expected_messages += [Checkpoint] if slots >= interval else []
+    protocol: type[Pbft] = Pbft
+    nodes: ByzantineNodeCount = 4
+    views: Views = 2
+    slots: Annotated[Slots, Vary(1, 2)] = 1
+    requests: Annotated[
+        int,
+        "Number of clients. Each sends one request to all replicas.",
+        Limits(1, MAX_LABELS),
+        Vary(1, 2),
+    ] = 2
+    quorum: Annotated[int | None, "Size of a certificate (default: 2f+1 of 3f+1)."] = None
+    interval: Annotated[int, "Slots between checkpoints.", Limits(1), Vary(100, 1, 2)] = 100
+    network: Network = Network(delivery=Delivery.DUPLICATING, keeps_ignored=True)
+    faults: ByzantineFaults = Faults(byzantine=1)
+    byzantine_node: Annotated[
+        int | None,
+        "The only replica that may be Byzantine, numbered from 1 (default: any). A refinement "
+        "check needs a fixed replica; it defaults to the primary of the last view, which can "
+        "misreport every view.",
+        Vary(None, 1, 2, where=uses_byzantine_node),
+    ] = None
+    liveness: Annotated[
+        bool,
+        "Also check that a client receives its result after GST. No replica is Byzantine then.",
+    ] = False
+    refinement: Refines = False
 
-    def last_slot(replica: Replica) -> int:
-        return max((entry.slot for entry in replica.log), default=0)
-
-    model = Model(
-        name="pbft",
-        protocol=instance,
-        properties=PROPERTIES,
-        network=network,
-        faults=faults,
-        requests=Requests(nodes=names, commands=commands, per_node=slots),
-        monitor=LogMonitor(initial_commands=commands),
-        observe=lambda replica: replica.state,
-        bounds=(
-            Bound(f"views <= {views}", lambda replica: replica.view < views),
-            Bound(f"slots <= {slots}", lambda replica: last_slot(replica) <= slots),
-        ),
-        symmetry=(clients,),
-        assumptions=assumptions,
-        expected_actions=tuple(f"receive {each.__name__}" for each in expected_messages),
-    )
-    if liveness:
-        model = after_gst(
-            model,
-            some_result_is_accepted,
-            election_timers=(Timer.SUSPECT,),
-            heartbeats=(PrePrepare,),  # a retrying client reaches the primary before a timeout
-            requests=Requests(nodes=names, commands=commands, per_node=None),
-            rounds=UnboundedRounds(
-                current=lambda replica: replica.view,
-                max_gap=views + 1,
-                period=nodes,
-                is_stale=is_stale,
-                backoff=True,
-            ),
+    def build(self) -> Model:
+        """Return the model."""
+        names, views, slots = self.names, self.views, self.slots
+        faults, byzantine_node = self.faults, self.byzantine_node
+        require_counts(
+            self.model_name, 1, self.nodes, quorum=self.quorum, byzantine_node=byzantine_node
         )
-    if not refinement:
-        return model
-    honest = frozenset(names) - {faulty}
-    # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
-    spec_refinement = refinement_of(instance, honest, commands, views + 1, slots + 1)
-    return refined(model, PbftMapping(honest), spec_refinement)
+        clients = tuple(Client(f"c{number}") for number in range(1, self.requests + 1))
+        commands = tuple(Request(client, 1) for client in clients)
+        quorum_pair = byzantine(names)
+        if self.refinement and faults.byzantine:
+            byzantine_node = byzantine_node or (views - 1) % self.nodes + 1
+        faulty = names[byzantine_node - 1] if byzantine_node else None
+        assumptions = (
+            (f"only {faulty} may be Byzantine; --byzantine-node chooses another",) if faulty else ()
+        )
+        if self.liveness:
+            faults, assumptions = replace(faults, byzantine=0), ("no replica is Byzantine",)
+        instance = self.protocol(
+            nodes=names,
+            quorum=quorum_pair.first if self.quorum is None else Threshold(names, self.quorum),
+            weak=quorum_pair.shared,
+            initial_requests=frozenset(commands),
+            interval=self.interval,
+            views=views,
+            slots=slots,
+            byzantine_node=faulty,
+            **self.extra_fields(),
+        )
+
+        expected_messages: list[type[Message]] = [PrePrepare, Prepare, Commit]
+        expected_messages += [ViewChange, NewView] if views > 1 else []
+        expected_messages += [Checkpoint] if slots >= self.interval else []
+
+        def last_slot(replica: Replica) -> int:
+            return max((entry.slot for entry in replica.log), default=0)
+
+        model = Model(
+            name=self.model_name,
+            protocol=instance,
+            properties=PROPERTIES,
+            network=self.network,
+            faults=faults,
+            requests=Requests(nodes=names, commands=commands, per_node=slots),
+            monitor=LogMonitor(initial_commands=commands),
+            observe=lambda replica: replica.state,
+            bounds=(
+                Bound(f"views <= {views}", lambda replica: replica.view < views),
+                Bound(f"slots <= {slots}", lambda replica: last_slot(replica) <= slots),
+            ),
+            symmetry=(clients,),
+            assumptions=assumptions,
+            expected_actions=tuple(f"receive {each.__name__}" for each in expected_messages),
+        )
+        if self.liveness:
+            model = after_gst(
+                model,
+                some_result_is_accepted,
+                election_timers=(Timer.SUSPECT,),
+                heartbeats=(PrePrepare,),  # a retrying client reaches the primary before a timeout
+                requests=Requests(nodes=names, commands=commands, per_node=None),
+                rounds=UnboundedRounds(
+                    current=lambda replica: replica.view,
+                    max_gap=views + 1,
+                    period=self.nodes,
+                    is_stale=is_stale,
+                    backoff=True,
+                ),
+            )
+        if not self.refinement:
+            return model
+        honest = frozenset(names) - {faulty}
+        # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
+        spec_refinement = refinement_of(instance, honest, commands, views + 1, slots + 1)
+        return refined(model, PbftMapping(honest), spec_refinement)
+
+
+pbft = model_function(PbftModel)

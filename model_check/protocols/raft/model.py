@@ -1,21 +1,29 @@
 """Raft in a bounded environment."""
 
 from dataclasses import fields
+from functools import partial
 from typing import Annotated, Any, TypeVar
 
-from paxiom.impl.names import MAX_LABELS, node_ids, values
+from paxiom.impl.names import Value, values
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Entry, Leader, Raft, Retired, Server, Timer
 from paxiom.impl.raft.core import AppendEntries
-from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests, UnboundedRounds
-from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.environment import Bound, Faults, Requests, UnboundedRounds
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.options import Limits
+from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import (
+    DUPLICATING,
     AnyNetwork,
+    CrashFaults,
     NodeCount,
-    OptionalCrashFaults,
+    ProtocolModel,
+    Refines,
+    RequestCount,
+    Terms,
+    ValueCount,
     default_faults,
 )
 from paxiom.model_check.protocols.raft.refinement import RaftMapping
@@ -31,6 +39,10 @@ from paxiom.spec.properties.replicated_log import (
 from paxiom.spec.property import DOWN, Down
 
 Observed = TypeVar("Observed", bound=spec.RaftReplica)
+LIVENESS = (a_leader_commits_its_log, no_leader_is_disrupted)
+raft_after_gst = partial(
+    after_gst, election_timers=(Timer.ELECTION,), heartbeats=(AppendEntries,), empty_at_gst=True
+)
 
 
 def observe_entry(entry: Entry) -> spec.Entry:
@@ -64,21 +76,7 @@ def has_entries(model: Model) -> bool:
     return bool(protocol.noop or model.requests)
 
 
-def raft(
-    *,
-    protocol: type[Raft] = Raft,
-    nodes: NodeCount = 3,
-    terms: Annotated[int, Vary(1, 2, 3, 4)] = 2,
-    max_log: Annotated[int, Vary(1, 2, 3)] = 1,
-    value_count: int = 1,
-    requests: Annotated[int | None, Vary(0, 1, 2)] = None,
-    batch: Annotated[int, Vary(1, 2)] = 2,
-    noop: Annotated[bool | None, Vary(True, False, where=has_entries)] = None,
-    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
-    faults: OptionalCrashFaults = None,
-    liveness: bool = False,
-    refinement: bool = False,
-) -> Model:
+class RaftModel(ProtocolModel):
     """Raft: leader election and log replication.
 
     Checks Raft's safety properties (RAFT Figure 3) and invariants of the commit, match and next
@@ -87,79 +85,114 @@ def raft(
 
     Unless faults are specified, one node may crash and restart. With ``liveness`` or
     ``refinement``, the default is no faults.
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        terms: Maximum number of terms.
-        max_log: Maximum number of log entries.
-        value_count: Number of distinct values that clients propose.
-        requests: Maximum number of client requests per node (default: 1, or 0 with ``liveness`` or
-            ``refinement``).
-        batch: Maximum number of entries per AppendEntries message.
-        noop: A new leader appends a no-op, so logs grow even without clients (default: yes,
-            unless the no-op would leave no room in the log for a request).
-        network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind. The default has one crash.
-        liveness: Also check that, after GST, a leader commits its log and is not deposed.
-        refinement: Instead of the usual properties, check that the protocol refines its abstract
-            spec. The spec is proved safe for any number of nodes.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import raft
-        >>> check(raft(nodes=2, terms=1, max_log=1)).verdict.name
-        'HOLDS'
     """
-    faults = faults or default_faults(liveness=liveness, refinement=refinement)
-    if requests is None:
-        requests = 0 if liveness or refinement else 1
-    if noop is None:
-        noop = max_log > 1 or not requests
-    require_counts("raft", 1, MAX_LABELS, nodes=nodes, values=value_count)
-    require_counts("raft", 1, terms=terms, batch=batch)
-    require_counts("raft", 0, max_log=max_log, requests=requests)
-    names = node_ids(nodes)
-    bounds = (
-        Bound(f"terms <= {terms}", lambda server: server.term <= terms),
-        Bound(f"log <= {max_log}", lambda server: server.last_index <= max_log),
-    )
-    commands = values(value_count)
-    model = Model(
-        name="raft",
-        protocol=protocol(nodes=names, quorum=majority(names), batch=batch, noop=noop),
-        properties=(*spec.SAFETY, some_leader, some_commit),
-        network=network,
-        faults=faults,
-        requests=Requests(nodes=names, commands=commands, per_node=requests) if requests else None,
-        monitor=LogMonitor(observe_entry),
-        observe=replica,
-        bounds=bounds,
-        symmetry=(names, commands) if requests else (names,),
-    )
-    if liveness:
-        unbounded_terms = UnboundedRounds(current=lambda server: server.term, max_gap=terms + 1)
-        model = after_gst(
-            model,
-            a_leader_commits_its_log,
-            no_leader_is_disrupted,
-            election_timers=(Timer.ELECTION,),
-            heartbeats=(AppendEntries,),
-            rounds=unbounded_terms,
-            empty_at_gst=True,
+
+    protocol: type[Raft] = Raft
+    nodes: NodeCount = 3
+    terms: Annotated[Terms, Vary(1, 2, 3, 4)] = 2
+    max_log: Annotated[int, "Maximum number of log entries.", Limits(0), Vary(1, 2, 3)] = 1
+    value_count: ValueCount = 1
+    requests: Annotated[
+        int | None,
+        "Maximum number of client requests per node (default: 1, or 0 with ``liveness`` or "
+        "``refinement``).",
+        Limits(0),
+        Vary(0, 1, 2),
+    ] = None
+    batch: Annotated[
+        int, "Maximum number of entries per AppendEntries message.", Limits(1), Vary(1, 2)
+    ] = 2
+    noop: Annotated[
+        bool | None,
+        "A new leader appends a no-op, so logs grow even without clients (default: yes, unless "
+        "the no-op would leave no room in the log for a request).",
+        Vary(True, False, where=has_entries),
+    ] = None
+    network: AnyNetwork = DUPLICATING
+    faults: CrashFaults = None
+    liveness: Annotated[
+        bool, "Also check that, after GST, a leader commits its log and is not deposed."
+    ] = False
+    refinement: Refines = False
+
+    @property
+    def requests_per_node(self) -> int:
+        """``requests``, or its default."""
+        default = 0 if self.liveness or self.refinement else 1
+        return default if self.requests is None else self.requests
+
+    @property
+    def proposals(self) -> tuple[Value, ...]:
+        """The values that clients propose."""
+        return values(self.value_count) if self.requests_per_node else ()
+
+    def server_class(self) -> type[Raft]:
+        """Return the class of the Raft layer, which a variant may wrap in a service."""
+        return self.protocol
+
+    def server(self) -> Raft:
+        """Return the Raft layer. Its voters are the first ``nodes`` nodes."""
+        has_room = self.max_log > 1 or not self.requests_per_node
+        return self.server_class()(
+            nodes=self.names,
+            quorum=majority(self.names[: self.nodes]),
+            batch=self.batch,
+            noop=has_room if self.noop is None else self.noop,
+            **self.extra_fields(),
         )
-    if not refinement:
-        return model
-    assert isinstance(model.protocol, Raft)
-    # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
-    return refined(
-        model,
-        RaftMapping(model.protocol),
-        refinement_of(model.protocol, commands if requests else (), terms + 1, max_log + 1),
-    )
+
+    def build(self) -> Model:
+        """Return the safety model, with the liveness and refinement checks that were asked for."""
+        model = self.safety_model()
+        if self.liveness:
+            model = self.with_liveness(model)
+        return self.with_refinement(model) if self.refinement else model
+
+    def safety_model(self) -> Model:
+        """Return the model without its liveness and refinement checks."""
+        names, commands, terms, max_log = self.names, self.proposals, self.terms, self.max_log
+        per_node = self.requests_per_node
+        return Model(
+            name=self.model_name,
+            protocol=self.server(),
+            properties=(*spec.SAFETY, some_leader, some_commit),
+            network=self.network,
+            faults=self.faults
+            or default_faults(liveness=self.liveness, refinement=self.refinement),
+            requests=Requests(nodes=names, commands=commands, per_node=per_node)
+            if commands
+            else None,
+            monitor=LogMonitor(observe_entry),
+            observe=replica,
+            bounds=(
+                Bound(f"terms <= {terms}", lambda server: server.term <= terms),
+                Bound(f"log <= {max_log}", lambda server: server.last_index <= max_log),
+            ),
+            symmetry=(names, commands) if commands else (names,),
+        )
+
+    def with_liveness(self, model: Model) -> Model:
+        """Add what must hold after GST."""
+        rounds = UnboundedRounds(current=lambda server: server.term, max_gap=self.terms + 1)
+        return raft_after_gst(model, *LIVENESS, rounds=rounds)
+
+    def with_refinement(self, model: Model) -> Model:
+        """Replace the properties with those of the refinement."""
+        server = self.server()
+        # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
+        refinement = refinement_of(server, self.proposals, self.terms + 1, self.max_log + 1)
+        return refined(model, RaftMapping(server), refinement)
+
+
+raft = model_function(RaftModel)
+
+
+class RaftExtensionModel(RaftModel):
+    """The defaults and ranges that the models of Raft's extensions share."""
+
+    terms: Terms = 2
+    requests: Annotated[RequestCount, Limits(0)] = 1
+    noop: Annotated[
+        bool, "A new leader appends a no-op, so logs grow even without clients.", Vary(True, False)
+    ] = True
+    faults: Faults = Faults()

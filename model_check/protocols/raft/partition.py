@@ -4,22 +4,19 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Annotated
 
-from paxiom.impl.names import NodeId
+from paxiom.impl.names import MAX_LABELS, NodeId
 from paxiom.impl.protocol import Step
-from paxiom.impl.raft import Follower, Server, Stable, Timer
-from paxiom.impl.raft.core import AppendEntries
+from paxiom.impl.raft import Follower, Server, Stable
 from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import require_counts
-from paxiom.model_check.model.model import Model, after_gst, extended
+from paxiom.model_check.model.model import Model, extended
+from paxiom.model_check.model.options import Limits
+from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.parameters import (
-    OneOrTwo,
-    OneToThree,
-    ZeroOrOne,
-)
-from paxiom.model_check.protocols.raft.extensions.witness import observe_data_replica
-from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.parameters import ProtocolModel, Terms
+from paxiom.model_check.protocols.raft.extensions.witness import Witnesses, observe_data_replica
+from paxiom.model_check.protocols.raft.model import raft, raft_after_gst
 from paxiom.spec.properties.raft_partition import (
     commits_agree,
     cut_off_write,
@@ -42,85 +39,70 @@ class PreElectedRaft(WitnessedRaft):
         return self.finish_step(self.state(node), step)
 
 
-def raft_partition(
-    *,
-    protocol: type[PreElectedRaft] = PreElectedRaft,
-    nodes: Annotated[int, Vary(5, 3, 4)] = 5,
-    partition_size: OneOrTwo = 2,
-    witnesses: ZeroOrOne = 0,
-    terms: OneToThree = 2,
-    liveness: bool = False,
-) -> Model:
+class RaftPartitionModel(ProtocolModel):
     """Raft in a network partition that isolates the leader.
 
     The first server starts as the leader of term 1, on the side without a majority. Each server may
     receive one client request. Checks that the two sides never commit conflicting entries.
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        partition_size: Number of servers on the leader's side of the partition. It must be at most
-            half of the nodes.
-        witnesses: Number of nodes that are witnesses: they vote, but store no commands and never
-            lead.
-        terms: Maximum number of terms.
-        liveness: Heal the partition at GST, and also check that the logs converge.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import raft_partition
-        >>> check(raft_partition(nodes=3, partition_size=1)).verdict.name
-        'HOLDS'
     """
-    require_counts("raft-partition", 2, nodes=nodes)
-    require_counts("raft-partition", 1, nodes // 2, partition_size=partition_size)
-    require_counts("raft-partition", 0, nodes - partition_size, witnesses=witnesses)
-    base_model = raft(
-        nodes=nodes,
-        terms=terms,
-        max_log=terms,
-        requests=1,
-        value_count=2,
-        noop=False,
-        faults=Faults(),
-    )
-    leader_side, other_side = base_model.nodes[:partition_size], base_model.nodes[partition_size:]
-    data_nodes, witness_nodes = (
-        other_side[: nodes - partition_size - witnesses],
-        base_model.nodes[nodes - witnesses :],
-    )
-    cut_links = tuple((one, other) for one in leader_side for other in other_side)
-    model = replace(
-        extended(base_model, protocol, witnesses=witness_nodes),
-        name="raft-partition",
-        properties=(
-            state_machine_safety,
-            applied_in_order,
-            cut_off_write(partition_size),
-            two_leaders,
-            majority_side_commits,
-        ),
-        network=Network(delivery=Delivery.DUPLICATING, partitioned=cut_links),
-        observe=partial(observe_data_replica, frozenset(witness_nodes)),
-        symmetry=(
-            *(each for each in (leader_side[1:], data_nodes, witness_nodes) if len(each) > 1),
-            *base_model.symmetry[1:],
-        ),
-    )
-    if not liveness:
-        return model
-    return after_gst(
-        model,
-        commits_agree,
-        one_history,
-        election_timers=(Timer.ELECTION,),
-        heartbeats=(AppendEntries,),
-        bounds=base_model.bounds,
-        empty_at_gst=True,
-    )
+
+    protocol: type[PreElectedRaft] = PreElectedRaft
+    nodes: Annotated[int, Limits(2, MAX_LABELS), Vary(5, 3, 4)] = 5
+    partition_size: Annotated[
+        int,
+        "Number of servers on the leader's side of the partition. It must be at most half of the "
+        "nodes.",
+        Vary(1, 2),
+    ] = 2
+    witnesses: Annotated[Witnesses, Vary(0, 1)] = 0
+    terms: Terms = 2
+    liveness: Annotated[
+        bool, "Heal the partition at GST, and also check that the logs converge."
+    ] = False
+
+    def build(self) -> Model:
+        """Return the model."""
+        nodes, partition_size, witnesses = self.nodes, self.partition_size, self.witnesses
+        require_counts(self.model_name, 1, nodes // 2, partition_size=partition_size)
+        require_counts(self.model_name, 0, nodes - partition_size, witnesses=witnesses)
+        base_model = raft(
+            nodes=nodes,
+            terms=self.terms,
+            max_log=self.terms,
+            requests=1,
+            value_count=2,
+            noop=False,
+            faults=Faults(),
+        )
+        leader_side, other_side = (
+            base_model.nodes[:partition_size],
+            base_model.nodes[partition_size:],
+        )
+        data_nodes, witness_nodes = (
+            other_side[: nodes - partition_size - witnesses],
+            base_model.nodes[nodes - witnesses :],
+        )
+        cut_links = tuple((one, other) for one in leader_side for other in other_side)
+        model = replace(
+            extended(base_model, self.protocol, witnesses=witness_nodes, **self.extra_fields()),
+            name=self.model_name,
+            properties=(
+                state_machine_safety,
+                applied_in_order,
+                cut_off_write(partition_size),
+                two_leaders,
+                majority_side_commits,
+            ),
+            network=Network(delivery=Delivery.DUPLICATING, partitioned=cut_links),
+            observe=partial(observe_data_replica, frozenset(witness_nodes)),
+            symmetry=(
+                *(each for each in (leader_side[1:], data_nodes, witness_nodes) if len(each) > 1),
+                *base_model.symmetry[1:],
+            ),
+        )
+        if not self.liveness:
+            return model
+        return raft_after_gst(model, commits_agree, one_history, bounds=base_model.bounds)
+
+
+raft_partition = model_function(RaftPartitionModel)

@@ -2,22 +2,19 @@
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
-from typing import Annotated
+from typing import Annotated, Any
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Leader, Server, Timer
 from paxiom.impl.raft.core import Message
 from paxiom.impl.raft.membership import Membership
-from paxiom.model_check.model.environment import Delivery, Network, Requests
+from paxiom.model_check.model.environment import Requests
 from paxiom.model_check.model.errors import require_counts
-from paxiom.model_check.model.model import Model, extended
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.parameters import (
-    AnyNetwork,
-    OneToThree,
-)
-from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
+from paxiom.model_check.protocols.raft.extensions.membership import RaftMembershipModel
 from paxiom.spec.properties.replicated_log import (
     applied_in_order,
     some_commit,
@@ -66,51 +63,48 @@ class RecoveringRaft(Membership):
         return self.finish_step(state, Step(self.after_restart(state.id, stable)))
 
 
-def raft_recovery(
-    *,
-    protocol: type[RecoveringRaft] = RecoveringRaft,
-    nodes: Annotated[int, Vary(3, 2, 4, 5)] = 4,
-    lost: Annotated[int, Vary(2, 1, 3)] = 2,
-    terms: OneToThree = 2,
-    max_log: OneToThree = 2,
-    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
-) -> Model:
+class RaftRecoveryModel(
+    RaftMembershipModel,
+    fixed=(
+        "spare",
+        "add",
+        "remove",
+        "learners",
+        "requests",
+        "batch",
+        "noop",
+        "faults",
+        "liveness",
+        "refinement",
+    ),
+):
     """Raft after the loss of quorum: forcing a new cluster.
 
     An operator asks the first server to restart as a single-member cluster, like etcd's
     force-new-cluster. An entry may disappear if it was stored only on the lost servers, but state
     machines must not diverge.
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        lost: Number of servers that are permanently lost.
-        terms: Maximum number of terms.
-        max_log: Maximum number of log entries.
-        network: Delivery guarantees, message loss and capacity.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import raft_recovery
-        >>> check(raft_recovery()).verdict.name
-        'HOLDS'
     """
-    require_counts("raft-recovery", 0, nodes - 1, lost=lost)
-    base_model = raft_membership(
-        nodes=nodes, spare=0, add=0, terms=terms, max_log=max_log, network=network
-    )
-    model = extended(base_model, protocol, lost=frozenset(base_model.nodes[nodes - lost :]))
-    requests = Requests(nodes=base_model.nodes[:1], commands=(ForceNewCluster(),))
-    return replace(
-        model,
-        name="raft-recovery",
-        properties=(state_machine_safety, applied_in_order, some_leader, some_commit),
-        requests=requests,
-        symmetry=(),
-    )
+
+    protocol: type[RecoveringRaft] = RecoveringRaft
+    nodes: Annotated[int, "Number of nodes.", Vary(3, 2, 4, 5)] = 4
+    lost: Annotated[int, "Number of servers that are permanently lost.", Vary(2, 1, 3)] = 2
+    max_log: Annotated[int, Vary(1, 2, 3)] = 2
+    spare: int = 0
+    add: int = 0
+
+    def extra_fields(self) -> dict[str, Any]:
+        """Name the lost servers."""
+        require_counts(self.model_name, 0, self.nodes - 1, lost=self.lost)
+        return super().extra_fields() | {"lost": frozenset(self.names[self.nodes - self.lost :])}
+
+    def safety_model(self) -> Model:
+        """Make the operator's request the only one."""
+        return replace(
+            super().safety_model(),
+            properties=(state_machine_safety, applied_in_order, some_leader, some_commit),
+            requests=Requests(nodes=self.names[:1], commands=(ForceNewCluster(),)),
+            symmetry=(),
+        )
+
+
+raft_recovery = model_function(RaftRecoveryModel)

@@ -2,27 +2,27 @@
 
 from typing import Annotated
 
-from paxiom.impl.names import MAX_LABELS, node_ids
+from paxiom.impl.names import MAX_LABELS
 from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Client, Request
-from paxiom.impl.vr import (
-    Recovering,
-    Replica,
-    Retired,
-    Timer,
-    ViewstampedReplication,
-)
+from paxiom.impl.vr import Recovering, Replica, Retired, Timer, ViewstampedReplication
 from paxiom.impl.vr.core import Commit
-from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests, UnboundedRounds
-from paxiom.model_check.model.errors import ModelError, require_counts
+from paxiom.model_check.model.environment import Bound, Requests, UnboundedRounds
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.options import Limits
+from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import (
+    DUPLICATING,
     AnyNetwork,
+    CrashFaults,
     NodeCount,
-    OneOrTwo,
-    OptionalCrashFaults,
+    ProtocolModel,
+    Refines,
+    RequestCount,
+    Views,
     default_faults,
 )
 from paxiom.model_check.protocols.vr.refinement import VrMapping
@@ -33,19 +33,7 @@ from paxiom.spec.properties.replicated_log import a_leader_commits_its_log, some
 from paxiom.spec.property import DOWN, Down
 
 
-def vr(
-    *,
-    protocol: type[ViewstampedReplication] = ViewstampedReplication,
-    nodes: NodeCount = 3,
-    views: Annotated[int, Vary(1, 2, 3)] = 2,
-    clients: OneOrTwo = 1,
-    operations: OneOrTwo = 1,
-    requests: OneOrTwo = 1,
-    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
-    faults: OptionalCrashFaults = None,
-    liveness: bool = False,
-    refinement: bool = False,
-) -> Model:
+class VrModel(ProtocolModel):
     """Viewstamped Replication with view changes and recovery.
 
     Checks the safety of the replicated log. Any replica may receive a request, but only the primary
@@ -54,84 +42,81 @@ def vr(
     Unless faults are specified, one node may crash and restart. With ``liveness`` or
     ``refinement``, the default is no faults.
 
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        views: Maximum number of views.
-        clients: Number of clients.
-        operations: Number of operations per client.
-        requests: Maximum number of client requests per node.
-        network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind. The default has one crash.
-        liveness: Also check that, after GST, a primary commits its log.
-        refinement: Instead of the usual properties, check that the protocol refines its abstract
-            spec. The spec is proved safe for any number of nodes. The spec has no recovery, so
-            crashes are rejected.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range, or two arguments are incompatible.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import vr
-        >>> check(vr(nodes=2, views=1)).verdict.name
-        'HOLDS'
+    The spec has no recovery, so ``refinement`` rejects crashes.
     """
-    faults = faults or default_faults(liveness=liveness, refinement=refinement)
-    require_counts("vr", 1, MAX_LABELS, nodes=nodes, clients=clients, operations=operations)
-    require_counts("vr", 1, views=views, requests=requests)
-    names = node_ids(nodes)
-    client_names = tuple(Client(f"c{number}") for number in range(1, clients + 1))
-    commands = tuple(
-        Request(client, number) for client in client_names for number in range(1, operations + 1)
-    )
-    instance = protocol(nodes=names, quorum=majority(names))
 
-    def observe_replica(replica: Replica) -> spec.VrReplica | Down:
-        """Return the part of a replica that properties observe. With no log it counts as down."""
-        if isinstance(replica.status, Recovering | Retired):
-            return DOWN
-        return spec.VrReplica(
-            replica.view,
-            replica.log,
-            replica.commit,
-            min(replica.commit, replica.op),
-            replica.normal,
-            instance.is_primary(replica),
+    protocol: type[ViewstampedReplication] = ViewstampedReplication
+    nodes: NodeCount = 3
+    views: Views = 2
+    clients: Annotated[int, "Number of clients.", Limits(1, MAX_LABELS), Vary(1, 2)] = 1
+    operations: Annotated[
+        int, "Number of operations per client.", Limits(1, MAX_LABELS), Vary(1, 2)
+    ] = 1
+    requests: RequestCount = 1
+    network: AnyNetwork = DUPLICATING
+    faults: CrashFaults = None
+    liveness: Annotated[bool, "Also check that, after GST, a primary commits its log."] = False
+    refinement: Refines = False
+
+    def build(self) -> Model:
+        """Return the model."""
+        faults = self.faults or default_faults(liveness=self.liveness, refinement=self.refinement)
+        names, views = self.names, self.views
+        client_names = tuple(Client(f"c{number}") for number in range(1, self.clients + 1))
+        commands = tuple(
+            Request(client, number)
+            for client in client_names
+            for number in range(1, self.operations + 1)
+        )
+        instance = self.protocol(nodes=names, quorum=majority(names), **self.extra_fields())
+
+        def observe_replica(replica: Replica) -> spec.VrReplica | Down:
+            """Return what properties observe of a replica. With no log it counts as down."""
+            if isinstance(replica.status, Recovering | Retired):
+                return DOWN
+            return spec.VrReplica(
+                replica.view,
+                replica.log,
+                replica.commit,
+                min(replica.commit, replica.op),
+                replica.normal,
+                instance.is_primary(replica),
+            )
+
+        model = Model(
+            name=self.model_name,
+            protocol=instance,
+            properties=(*spec.SAFETY, *(spec.REACHABILITY if views > 1 else (some_commit,))),
+            network=self.network,
+            faults=faults,
+            requests=Requests(nodes=names, commands=commands, per_node=self.requests),
+            monitor=LogMonitor(),
+            observe=observe_replica,
+            bounds=(Bound(f"views <= {views}", lambda replica: replica.view < views),),
+            symmetry=(client_names,),
+        )
+        if self.liveness:
+            model = after_gst(
+                model,
+                a_leader_commits_its_log,
+                election_timers=(Timer.VIEW_CHANGE,),
+                heartbeats=(Commit,),
+                rounds=UnboundedRounds(
+                    current=lambda replica: replica.view, max_gap=views + 1, period=self.nodes
+                ),
+                empty_at_gst=True,
+            )
+        if not self.refinement:
+            return model
+        if faults.crashes:
+            raise ModelError("vr: the spec has no recovery: check the refinement without crashes")
+        if self.nodes == 1:
+            raise ModelError("vr: the refinement mapping needs messages: use 2 or more nodes")
+        # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
+        log = self.requests * min(self.nodes, views) + 1
+        return refined(
+            model, VrMapping(instance), refinement_of(instance, commands, views + 1, log)
         )
 
-    model = Model(
-        name="vr",
-        protocol=instance,
-        properties=(*spec.SAFETY, *(spec.REACHABILITY if views > 1 else (some_commit,))),
-        network=network,
-        faults=faults,
-        requests=Requests(nodes=names, commands=commands, per_node=requests),
-        monitor=LogMonitor(),
-        observe=observe_replica,
-        bounds=(Bound(f"views <= {views}", lambda replica: replica.view < views),),
-        symmetry=(client_names,),
-    )
-    if liveness:
-        model = after_gst(
-            model,
-            a_leader_commits_its_log,
-            election_timers=(Timer.VIEW_CHANGE,),
-            heartbeats=(Commit,),
-            rounds=UnboundedRounds(
-                current=lambda replica: replica.view, max_gap=views + 1, period=nodes
-            ),
-            empty_at_gst=True,
-        )
-    if not refinement:
-        return model
-    if faults.crashes:
-        raise ModelError("vr: the spec has no recovery: check the refinement without crashes")
-    if nodes == 1:
-        raise ModelError("vr: the refinement mapping needs messages: use 2 or more nodes")
-    # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
-    log = requests * min(nodes, views) + 1
-    return refined(model, VrMapping(instance), refinement_of(instance, commands, views + 1, log))
+
+vr = model_function(VrModel)

@@ -3,18 +3,23 @@
 from dataclasses import replace
 from typing import Annotated
 
-from paxiom.impl.names import MAX_LABELS, node_ids, values
+from paxiom.impl.names import values
 from paxiom.impl.quorum import majority
 from paxiom.impl.zab import Leader, Retired, Server, Transaction, Trust, Zab
 from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests, UnboundedRounds
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
+from paxiom.model_check.model.options import Limits
+from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import (
+    CrashFaults,
     NodeCount,
-    OneOrTwo,
-    OptionalCrashFaults,
+    ProtocolModel,
+    Refines,
+    RequestCount,
+    ValueCount,
     default_faults,
 )
 from paxiom.model_check.protocols.zab.refinement import ZabMapping
@@ -46,20 +51,7 @@ def replica(server: Server) -> spec.ZabReplica | Down:
     )
 
 
-def zab(
-    *,
-    protocol: type[Zab] = Zab,
-    nodes: NodeCount = 3,
-    leaders: OneOrTwo = 2,
-    epochs: Annotated[int, Vary(1, 2, 3)] = 2,
-    elections: Annotated[int | None, Vary(1, 2, 3)] = None,
-    requests: OneOrTwo = 1,
-    value_count: int = 1,
-    network: Network = Network(delivery=Delivery.FIFO),
-    faults: OptionalCrashFaults = None,
-    liveness: bool = False,
-    refinement: bool = False,
-) -> Model:
+class ZabModel(ProtocolModel):
     """Zab, the atomic broadcast protocol of ZooKeeper.
 
     Checks the safety of the replicated log, and primary order. Leader election is an oracle that
@@ -67,83 +59,81 @@ def zab(
 
     Unless faults are specified, one node may crash and restart. With ``liveness`` or
     ``refinement``, the default is no faults.
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        leaders: Number of nodes that the oracle may name.
-        epochs: Maximum number of epochs.
-        elections: Maximum number of times that a node consults the oracle after each start
-            (default: 1 if nodes may crash and recover, and otherwise 2).
-        requests: Maximum number of client requests per leader.
-        value_count: Number of distinct values that clients propose.
-        network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind. The default has one crash.
-        liveness: Also check that an epoch begins after GST, when the oracle always names the first
-            node.
-        refinement: Instead of the usual properties, check that the protocol refines its abstract
-            spec. The spec is proved safe for any number of nodes.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import zab
-        >>> check(zab(nodes=2, leaders=1, epochs=1, elections=1)).verdict.name
-        'HOLDS'
     """
-    faults = faults or default_faults(liveness=liveness, refinement=refinement)
-    if elections is None:
-        elections = 1 if faults.crashes else 2
-    require_counts("zab", 1, MAX_LABELS, nodes=nodes, values=value_count)
-    require_counts("zab", 1, epochs=epochs, elections=elections, requests=requests)
-    require_counts("zab", 1, nodes, leaders=leaders)
-    names, commands = node_ids(nodes), values(value_count)
-    candidates = names[:leaders]
-    server = protocol(nodes=names, quorum=majority(names), leaders=candidates)
 
-    model = Model(
-        name="zab",
-        protocol=server,
-        properties=(
-            *spec.SAFETY,
-            some_leader,
-            some_commit,
-            *(spec.LATER if epochs > 1 else ()),
-        ),
-        network=network,
-        faults=faults,
-        requests=Requests(nodes=candidates, commands=commands, per_node=requests),
-        monitor=LogMonitor(observe_transaction),
-        observe=replica,
-        bounds=(
-            Bound(f"epochs <= {epochs}", lambda server: server.stable.promised <= epochs),
-            Bound(f"elections <= {elections}", lambda server: server.elections <= elections),
-        ),
-        symmetry=(candidates, names[leaders:], commands),
-    )
-    if liveness:
-        model = after_gst(
-            model,
-            spec.an_epoch_begins,
-            protocol=replace(server, leaders=names[:1]),
-            election_timers=(Trust,),
-            rounds=UnboundedRounds(
-                current=lambda server: server.stable.promised, max_gap=epochs + nodes
-            ),
-            empty_at_gst=True,
+    protocol: type[Zab] = Zab
+    nodes: NodeCount = 3
+    leaders: Annotated[int, "Number of nodes that the oracle may name.", Vary(1, 2)] = 2
+    epochs: Annotated[int, "Maximum number of epochs.", Limits(1), Vary(1, 2, 3)] = 2
+    elections: Annotated[
+        int | None,
+        "Maximum number of times that a node consults the oracle after each start (default: 1 if "
+        "nodes may crash and recover, and otherwise 2).",
+        Limits(1),
+        Vary(1, 2, 3),
+    ] = None
+    requests: Annotated[RequestCount, "Maximum number of client requests per leader."] = 1
+    value_count: ValueCount = 1
+    network: Network = Network(delivery=Delivery.FIFO)
+    faults: CrashFaults = None
+    liveness: Annotated[
+        bool,
+        "Also check that an epoch begins after GST, when the oracle always names the first node.",
+    ] = False
+    refinement: Refines = False
+
+    def build(self) -> Model:
+        """Return the model."""
+        faults = self.faults or default_faults(liveness=self.liveness, refinement=self.refinement)
+        epochs, elections = self.epochs, self.elections or (1 if faults.crashes else 2)
+        require_counts(self.model_name, 1, self.nodes, leaders=self.leaders)
+        names, commands = self.names, values(self.value_count)
+        candidates = names[: self.leaders]
+        server = self.protocol(
+            nodes=names, quorum=majority(names), leaders=candidates, **self.extra_fields()
         )
-    if not refinement:
-        return model
-    assert isinstance(model.protocol, Zab)
-    # The mapping orders the views of an epoch by leader, so leaders are not symmetric. The spec
-    # needs one more epoch, because a step that exceeds a bound is checked before it is pruned.
-    return refined(
-        replace(model, symmetry=(names[leaders:], commands)),
-        ZabMapping(model.protocol),
-        refinement_of(model.protocol, commands, epochs + 1, requests),
-    )
+
+        model = Model(
+            name=self.model_name,
+            protocol=server,
+            properties=(
+                *spec.SAFETY,
+                some_leader,
+                some_commit,
+                *(spec.LATER if epochs > 1 else ()),
+            ),
+            network=self.network,
+            faults=faults,
+            requests=Requests(nodes=candidates, commands=commands, per_node=self.requests),
+            monitor=LogMonitor(observe_transaction),
+            observe=replica,
+            bounds=(
+                Bound(f"epochs <= {epochs}", lambda server: server.stable.promised <= epochs),
+                Bound(f"elections <= {elections}", lambda server: server.elections <= elections),
+            ),
+            symmetry=(candidates, names[self.leaders :], commands),
+        )
+        if self.liveness:
+            model = after_gst(
+                model,
+                spec.an_epoch_begins,
+                protocol=replace(server, leaders=names[:1]),
+                election_timers=(Trust,),
+                rounds=UnboundedRounds(
+                    current=lambda server: server.stable.promised, max_gap=epochs + self.nodes
+                ),
+                empty_at_gst=True,
+            )
+        if not self.refinement:
+            return model
+        assert isinstance(model.protocol, Zab)
+        # The mapping orders the views of an epoch by leader, so leaders are not symmetric. The spec
+        # needs one more epoch, because a step that exceeds a bound is checked before it is pruned.
+        return refined(
+            replace(model, symmetry=(names[self.leaders :], commands)),
+            ZabMapping(model.protocol),
+            refinement_of(model.protocol, commands, epochs + 1, self.requests),
+        )
+
+
+zab = model_function(ZabModel)

@@ -2,20 +2,24 @@
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
+from typing import Annotated
 
 from paxiom.impl.byzantine.zyzzyva import Certificate, LocalCommit, Replica, SpecResponse, Zyzzyva
-from paxiom.impl.names import MAX_LABELS, NodeId, node_ids, values
+from paxiom.impl.names import MAX_LABELS, NodeId, values
 from paxiom.impl.protocol import Reply
 from paxiom.impl.quorum import Threshold, max_byzantine
-from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
-from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.environment import Bound, Faults, Network, Requests
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.options import Limits
+from paxiom.model_check.model.parameters import model_function
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import (
+    DUPLICATING,
     ByzantineFaults,
     ByzantineNodeCount,
-    OneOrTwo,
-    OneToThree,
+    ProtocolModel,
+    Views,
 )
 from paxiom.spec.property import Explanation, Subject, always, reachable
 
@@ -132,64 +136,51 @@ def slow_path_completes(honest: Honest, knowledge: ClientKnowledge) -> bool:
     return any(isinstance(each, LocalCommit) for each in completed(honest, knowledge))
 
 
-def zyzzyva(
-    *,
-    protocol: type[Zyzzyva] = Zyzzyva,
-    nodes: ByzantineNodeCount = 4,
-    views: OneToThree = 2,
-    requests: OneOrTwo = 2,
-    network: Network = Network(delivery=Delivery.DUPLICATING),
-    faults: ByzantineFaults = Faults(byzantine=1),
-) -> Model:
+class ZyzzyvaModel(ProtocolModel):
     """Zyzzyva: speculative Byzantine agreement on one slot.
 
     Checks that at most one request completes. The view change includes a fix for the bugs that
     Abraham et al. found (arXiv 1712.01367). Source: Kotla et al., Zyzzyva, SOSP 2007.
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        views: Maximum number of views.
-        requests: Number of requests that compete for the slot.
-        network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import Faults, check
-        >>> from paxiom.protocols import zyzzyva
-        >>> check(zyzzyva(nodes=2, views=1, faults=Faults())).verdict.name
-        'HOLDS'
     """
-    require_counts("zyzzyva", 1, MAX_LABELS, nodes=nodes, requests=requests)
-    require_counts("zyzzyva", 1, views=views)
-    names, commands = node_ids(nodes), values(requests)
-    faulty = max_byzantine(nodes)
-    return Model(
-        name="zyzzyva",
-        protocol=protocol(
-            nodes=names,
-            quorum=Threshold(names, nodes - faulty),
-            weak=Threshold(names, nodes - 2 * faulty),
-            requests=commands,
-            views=views,
-        ),
-        properties=(
-            one_request_completes,
-            fast_path_completes,
-            # With fewer than four nodes, a certificate needs every response.
-            *((slow_path_completes,) if faulty else ()),
-        ),
-        network=network,
-        faults=faults,
-        requests=Requests(nodes=names, commands=commands, per_node=views),
-        monitor=Clients(nodes, nodes - faulty, faults.byzantine),
-        observe=observe_honest,
-        bounds=(Bound(f"views <= {views}", lambda replica: replica.view < views),),
-        symmetry=(commands,),
-    )
+
+    protocol: type[Zyzzyva] = Zyzzyva
+    nodes: ByzantineNodeCount = 4
+    views: Views = 2
+    requests: Annotated[
+        int, "Number of requests that compete for the slot.", Limits(1, MAX_LABELS), Vary(1, 2)
+    ] = 2
+    network: Network = DUPLICATING
+    faults: ByzantineFaults = Faults(byzantine=1)
+
+    def build(self) -> Model:
+        """Return the model."""
+        names, commands = self.names, values(self.requests)
+        nodes, views = self.nodes, self.views
+        faulty = max_byzantine(nodes)
+        return Model(
+            name=self.model_name,
+            protocol=self.protocol(
+                nodes=names,
+                quorum=Threshold(names, nodes - faulty),
+                weak=Threshold(names, nodes - 2 * faulty),
+                requests=commands,
+                views=views,
+                **self.extra_fields(),
+            ),
+            properties=(
+                one_request_completes,
+                fast_path_completes,
+                # With fewer than four nodes, a certificate needs every response.
+                *((slow_path_completes,) if faulty else ()),
+            ),
+            network=self.network,
+            faults=self.faults,
+            requests=Requests(nodes=names, commands=commands, per_node=views),
+            monitor=Clients(nodes, nodes - faulty, self.faults.byzantine),
+            observe=observe_honest,
+            bounds=(Bound(f"views <= {views}", lambda replica: replica.view < views),),
+            symmetry=(commands,),
+        )
+
+
+zyzzyva = model_function(ZyzzyvaModel)

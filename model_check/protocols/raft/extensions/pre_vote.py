@@ -1,102 +1,62 @@
 """Raft with PreVote and CheckQuorum, in a bounded environment."""
 
 from dataclasses import replace
+from typing import Annotated
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Candidate, Server
 from paxiom.impl.raft.pre_vote import PreCandidate, PreVoteRaft
-from paxiom.model_check.model.environment import Bound, Faults, Network
+from paxiom.model_check.model.environment import Bound, Network
 from paxiom.model_check.model.errors import ModelError, require_counts
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.parameters import (
-    CrashFaults,
-    LowCapacityFirst,
-    NodeCount,
-    OneToThree,
-    OnOrOff,
-    ZeroOrOne,
-)
-from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.model.parameters import model_function
+from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.protocols.parameters import LowCapacityFirst
+from paxiom.model_check.protocols.raft.model import RaftExtensionModel
 from paxiom.spec.properties import replicated_log as spec
 from paxiom.spec.property import Property
 
 
-def raft_pre_vote(
-    *,
-    protocol: type[PreVoteRaft] = PreVoteRaft,
-    nodes: NodeCount = 3,
-    terms: OneToThree = 2,
-    max_log: OneToThree = 1,
-    requests: ZeroOrOne = 0,
-    noop: OnOrOff = True,
-    isolated: bool = False,
-    reachable_peers: int | None = None,
-    network: LowCapacityFirst = Network(lossy=True, capacity=1),
-    faults: CrashFaults = Faults(),
-    liveness: bool = False,
-    refinement: bool = False,
-) -> Model:
+class RaftPreVoteModel(RaftExtensionModel, fixed=("value_count", "batch")):
     """Raft with PreVote and CheckQuorum.
 
     Checks the properties of the raft model. Also checks that no server gets more than one term
     ahead of a majority. Source: Ongaro's thesis, sections 4.2.3, 6.2 and 9.6.
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        terms: Maximum number of terms.
-        max_log: Maximum number of log entries.
-        requests: Maximum number of client requests per node.
-        noop: A new leader appends a no-op, so logs grow even without clients.
-        isolated: Partition the first server from all others until GST. Needs ``liveness``.
-        reachable_peers: Number of peers that the first server can reach after GST. Needs
-            ``liveness``.
-        network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind.
-        liveness: Also check that, after GST, a stable leader emerges and commits its log.
-        refinement: Instead of the usual properties, check that the protocol refines its abstract
-            spec. The spec is proved safe for any number of nodes.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range, or two arguments are incompatible.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import raft_pre_vote
-        >>> check(raft_pre_vote(nodes=2, terms=1)).verdict.name
-        'HOLDS'
     """
-    require_counts("raft-pre-vote", 1, nodes - 1, reachable_peers=reachable_peers)
-    if (isolated or reachable_peers) and not liveness:
-        raise ModelError("raft-pre-vote: isolated and reachable_peers need liveness=True")
-    base_model = raft(
-        protocol=protocol,
-        nodes=nodes,
-        terms=terms,
-        max_log=max_log,
-        requests=requests,
-        noop=noop,
-        network=network,
-        faults=faults,
-        liveness=liveness,
-        refinement=refinement,
-    )
-    model = replace(base_model, name="raft-pre-vote")
-    if refinement:
-        return model
-    if isolated:
-        return with_isolated_server(model)
-    if reachable_peers:
-        return with_broken_links(model, reachable_peers)
-    model = replace(model, properties=(*model.properties, spec.bounded_term_gap))
-    if not liveness:
-        return model
-    return replace(
-        model, after_gst=liveness_model(model, spec.no_leader_is_disrupted, spec.stable_leadership)
-    )
+
+    protocol: type[PreVoteRaft] = PreVoteRaft
+    requests: Annotated[int, Vary(0, 1)] = 0
+    isolated: Annotated[
+        bool, "Partition the first server from all others until GST. Needs ``liveness``."
+    ] = False
+    reachable_peers: Annotated[
+        int | None, "Number of peers that the first server can reach after GST. Needs ``liveness``."
+    ] = None
+    network: LowCapacityFirst = Network(lossy=True, capacity=1)
+    liveness: Annotated[
+        bool, "Also check that, after GST, a stable leader emerges and commits its log."
+    ] = False
+
+    def build(self) -> Model:
+        """Add the properties of PreVote, or the partition that an option asks for."""
+        require_counts(self.model_name, 1, self.nodes - 1, reachable_peers=self.reachable_peers)
+        if (self.isolated or self.reachable_peers) and not self.liveness:
+            raise ModelError(f"{self.model_name}: isolated and reachable_peers need liveness=True")
+        model = super().build()
+        if self.refinement:
+            return model
+        if self.isolated:
+            return with_isolated_server(model)
+        if self.reachable_peers:
+            return with_broken_links(model, self.reachable_peers)
+        model = replace(model, properties=(*model.properties, spec.bounded_term_gap))
+        if not self.liveness:
+            return model
+        after_gst = liveness_model(model, spec.no_leader_is_disrupted, spec.stable_leadership)
+        return replace(model, after_gst=after_gst)
+
+
+raft_pre_vote = model_function(RaftPreVoteModel)
 
 
 def with_isolated_server(model: Model) -> Model:

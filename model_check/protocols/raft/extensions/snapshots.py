@@ -7,29 +7,27 @@ of Raft apply unchanged.
 
 from collections.abc import Hashable
 from dataclasses import replace
-from typing import Any
+from typing import Annotated, Any
 
-from paxiom.impl.names import values
 from paxiom.impl.protocol import SNAPSHOT, Apply, Persist, Reply, Restore
 from paxiom.impl.raft import Raft, Stable
 from paxiom.impl.raft.snapshots import CompactedStable, SnapshotRaft
 from paxiom.impl.service import Replica, Replicated
-from paxiom.model_check.model.environment import Delivery, Faults, Network, UnboundedRounds
-from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.environment import UnboundedRounds
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
-from paxiom.model_check.model.model import Model, extended
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.options import Limits
+from paxiom.model_check.model.parameters import model_function
+from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.parameters import (
-    AnyNetwork,
-    CrashFaults,
-    NodeCount,
-    OneOrTwo,
-    OneToThree,
-    OnOrOff,
-    ZeroOrOne,
-    ZeroToTwo,
+from paxiom.model_check.protocols.raft.model import (
+    LIVENESS,
+    RaftExtensionModel,
+    observe_entry,
+    raft_after_gst,
+    replica,
+    with_fields,
 )
-from paxiom.model_check.protocols.raft.model import observe_entry, raft, replica, with_fields
 from paxiom.model_check.protocols.raft.refinement import RaftMapping
 from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.replicas import of_server
@@ -39,6 +37,18 @@ from paxiom.spec.properties.services import Queue
 from paxiom.spec.property import Down
 
 Entries = tuple[Hashable, ...]
+SnapshotEvery = Annotated[
+    int,
+    "Number of newly applied entries after which a node may take a snapshot.",
+    Limits(1),
+    Vary(1, 2),
+]
+TrailingEntries = Annotated[
+    int,
+    "Number of entries that stay in the log although a snapshot covers them.",
+    Limits(0),
+    Vary(0, 1),
+]
 
 
 class EntryRecorder(Replicated):
@@ -69,6 +79,12 @@ def join_chunks(chunks: tuple[Entries, ...]) -> Entries:
     """Reassemble the chunks made by :func:`split_in_two`."""
     last, first = chunks
     return first + last
+
+
+def snapshot_fields(every: int, trailing_entries: int) -> dict[str, Any]:
+    """Return the fields that SnapshotRaft adds, for snapshots that are sent in two chunks."""
+    chunks = {"cut": split_in_two, "join": join_chunks}
+    return {"snapshot_every": every, "trailing_entries": trailing_entries, **chunks}
 
 
 class SnapshotMapping(Monitor):
@@ -117,118 +133,63 @@ def observe_replica(node: Replica) -> spec.RaftMachine | Down:
     return with_fields(observed, spec.RaftMachine, machine=tuple(map(observe_entry, node.machine)))
 
 
-def raft_snapshots(
-    *,
-    protocol: type[Any] = SnapshotRaft,
-    nodes: NodeCount = 3,
-    terms: OneToThree = 2,
-    max_log: OneToThree = 2,
-    snapshot_every: OneOrTwo = 1,
-    trailing_entries: ZeroOrOne = 0,
-    value_count: int = 1,
-    requests: ZeroToTwo = 0,
-    batch: OneOrTwo = 2,
-    noop: OnOrOff = True,
-    network: AnyNetwork = Network(delivery=Delivery.DUPLICATING),
-    faults: CrashFaults = Faults(),
-    liveness: bool = False,
-    refinement: bool = False,
-) -> Model:
+class RaftSnapshotsModel(RaftExtensionModel):
     """Raft with snapshots and log compaction.
 
     Checks the properties of the raft model, and that each state machine reflects exactly the
     applied entries. InstallSnapshot sends a snapshot in two chunks. Source: Ongaro's thesis,
     chapter 5.
-
-    Args:
-        protocol: The protocol class. Pass a subclass to check a variant or a mutant.
-        nodes: Number of nodes.
-        terms: Maximum number of terms.
-        max_log: Maximum number of log entries.
-        snapshot_every: Number of newly applied entries after which a node may take a snapshot.
-        trailing_entries: Number of entries that stay in the log although a snapshot covers them.
-        value_count: Number of distinct values that clients propose.
-        requests: Maximum number of client requests per node.
-        batch: Maximum number of entries per AppendEntries message.
-        noop: A new leader appends a no-op, so logs grow even without clients.
-        network: Delivery guarantees, message loss and capacity.
-        faults: Maximum number of faults of each kind.
-        liveness: Also check that, after GST, a leader commits its log and every follower catches
-            up.
-        refinement: Instead of the usual properties, check that the protocol refines its abstract
-            spec. The spec is proved safe for any number of nodes.
-
-    Returns:
-        The model, to pass to :func:`paxiom.check`.
-
-    Raises:
-        ModelError: An argument is out of range.
-
-    Example:
-        >>> from paxiom import check
-        >>> from paxiom.protocols import raft_snapshots
-        >>> check(raft_snapshots(nodes=2, terms=1, max_log=1)).verdict.name
-        'HOLDS'
     """
-    require_counts("raft-snapshots", 1, snapshot_every=snapshot_every)
-    require_counts("raft-snapshots", 0, trailing_entries=trailing_entries)
-    base_model = raft(
-        nodes=nodes,
-        terms=terms,
-        max_log=max_log,
-        value_count=value_count,
-        requests=requests,
-        batch=batch,
-        noop=noop,
-        network=network,
-        faults=faults,
-        liveness=liveness,
-    )
-    server = extended(
-        base_model,
-        SnapshotRaft,
-        snapshot_every=snapshot_every,
-        trailing_entries=trailing_entries,
-        cut=split_in_two,
-        join=join_chunks,
-    ).log_protocol
-    shared: dict[str, Any] = {
-        "name": "raft-snapshots",
-        "protocol": with_rules(EntryRecorder(log=server, service=Queue()), protocol),
-        "observe": observe_replica,
-    }
-    if base_model.after_gst:
-        rounds = UnboundedRounds(current=lambda node: node.server.term, max_gap=terms + 1)
-        liveness_properties = (
-            *base_model.after_gst.properties,
+
+    protocol: type[Any] = SnapshotRaft
+    max_log: int = 2
+    snapshot_every: SnapshotEvery = 1
+    trailing_entries: TrailingEntries = 0
+    requests: Annotated[int, Vary(0, 1, 2)] = 0
+    liveness: Annotated[
+        bool, "Also check that, after GST, a leader commits its log and every follower catches up."
+    ] = False
+
+    def server_class(self) -> type[Raft]:
+        """Return ``protocol``, unless it replaces another layer."""
+        return self.protocol if issubclass(self.protocol, SnapshotRaft) else SnapshotRaft
+
+    def extra_fields(self) -> dict[str, Any]:
+        """Say when to take a snapshot, and how to send it."""
+        return super().extra_fields() | snapshot_fields(self.snapshot_every, self.trailing_entries)
+
+    def safety_model(self) -> Model:
+        """Put a state machine that records every entry on the log."""
+        model = super().safety_model()
+        recorder = EntryRecorder(log=model.log_protocol, service=Queue())
+        return replace(
+            model,
+            protocol=with_rules(recorder, self.protocol),
+            properties=(*model.properties, spec.state_machine_matches_log),
+            observe=observe_replica,
+            bounds=tuple(map(of_server, model.bounds)),
+            expected_actions=(
+                f"fire {SNAPSHOT}",
+                "receive InstallSnapshot",
+                "receive InstallSnapshotResponse",
+            ),
+        )
+
+    def with_liveness(self, model: Model) -> Model:
+        """Also check that followers catch up."""
+        return raft_after_gst(
+            model,
+            *LIVENESS,
             spec.all_followers_catch_up,
+            heartbeats=("AppendEntries", "InstallSnapshot"),
+            rounds=UnboundedRounds(current=lambda node: node.server.term, max_gap=self.terms + 1),
         )
-        assert base_model.after_gst.synchrony
-        heartbeats = "AppendEntries", "InstallSnapshot"
-        shared["after_gst"] = replace(
-            base_model.after_gst,
-            rounds=rounds,
-            properties=liveness_properties,
-            synchrony=replace(base_model.after_gst.synchrony, heartbeats=heartbeats),
-            **shared,
-        )
-    model = replace(
-        base_model,
-        properties=(*base_model.properties, spec.state_machine_matches_log),
-        bounds=tuple(map(of_server, base_model.bounds)),
-        expected_actions=(
-            f"fire {SNAPSHOT}",
-            "receive InstallSnapshot",
-            "receive InstallSnapshotResponse",
-        ),
-        **shared,
-    )
-    if not refinement:
-        return model
-    assert isinstance(base_model.protocol, Raft)
-    commands = values(value_count) if requests else ()
-    return refined(
-        model,
-        SnapshotMapping(RaftMapping(base_model.protocol)),
-        refinement_of(base_model.protocol, commands, terms + 1, max_log + 1),
-    )
+
+    def with_refinement(self, model: Model) -> Model:
+        """Map the servers as if they never compacted their logs."""
+        plain = with_rules(self.server(), Raft)
+        refinement = refinement_of(plain, self.proposals, self.terms + 1, self.max_log + 1)
+        return refined(model, SnapshotMapping(RaftMapping(plain)), refinement)
+
+
+raft_snapshots = model_function(RaftSnapshotsModel)
