@@ -12,7 +12,7 @@ from support.checkout import SOURCE
 from support.command import Run
 from support.mutants import assert_caught
 
-FILES = ("impl/ring.py", "protocols/ring/model.py", "protocols/ring/bugs.py")
+FILES = ("impl/ring.py", "protocols/ring/model.py", "protocols/ring/mutants.py")
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 

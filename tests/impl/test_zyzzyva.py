@@ -21,7 +21,7 @@ from paxiom.impl.byzantine.zyzzyva import (
 from paxiom.impl.names import NodeId, Value, node_ids
 from paxiom.impl.protocol import Reply, Send, Step
 from paxiom.impl.quorum import Threshold
-from paxiom.model_check.protocols.zyzzyva.bugs import PrefersCertificates, PrefersLongHistories
+from paxiom.model_check.protocols.zyzzyva.mutants import PrefersCertificates, PrefersLongHistories
 
 N1, N2, N3, N4 = NODES = node_ids(4)
 A, B = Value("a"), Value("b")

@@ -12,7 +12,7 @@ import pytest
 
 from paxiom.model_check.analyses import rules
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.paxos.bugs import bugs
+from paxiom.model_check.protocols.paxos.mutants import bugs
 from paxiom.model_check.targets import search as run
 from support.command import COMMAND, Run, refused, spawn
 

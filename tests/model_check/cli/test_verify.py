@@ -26,7 +26,7 @@ from paxiom import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.refinement.refinement import Refinement, refined
 from paxiom.model_check.protocols.paxos.refinement import PaxosMapping, refinement as read
-from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes, VotesDespitePromise
+from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes, VotesDespitePromise
 from paxiom.spec.logic.formulas import Formula, exists
 from paxiom.spec.logic.system import Action, action, axiom, when
 from paxiom.spec.abstract.consensus import Value
@@ -228,7 +228,7 @@ def test_a_broken_raft_breaks_link_1(paxiom: Run, tmp_path: Path) -> None:
     """R05: a voter does not look at the candidate's log."""
     (tmp_path / "broken.py").write_text(
         "from paxiom.model_check.protocols.raft.model import raft\n"
-        "from paxiom.model_check.protocols.raft.bugs.elections import VotesForAnyLog\n"
+        "from paxiom.model_check.protocols.raft.mutants.elections import VotesForAnyLog\n"
         "def model(refinement: bool = False):\n"
         "    return raft(protocol=VotesForAnyLog, terms=2, max_log=1, refinement=refinement)\n"
     )

@@ -23,7 +23,7 @@ from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.result import MANIFEST, Verdict
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
+from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.spec.property import Kind, Property, Subject, always, reachable, step
 from support.agreement import summary
 from support.command import COMMAND

@@ -13,7 +13,7 @@ from paxiom.model_check.explore.engine.memory import infrequent_gc
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
-from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
+from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from support.agreement import exhausted, summary
 from support.fault_free import paxos
 from support.faults import NONE_OR_ONE

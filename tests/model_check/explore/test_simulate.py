@@ -21,7 +21,7 @@ from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes, bugs
+from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes, bugs
 from paxiom.spec.property import Subject, always, step
 from support import mutants
 from support.agreement import no_violation

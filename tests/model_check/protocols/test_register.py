@@ -12,8 +12,8 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.register.bugs import bugs
 from paxiom.model_check.protocols.register.model import register
+from paxiom.model_check.protocols.register.mutants import bugs
 from support.agreement import no_violation, summary
 
 (P16,) = bugs.listed

@@ -129,7 +129,7 @@ def test_the_correct_protocol_holds_at_the_bounds_of_a_mutant(bug: Bug) -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize("bug", each(bug for bug in SURVIVORS if bug.model is not pbft))
 def test_a_surviving_mutant_holds_with_another_state_graph(bug: Bug) -> None:
-    """Those of PBFT are searched with reduction, in pbft/test_bugs.py."""
+    """Those of PBFT are searched with reduction, in pbft/test_mutants.py."""
     mutant, correct = (
         explore(model, reduce=False) for model in (bug.mutant_model(), bug.correct_model())
     )

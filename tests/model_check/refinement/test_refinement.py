@@ -15,7 +15,7 @@ from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.paxos.bugs import bugs
+from paxiom.model_check.protocols.paxos.mutants import bugs
 from support.agreement import no_violation
 from support.fault_free import paxos
 from support.traces import explanation_of

@@ -30,8 +30,8 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.paxos.bugs import IgnoresReportedVotes
 from paxiom.model_check.protocols.paxos.model import paxos
+from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.model_check.report.trace import files as trace_file
 from paxiom.model_check.semantics.global_state import (
     GlobalState,

@@ -18,7 +18,7 @@ from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.sweep.tally import Tally
 from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
 from paxiom.model_check.model.ranges import Space
-from paxiom.model_check.protocols.raft.bugs.elections import ForgetsVote
+from paxiom.model_check.protocols.raft.mutants.elections import ForgetsVote
 from paxiom.model_check.report.progress import ProgressLine
 from paxiom.model_check.targets.search import find, make
 from paxiom.model_check.view.display import ResultDisplay

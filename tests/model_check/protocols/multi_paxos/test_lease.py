@@ -9,7 +9,7 @@ from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
-from paxiom.model_check.protocols.multi_paxos.lease_bugs import PromisesDuringLease
+from paxiom.model_check.protocols.multi_paxos.lease_mutants import PromisesDuringLease
 from paxiom.model_check.testing.stateful import run
 from support.agreement import both_hold, holds, summary
 from support.faults import NONE_OR_ONE

@@ -11,8 +11,8 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import NoInstanceError
-from paxiom.model_check.protocols.pbft.bugs import bugs
 from paxiom.model_check.protocols.pbft.model import pbft
+from paxiom.model_check.protocols.pbft.mutants import bugs
 from support.agreement import no_violation
 from support.traces import explanation_of
 

@@ -6,8 +6,8 @@ from paxiom.impl.raft import Raft
 from paxiom.impl.raft.membership import Membership
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.raft.bugs.membership import bugs
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
+from paxiom.model_check.protocols.raft.mutants.membership import bugs
 from support.agreement import both_hold
 from support.mutants import assert_holds
 

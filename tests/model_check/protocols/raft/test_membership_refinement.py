@@ -6,8 +6,8 @@ import pytest
 
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.raft.bugs.membership import bugs
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
+from paxiom.model_check.protocols.raft.mutants.membership import bugs
 from support.agreement import no_violation
 from support.traces import explanation_of
 

@@ -10,8 +10,8 @@ from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.raft.bugs.pre_vote import LIVENESS, bugs
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
+from paxiom.model_check.protocols.raft.mutants.pre_vote import LIVENESS, bugs
 from support.agreement import both_hold, no_violation
 from support.mutants import (
     assert_holds,

@@ -8,10 +8,10 @@ from paxiom.impl.raft.reads import ReadIndexRaft
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.raft.bugs import leases as leases_bugs
-from paxiom.model_check.protocols.raft.bugs import reads as reads_bugs
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
+from paxiom.model_check.protocols.raft.mutants import leases as leases_bugs
+from paxiom.model_check.protocols.raft.mutants import reads as reads_bugs
 from support.agreement import both_hold, no_violation
 from support.mutants import assert_holds, explore
 

@@ -9,8 +9,8 @@ from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.raft.bugs.elections import bugs as elections
-from paxiom.model_check.protocols.raft.bugs.logs import bugs as logs
+from paxiom.model_check.protocols.raft.mutants.elections import bugs as elections
+from paxiom.model_check.protocols.raft.mutants.logs import bugs as logs
 from paxiom.model_check.semantics.environment import Lose
 from support.agreement import no_violation
 from support.fault_free import raft

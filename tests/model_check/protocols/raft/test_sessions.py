@@ -4,7 +4,7 @@ import pytest
 
 from paxiom.impl.service import Sessions
 from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.protocols.raft.bugs.sessions import bugs
+from paxiom.model_check.protocols.raft.mutants.sessions import bugs
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
 from support.agreement import both_hold
 from support.mutants import assert_holds

@@ -6,8 +6,8 @@ from paxiom.impl.raft import Raft
 from paxiom.impl.raft.snapshots import SnapshotRaft
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.raft.bugs.snapshots import bugs
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
+from paxiom.model_check.protocols.raft.mutants.snapshots import bugs
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
 from support.agreement import both_hold
 from support.mutants import assert_holds

@@ -9,7 +9,7 @@ from paxiom.impl.raft import Raft
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.raft.bugs.elections import VotesForAnyLog
+from paxiom.model_check.protocols.raft.mutants.elections import VotesForAnyLog
 from paxiom.model_check.testing.stateful import Violated, run
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Subject, reachable

@@ -6,8 +6,8 @@ from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.impl.raft.transfer import TransferRaft
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.raft.bugs.transfer import bugs
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
+from paxiom.model_check.protocols.raft.mutants.transfer import bugs
 from support.agreement import both_hold
 from support.mutants import (
     assert_holds,

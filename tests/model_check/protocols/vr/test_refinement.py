@@ -14,7 +14,7 @@ from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.vr.bugs import bugs
+from paxiom.model_check.protocols.vr.mutants import bugs
 from support.agreement import no_violation
 from support.fault_free import vr
 from support.traces import explanation_of

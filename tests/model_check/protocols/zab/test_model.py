@@ -11,7 +11,7 @@ from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.zab.bugs import DeliversUncommitted
+from paxiom.model_check.protocols.zab.mutants import DeliversUncommitted
 from paxiom.model_check.testing.stateful import Violated, run
 from support.agreement import both_hold, exhausted, holds, summary
 from support.fault_free import zab

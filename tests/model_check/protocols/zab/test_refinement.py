@@ -8,7 +8,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.zab.bugs import bugs
+from paxiom.model_check.protocols.zab.mutants import bugs
 from paxiom.model_check.protocols.zoo import bug
 from support.agreement import no_violation
 from support.fault_free import zab

@@ -17,8 +17,8 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.services.kv import KeyValueStore
-from paxiom.model_check.protocols.raft.bugs.full import SnapshotWithoutMembers
-from paxiom.model_check.protocols.raft.bugs.membership import UsesAppliedConfiguration
+from paxiom.model_check.protocols.raft.mutants.full import SnapshotWithoutMembers
+from paxiom.model_check.protocols.raft.mutants.membership import UsesAppliedConfiguration
 from paxiom.model_check.testing.cluster.cluster import Simulation
 from paxiom.model_check.testing.cluster.schedules import FaultEvent, SimulationResult, run, schedule
 

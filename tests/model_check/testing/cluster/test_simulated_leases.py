@@ -9,7 +9,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime import client_core
 from paxiom.impl.runtime.deploy.presets import LEASE, cluster
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.protocols.raft.bugs.pre_vote import SkipsCheckQuorum
+from paxiom.model_check.protocols.raft.mutants.pre_vote import SkipsCheckQuorum
 from paxiom.model_check.testing.cluster.cluster import Machine, Simulation
 
 # The highest safe ratio between the rates of two clocks.

@@ -25,10 +25,10 @@ from paxiom.impl.runtime.deploy.presets import PROTOCOLS, AnyProtocol, cluster
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Response
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
-from paxiom.model_check.protocols.raft.bugs.elections import RespondsBeforePersisting
-from paxiom.model_check.protocols.raft.bugs.logs import AppliesBeforePersisting
-from paxiom.model_check.protocols.raft.bugs.pre_vote import SkipsCheckQuorum
-from paxiom.model_check.protocols.raft.bugs.sessions import ExecutesDuplicates
+from paxiom.model_check.protocols.raft.mutants.elections import RespondsBeforePersisting
+from paxiom.model_check.protocols.raft.mutants.logs import AppliesBeforePersisting
+from paxiom.model_check.protocols.raft.mutants.pre_vote import SkipsCheckQuorum
+from paxiom.model_check.protocols.raft.mutants.sessions import ExecutesDuplicates
 from paxiom.model_check.testing.cluster.cluster import Machine, Simulation
 from paxiom.model_check.testing.cluster.recorder import NotLinearizableError
 from paxiom.model_check.testing.cluster.schedules import RECOVERY, SECONDS, ScheduledCall, run

@@ -2,7 +2,7 @@
 
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.protocols.multi_paxos.bugs import bugs
+from paxiom.model_check.protocols.multi_paxos.mutants import bugs
 
 
 def test_every_rule_has_a_mutant() -> None:

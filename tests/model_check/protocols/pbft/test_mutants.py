@@ -5,7 +5,7 @@ import pytest
 from paxiom.impl.byzantine.pbft import Pbft
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.pbft.bugs import bugs
+from paxiom.model_check.protocols.pbft.mutants import bugs
 from support.mutants import assert_holds, each
 
 LONG = {"PB10", "PB11", "PB15", "PB17", "PB18"}

@@ -10,7 +10,7 @@ from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.paxos.bugs import DUPLICATING, bugs
+from paxiom.model_check.protocols.paxos.mutants import DUPLICATING, bugs
 from support.agreement import no_violation
 from support.fault_free import paxos
 

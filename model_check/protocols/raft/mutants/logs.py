@@ -29,8 +29,8 @@ from paxiom.impl.raft.core import with_log
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.parameters import LOW_CAPACITY
-from paxiom.model_check.protocols.raft.bugs.elections import CRASH, NO_FAULT
 from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.raft.mutants.elections import CRASH, NO_FAULT
 
 Effects = tuple[Effect, ...]
 IN_ORDER = Network(delivery=Delivery.FIFO, capacity=2)

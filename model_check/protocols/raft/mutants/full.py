@@ -5,8 +5,8 @@ from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.membership import Configuration
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bugs
-from paxiom.model_check.protocols.raft.bugs.membership import SWAP
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
+from paxiom.model_check.protocols.raft.mutants.membership import SWAP
 
 bugs = Bugs(raft_full)
 

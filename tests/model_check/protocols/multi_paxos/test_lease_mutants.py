@@ -3,7 +3,7 @@
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
 from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.protocols.multi_paxos.lease_bugs import bugs
+from paxiom.model_check.protocols.multi_paxos.lease_mutants import bugs
 
 
 def test_every_rule_has_a_mutant() -> None:

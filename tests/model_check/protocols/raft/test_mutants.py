@@ -7,8 +7,8 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.raft.bugs.elections import WinsWithHalfTheVotes
 from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.protocols.raft.mutants.elections import WinsWithHalfTheVotes
 from paxiom.model_check.protocols.zoo import SURVIVORS
 from support.agreement import no_violation
 from support.kill_table import RAFT

@@ -4,8 +4,8 @@ from paxiom.impl.byzantine.oral_messages import OralMessages
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.protocols.generals.bugs import bugs
 from paxiom.model_check.protocols.generals.model import generals
+from paxiom.model_check.protocols.generals.mutants import bugs
 from support.agreement import summary
 
 

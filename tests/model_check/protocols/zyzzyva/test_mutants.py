@@ -2,7 +2,7 @@
 
 from paxiom.impl.byzantine.zyzzyva import Zyzzyva
 from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.protocols.zyzzyva.bugs import bugs
+from paxiom.model_check.protocols.zyzzyva.mutants import bugs
 
 
 def test_every_rule_has_a_mutant() -> None:

@@ -2,7 +2,7 @@
 
 from paxiom.impl.vr import ViewstampedReplication
 from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.protocols.vr.bugs import bugs
+from paxiom.model_check.protocols.vr.mutants import bugs
 
 
 def test_every_rule_has_a_mutant() -> None:

@@ -5,7 +5,7 @@ import pytest
 from paxiom.impl.zab import Server, Zab
 from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.protocols.zab.bugs import ONE_ELECTION, FollowsAnyLeader, bugs
+from paxiom.model_check.protocols.zab.mutants import ONE_ELECTION, FollowsAnyLeader, bugs
 from support.agreement import no_violation
 from support.fault_free import zab
 
