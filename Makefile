@@ -128,7 +128,7 @@ bench: $(INSTALLED)  ## the benchmarks
 	$(BIN)/python benchmarks/run.py
 
 # From inside tests/, where support/ and claims/ are.
-kill-table: $(INSTALLED)  ## update the tables in docs/reference/zoo.md of which property catches which bug: some minutes
+kill-table: $(INSTALLED)  ## update the tables in docs/reference/zoo.md of which property kills which mutant: some minutes
 	cd tests && ../$(BIN)/python -m support.kill_table
 
 claims: $(INSTALLED)  ## update the tables in docs/explanation/claims.md

@@ -27,19 +27,34 @@ from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, 
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.model.ranges import Space
-from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.zoo import BUGS
+from paxiom.model_check.protocols.mutant import all_mutants
 from paxiom.model_check.targets.models import Target
 from paxiom.model_check.testing import stateful
 
+# The faulty argument of each mutant that overrides nothing. It stays fixed.
+MISCONFIGURED = {
+    "paxos.DisjointQuorums": "phase1",
+    "multi-paxos.DisjointQuorums": "phase1",
+    "multi-paxos-lease.SkewExceedsMargin": "skew",
+    "raft-reads.WritesNoNoop": "noop",
+    "raft-leases.SkewExceedsMargin": "skew",
+    "zab.ReorderingChannels": "network",
+    "generals.ThreeGenerals": "nodes",
+    "pbft.TooFewReplicas": "nodes",
+    "pbft.SmallQuorums": "quorum",
+    "hotstuff.TooFewSignatures": "quorum",
+}
 CORE_MODELS = (protocols.paxos, protocols.multi_paxos, protocols.raft, protocols.zab, protocols.vr)
+MUTANTS = {f"{x.model_name}.{x.protocol.__name__}": x for x in all_mutants() if x.violates}
+NEW = [name for name, each in MUTANTS.items() if each in HELD_OUT]
 CORE = [
-    each
-    for each in BUGS
-    if each.model in CORE_MODELS and not each.misconfiguration and not each.found_at.get("liveness")
+    name
+    for name, each in MUTANTS.items()
+    if each.model in CORE_MODELS
+    and name not in (*MISCONFIGURED, *NEW)
+    and not each.arguments.get("liveness")
 ]
-GROUPS = {"core": CORE, "rest": [each for each in BUGS if each not in CORE], "new": HELD_OUT}
-MUTANTS = {each.number: each for group in GROUPS.values() for each in group}
+GROUPS = {"core": CORE, "rest": [x for x in MUTANTS if x not in (*CORE, *NEW)], "new": NEW}
 
 Function = partial[Model]
 
@@ -88,38 +103,39 @@ METHODS: dict[str, Callable[[Function, float], Finding]] = {
 }
 
 
-def function_of(mutant: Bug, *, is_correct: bool = False) -> Function:
+def function_of(name: str, *, is_correct: bool = False) -> Function:
     """Return the model function of a mutant. Liveness checking is on if the mutant needs it."""
-    liveness = {"liveness": True} if mutant.found_at.get("liveness") else {}
-    if is_correct:
-        return partial(mutant.model, protocol=mutant.original, **liveness)
-    return partial(mutant.model, protocol=mutant.protocol, **mutant.misconfiguration, **liveness)
+    mutant = MUTANTS[name]
+    kept = {"liveness"} if is_correct else {"liveness", MISCONFIGURED.get(name)}
+    protocol = mutant.protocol.__base__ if is_correct else mutant.protocol
+    arguments = {key: value for key, value in mutant.arguments.items() if key in kept}
+    return partial(mutant.model, protocol=protocol, **arguments)
 
 
-def is_false_alarm(mutant: Bug, violation: Violation, configuration: str) -> bool:
+def is_false_alarm(name: str, violation: Violation, configuration: str) -> bool:
     """Whether the steps of a counterexample also violate its property without the mutation."""
-    correct = function_of(mutant, is_correct=True)
-    model = Target(mutant.number, correct).model(shlex.split(configuration))
+    correct = function_of(name, is_correct=True)
+    model = Target(name, correct).model(shlex.split(configuration))
     return rerun(model, steps_of(violation.trace), violation.name).violation is not None
 
 
 def measure(task: tuple[str, str, float]) -> Measurement:
     """Try one method on one mutant, in a process of its own."""
-    number, method, limit = task
+    name, method, limit = task
     prepare(features=(LARGE_GROUPS, TEMPORAL))
     start = time.process_time()
     try:
-        finding = METHODS[method](function_of(MUTANTS[number]), limit)
+        finding = METHODS[method](function_of(name), limit)
     except ModelError as error:  # for example, the mutation makes a handler depend on set order
-        print(f"{method} rejected {number}: {str(error)[:200]}", file=sys.stderr)
+        print(f"{method} rejected {name}: {str(error)[:200]}", file=sys.stderr)
         finding = None
     seconds = round(time.process_time() - start, 1)
     if finding is None or seconds > limit:
-        return Measurement(number, method, limit, seconds, None, "")
-    if is_false_alarm(MUTANTS[number], *finding):
-        print(f"FALSE ALARM of {method} on {number}: {finding[1]}", file=sys.stderr)
-        return Measurement(number, method, limit, seconds, None, finding[1])
-    return Measurement(number, method, limit, seconds, finding[0].name, finding[1])
+        return Measurement(name, method, limit, seconds, None, "")
+    if is_false_alarm(name, *finding):
+        print(f"FALSE ALARM of {method} on {name}: {finding[1]}", file=sys.stderr)
+        return Measurement(name, method, limit, seconds, None, finding[1])
+    return Measurement(name, method, limit, seconds, finding[0].name, finding[1])
 
 
 def read(path: Path) -> list[Measurement]:
@@ -131,9 +147,8 @@ def read(path: Path) -> list[Measurement]:
 def series(measurements: list[Measurement]) -> Iterator[tuple[str, str, list[Measurement]]]:
     """Yield (group of mutants, method, measurements) for each pair that has been measured."""
     for group, mutants in GROUPS.items():
-        numbers = {each.number for each in mutants}
         for method in METHODS:
-            if rows := [at for at in measurements if at.method == method and at.mutant in numbers]:
+            if rows := [at for at in measurements if at.method == method and at.mutant in mutants]:
                 yield group, method, rows
 
 
@@ -172,7 +187,7 @@ def main() -> None:
     """Take the measurements that are missing from the results file, and print the report."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument(
-        "mutants", nargs="*", help="core, rest, new, or mutant numbers; omit for the report alone"
+        "mutants", nargs="*", help="core, rest, new, or MODEL.CLASS; omit for the report alone"
     )
     parser.add_argument("--method", action="append", choices=METHODS, help="default: all")
     parser.add_argument("--seconds", type=float, default=60, help="CPU time for each mutant")
@@ -184,11 +199,11 @@ def main() -> None:
         parser.error(f"there is no mutant or group {name!r}")
     measured = {(each.mutant, each.method) for each in read(args.results)}
     tasks = [
-        (mutant.number, method, args.seconds)
+        (mutant, method, args.seconds)
         for method in args.method or METHODS
         for name in args.mutants
-        for mutant in GROUPS.get(name) or [MUTANTS[name]]
-        if (mutant.number, method) not in measured
+        for mutant in GROUPS.get(name) or [name]
+        if (mutant, method) not in measured
     ]
     with multiprocessing.Pool(args.jobs, maxtasksperchild=1) as pool:
         for measurement in pool.imap_unordered(measure, tasks):

@@ -1,11 +1,11 @@
 """Ten held-out mutants: two each of Paxos, Multi-Paxos, Raft, Zab and Viewstamped Replication.
 
 They were written after the sweep's schedule was final, without reading or running the sweep, and
-are not in the zoo. The bounds ``found_at`` were derived by reasoning and confirmed with a plain
-search. They need not be the smallest, and no smaller bounds were tried: ``missed_at`` is empty.
+are not built in. Their bounds were derived by reasoning and confirmed with a plain search. They
+need not be the smallest.
 """
 
-# As in the zoo, the docstring of a mutant describes its only method.
+# The docstring of a mutant describes its only method.
 # ruff: noqa: D102
 
 from collections.abc import Hashable
@@ -17,30 +17,17 @@ from paxiom.impl.ballots import Ballot
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Persist, Send, Step
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.bug import Bug, Bugs
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos as multi_paxos_model
+from paxiom.model_check.protocols.mutant import MUTANTS, mutant
 from paxiom.model_check.protocols.paxos.model import paxos as paxos_model
 from paxiom.model_check.protocols.raft.model import raft as raft_model
 from paxiom.model_check.protocols.vr.model import vr as vr_model
 from paxiom.model_check.protocols.zab.model import zab as zab_model
 
-CRASH, NO_FAULT = Faults(crashes=1), Faults()
-
-paxos_bugs = Bugs(paxos_model)
-multi_paxos_bugs = Bugs(multi_paxos_model)
-raft_bugs = Bugs(raft_model)
-zab_bugs = Bugs(zab_model)
-vr_bugs = Bugs(vr_model)
+CRASH = Faults(crashes=1)
 
 
-@paxos_bugs.add(
-    "N01",
-    violates="agreement",
-    length=18,
-    found_at={"nodes": 3, "ballots": 2, "faults": NO_FAULT},
-    missed_at={},
-    note="Two proposers finish phase 1 in the same round, and both ballots decide.",
-)
+@mutant(paxos_model, "agreement", faults=Faults())
 class ComparesRoundsOnly(paxos.Paxos):
     """An acceptor that votes compares only rounds, and ignores the proposer that breaks ties."""
 
@@ -48,14 +35,7 @@ class ComparesRoundsOnly(paxos.Paxos):
         return acceptor.promised is None or ballot.round >= acceptor.promised.round
 
 
-@paxos_bugs.add(
-    "N02",
-    violates="agreement",
-    length=20,
-    found_at={"nodes": 3, "ballots": 3, "proposers": 3, "faults": NO_FAULT},
-    missed_at={},
-    note="The first ballot decides. The second erases a vote, and the third decides another value.",
-)
+@mutant(paxos_model, "agreement", ballots=3, proposers=3, faults=Faults())
 class PromiseErasesVote(paxos.Paxos):
     """An acceptor reports its vote, then starts a blank record for the ballot that it promises."""
 
@@ -69,21 +49,14 @@ class PromiseErasesVote(paxos.Paxos):
         return self.persist_then(replace(server, acceptor=paxos.Acceptor(prepare.ballot)), promise)
 
 
-@multi_paxos_bugs.add(
-    "N03",
-    violates="leader has applied commands",
-    length=22,
-    found_at={
-        "nodes": 3,
-        "leaders": 2,
-        "ballots": 3,
-        "slots": 1,
-        "value_count": 2,
-        "faults": NO_FAULT,
-    },
-    missed_at={},
-    note="An acceptor votes in the first ballot, and helps the second to decide another command. "
-    "It reports its first vote to the third.",
+@mutant(
+    multi_paxos_model,
+    "leader has applied commands",
+    leaders=2,
+    ballots=3,
+    slots=1,
+    value_count=2,
+    faults=Faults(),
 )
 class KeepsFirstVote(mp.MultiPaxos):
     """An acceptor stores a vote only if the slot is empty, but acknowledges it in any case."""
@@ -93,21 +66,14 @@ class KeepsFirstVote(mp.MultiPaxos):
         return acceptor.votes if is_taken else acceptor.votes | {vote}
 
 
-@multi_paxos_bugs.add(
-    "N04",
-    violates="state machine safety",
-    length=17,
-    found_at={
-        "nodes": 3,
-        "ballots": 1,
-        "slots": 1,
-        "requests": 2,
-        "value_count": 2,
-        "faults": CRASH,
-    },
-    missed_at={},
-    note="The other acceptors decide a leader's command. The leader restarts without a vote of its "
-    "own, and proposes another command in the same slot and ballot.",
+@mutant(
+    multi_paxos_model,
+    "state machine safety",
+    ballots=1,
+    slots=1,
+    requests=2,
+    value_count=2,
+    faults=CRASH,
 )
 class ResumesOwnBallot(mp.MultiPaxos):
     """A node that restarts with a promise to its own ballot leads again, without phase 1."""
@@ -123,14 +89,7 @@ class ResumesOwnBallot(mp.MultiPaxos):
         return Step(replace(server, role=mp.Leader(ballot, last + 1, proposals)))
 
 
-@raft_bugs.add(
-    "N05",
-    violates="durability",
-    length=7,
-    found_at={"nodes": 4, "terms": 1, "max_log": 1, "requests": 0, "faults": NO_FAULT},
-    missed_at={},
-    note="A leader is elected (5 steps), and commits an entry that two of four servers store (2).",
-)
+@mutant(raft_model, "durability", nodes=4, terms=1, requests=0, faults=Faults())
 class CommitsUpperMedian(raft.Raft):
     """A leader commits the median match index, and takes the upper one of an even number."""
 
@@ -139,15 +98,7 @@ class CommitsUpperMedian(raft.Raft):
         return matches[len(matches) // 2] >= index
 
 
-@raft_bugs.add(
-    "N06",
-    violates="durability",
-    length=10,
-    found_at={"nodes": 3, "terms": 2, "max_log": 1, "requests": 0, "faults": CRASH},
-    missed_at={},
-    note="The second leader overwrites the first leader's entry, and commits its own. The first "
-    "leader restarts with its old entry.",
-)
+@mutant(raft_model, "durability", requests=0, faults=CRASH)
 class WritesLogIfLengthChanged(raft.Raft):
     """A server writes its log only if the last index changed, and so misses a replaced entry."""
 
@@ -156,22 +107,7 @@ class WritesLogIfLengthChanged(raft.Raft):
         return super().persist(before, replace(after, log=log))
 
 
-@zab_bugs.add(
-    "N07",
-    violates="durability",
-    length=17,
-    found_at={
-        "nodes": 3,
-        "leaders": 1,
-        "epochs": 1,
-        "elections": 1,
-        "requests": 2,
-        "faults": NO_FAULT,
-    },
-    missed_at={},
-    note="A follower joins while the first transaction is outstanding, and never receives it. Its "
-    "acknowledgement of the second commits both.",
-)
+@mutant(zab_model, "durability", leaders=1, epochs=1, elections=1, requests=2, faults=Faults())
 class SyncsOnlyCommitted(zab.Zab):
     """A leader sends a late follower the committed history, but not the outstanding proposals."""
 
@@ -183,22 +119,7 @@ class SyncsOnlyCommitted(zab.Zab):
         return Step(step.state, (Send(node, zab.NewLeader(leader.epoch, committed)),))
 
 
-@zab_bugs.add(
-    "N08",
-    violates="durability",
-    length=22,
-    found_at={
-        "nodes": 3,
-        "leaders": 2,
-        "epochs": 2,
-        "elections": 2,
-        "requests": 1,
-        "faults": NO_FAULT,
-    },
-    missed_at={},
-    note="Two leaders each propose one transaction. The first leader then follows the second, and "
-    "keeps its own transaction.",
-)
+@mutant(zab_model, "durability", elections=2, faults=Faults())
 class SkipsSyncAtSameLength(zab.Zab):
     """A follower takes its history to be up to date if it is as long as the leader's."""
 
@@ -206,14 +127,7 @@ class SkipsSyncAtSameLength(zab.Zab):
         return server.history if len(server.history) == len(history) else history
 
 
-@vr_bugs.add(
-    "N09",
-    violates="durability",
-    length=9,
-    found_at={"nodes": 3, "views": 2, "faults": NO_FAULT},
-    missed_at={},
-    note="A backup prepares a request in the second view. A duplicate of StartView erases it.",
-)
+@mutant(vr_model, "durability", faults=Faults())
 class RestartsCurrentView(vr.ViewstampedReplication):
     """A backup adopts the log of a late StartView for the view in which it is already normal."""
 
@@ -223,15 +137,7 @@ class RestartsCurrentView(vr.ViewstampedReplication):
         return self.enter_view(replica, start.view, start.log, start.commit)
 
 
-@vr_bugs.add(
-    "N10",
-    violates="durability",
-    length=9,
-    found_at={"nodes": 3, "views": 1, "faults": CRASH},
-    missed_at={},
-    note="A backup acknowledges a request, crashes, and recovers without it. The acknowledgement "
-    "then commits the request.",
-)
+@mutant(vr_model, "durability", views=1, faults=CRASH)
 class RecoversOnlyCommitted(vr.ViewstampedReplication):
     """A primary sends a recovering replica only the committed part of its log."""
 
@@ -243,8 +149,4 @@ class RecoversOnlyCommitted(vr.ViewstampedReplication):
         return step and Step(replica, step.effects)
 
 
-HELD_OUT: list[Bug] = [
-    bug
-    for bugs in (paxos_bugs, multi_paxos_bugs, raft_bugs, zab_bugs, vr_bugs)
-    for bug in bugs.listed
-]
+HELD_OUT = [each for each in MUTANTS.values() if each.protocol.__module__ == __name__]

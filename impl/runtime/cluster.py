@@ -44,7 +44,7 @@ class Cluster:
     ``name`` is the name of the service, and ``protocol`` is the name of the protocol.
     ``transfer_request`` is the protocol's request for a leadership transfer, if it has one. Keys
     are sharded over ``groups`` independent logs. The ``witnesses`` vote but store no data. If the
-    protocol or ``sessions`` is a mutant, ``removed_rule`` names the rule that it lacks. A node
+    protocol or ``sessions`` is a mutant, ``mutant`` is its name. A node
     rejects peers and data directories whose cluster description, ``str(cluster)``, differs from its
     own.
     """
@@ -55,17 +55,17 @@ class Cluster:
     log: LogProtocol[Any, Any]
     timing: Timing
     transfer_request: Hashable = None
-    removed_rule: str | None = None
+    mutant: str | None = None
     sessions: type[Sessions] = Sessions
     groups: int = 1
     witnesses: tuple[NodeId, ...] = ()
 
     def __str__(self) -> str:
-        rule = f" without {self.removed_rule}" if self.removed_rule else ""
+        mutant = f" with the mutant {self.mutant}" if self.mutant else ""
         groups = f" in {self.groups} groups" if self.groups > 1 else ""
         witnesses = f" (witnesses: {', '.join(self.witnesses)})" if self.witnesses else ""
         nodes = f"{', '.join(self.log.nodes)}{witnesses}"
-        return f"{self.name} on {self.protocol}{rule}{groups}, nodes {nodes}"
+        return f"{self.name} on {self.protocol}{mutant}{groups}, nodes {nodes}"
 
     @cached_property
     def replicated(self) -> Replicated:

@@ -29,8 +29,6 @@ COMMANDS = {  # the summary of each command, grouped by its heading in the help
     "Debug": {
         "show": "Print a saved trace, or convert it to another format.",
         "replay": "Replay a saved counterexample on the current model.",
-        "why": "Show the counterexample that a protocol rule prevents.",
-        "bugs": "List the mutants, or show the counterexample for one.",
     },
     "Run": {"cluster": "Run, operate and test a replicated service (POSIX only)."},
 }

@@ -27,14 +27,20 @@ ENVIRONMENT = (
     "--capacity limits the messages in flight to each node. With --no-senders, messages do not "
     "carry their sender. With --keeps-ignored, a message waits until its receiver handles it."
 )
+MUTANT_HELP = (
+    "--mutant FILE.py:CLASS replaces the protocol by your subclass of it. --mutant CLASS selects a "
+    "declared mutant, and makes the bounds that expose it the defaults."
+)
 
 
 def show_model(name: str) -> None:
-    """Describe a model, its options and their ranges."""
+    """Describe a model, its options, their ranges and its mutants."""
     target = find(name)
     show(lambda width: model_lines(target, width))
     if any(option.field for option in target.options()):
         show(lambda width: (Text(), *hang("  ", ENVIRONMENT, width)))
+    if target.protocol_class():
+        show(lambda width: _mutant_lines(target, width))
     try:
         ranges = {axis.name: axis.labels for axis in Space(target.source).axes}
     except UserError:  # the model cannot be swept, and --sweep explains why
@@ -66,3 +72,14 @@ def model_lines(target: Target, width: int) -> Iterator[Text]:
         yield Text(f"    {plain(option.usage())}")
         if option.field is None and option.parameter in helps:
             yield from wrapped(8, helps[option.parameter])
+
+
+def _mutant_lines(target: Target, width: int) -> Iterator[Text]:
+    yield Text()
+    yield Text("Mutants", HEAD)
+    yield from hang("  ", MUTANT_HELP, width)
+    for name, each in target.mutants().items():
+        effect = f"violates {each.violates}" if each.violates else "survives"
+        yield from hang("    ", plain(f"{name}: {effect}"), width)
+        title = (each.protocol.__doc__ or "").partition("\n")[0]
+        yield from hang(" " * 8, plain(title), width)

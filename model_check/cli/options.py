@@ -39,7 +39,6 @@ DetailOption = Annotated[
 ]
 AsJson = Annotated[bool, OUTPUT, Parameter(name="--json", help="Print the result as JSON.")]
 Quiet = Annotated[bool, OUTPUT, Parameter(alias="-q", help="Show no progress.")]
-NoSearch = Annotated[bool, OUTPUT, Parameter(help="Print only the description; skip the search.")]
 
 
 @Parameter(name="*")

@@ -11,6 +11,9 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import PROTOCOLS, cluster
 from paxiom.impl.service import Service, Sessions
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.options import suggestion
+from paxiom.model_check.model.source import overridden
+from paxiom.model_check.protocols.mutant import all_mutants
 from paxiom.model_check.targets.search import within
 
 ProtocolName = Literal["raft", "raft-leases", "multi-paxos", "vr"]
@@ -24,8 +27,7 @@ class Replication:
     protocol: ProtocolName = "raft"
     """The replication protocol."""
     mutant: str | None = None
-    """Run a mutant, specified by its number (such as R18) or by the rule it removes (such as
-    raft.is_of_current_term)."""
+    """Run a mutant of the protocol or of client sessions, such as AlwaysTruncates."""
     groups: Annotated[int, within(1, 64)] = 1
     """Shard the keys over this many consensus groups, each with its own log and leader."""
     witness: str = ""
@@ -64,18 +66,20 @@ class Replication:
 
 
 def find_mutant(name: str, protocol: str) -> tuple[str, type]:
-    """Find a mutant by its number or by the rule it removes; return ``name`` and its class."""
-    from paxiom.model_check.analyses import rules  # noqa: PLC0415 - slow, and rarely needed
-    from paxiom.model_check.protocols import zoo  # noqa: PLC0415 - slow, and rarely needed
-
-    if "." in name:
-        _, rule = rules.find(name)
-        bugs = [bug for bug in rule.related_bugs if not bug.misconfiguration]
-    else:
-        bugs = [zoo.bug(name)]
-        rule = rules.rule_of(bugs[0])
-    if not (issubclass(PROTOCOLS[protocol].protocol, rule.protocol) or rule.protocol is Sessions):
-        raise UserError(f"{name} is not a rule of {protocol}, which this cluster runs")
-    if not bugs or bugs[0].misconfiguration:
-        raise UserError(f"{protocol} has no mutant for {name}; `paxiom bugs` lists the mutants")
-    return name, bugs[0].protocol
+    """Return ``name`` and the class of the mutant, which is named CLASS or MODEL.CLASS."""
+    bases = {*PROTOCOLS[protocol].protocol.__mro__, Sessions}
+    known = {
+        f"{each.model_name}.{each.protocol.__name__}": each.protocol
+        for each in all_mutants()
+        if each.protocol.__base__ in bases and overridden(each.protocol)
+    }
+    matches = [each for each, cls in known.items() if name in (each, cls.__name__)]
+    if len(matches) > 1:
+        raise UserError(f"several mutants are called {name}: write {' or '.join(matches)}")
+    if not matches:
+        names = dict.fromkeys(cls.__name__ for cls in known.values())
+        raise UserError(
+            f"a cluster of {protocol} has no mutant {name!r}{suggestion(name, names)}; "
+            f"its mutants are {', '.join(names)}"
+        )
+    return name, known[matches[0]]

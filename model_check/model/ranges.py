@@ -232,10 +232,14 @@ class Space:
         except ModelError as error:
             raise ModelError(f"{self.describe(point)}: {error}") from error.__cause__ or error
 
+    def parse(self, text: str) -> dict[Option, object]:
+        """Return the options that the output of :meth:`flags` sets."""
+        return parse_options("the model", self.options, shlex.split(text))
+
     def point(self, text: str) -> Point:
         """Parse the output of :meth:`flags`; raise UserError if it is not a valid configuration."""
         with suppress(UserError, ValueError):
-            given = parse_options("the model", self.options, shlex.split(text))
+            given = self.parse(text)
             values = (defaults(self.function, given) | given).items()
             matching = [
                 [index for index, setting in enumerate(axis.settings) if setting.items() <= values]

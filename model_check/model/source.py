@@ -4,7 +4,6 @@ A *rule* is a method or field of a protocol that a mutant can override.
 """
 
 import inspect
-import re
 from collections.abc import Callable, Iterator
 from copy import copy
 from dataclasses import fields, is_dataclass
@@ -20,8 +19,6 @@ from paxiom.model_check.model.model import INTERFACES
 
 # The attribute that holds the underlying function of each descriptor type.
 FUNCTION_ATTRIBUTES = {property: "fget", staticmethod: "__func__", classmethod: "__func__"}
-ROOT = Path(__file__).resolve().parents[2]  # the root directory of paxiom's own files
-SENTENCE_BREAK = re.compile(r"(?<=\.)\s+")
 
 
 class SourceLocation(NamedTuple):
@@ -68,21 +65,6 @@ def overrides(kind: type) -> Iterator[Override]:
         }
         if len(owners) > 1 and is_method and not name.startswith("__"):
             yield Override(name, *owners[:2])
-
-
-def rule_description(protocol: type, name: str) -> str:
-    """Return the docstring of a rule.
-
-    If the rule is a field, return the sentences of the class docstring that mention it.
-    """
-    rule = getattr(protocol, name, None)
-    if inspect.isfunction(rule):
-        text = inspect.getdoc(rule) or ""
-    else:
-        docs = (SENTENCE_BREAK.split(inspect.getdoc(kind) or "") for kind in protocol.__mro__)
-        texts = (" ".join(each for each in doc if f"``{name}``" in each) for doc in docs)
-        text = next(filter(None, texts), "")
-    return text.replace("``", "")
 
 
 def overridden(kind: type) -> list[str]:

@@ -1,6 +1,7 @@
 """The built-in protocols. Each has a package with its models, refinement mapping and mutants.
 
-To add a protocol, list it here. No other file needs to change.
+To add a protocol, list its models here. Its mutants are found in any module that has "mutants" in
+its name.
 """
 
 # Maps the name of each built-in model to a module, which defines a function of the same name (with
@@ -35,32 +36,3 @@ MODELS = {
     "zab": "zab.model",
     "zyzzyva": "zyzzyva.model",
 }
-
-# The modules with mutants, in the order in which ``paxiom bugs`` lists them.
-BUGS = (
-    "paxos.mutants",
-    "multi_paxos.mutants",
-    "multi_paxos.lease_mutants",
-    "register.mutants",
-    "raft.mutants.elections",
-    "raft.mutants.logs",
-    "raft.mutants.pre_vote",
-    "raft.mutants.transfer",
-    "raft.mutants.reads",
-    "raft.mutants.leases",
-    "raft.mutants.sessions",
-    "raft.mutants.membership",
-    "raft.mutants.recovery",
-    "raft.mutants.partition",
-    "raft.mutants.snapshots",
-    "raft.mutants.full",
-    "raft.mutants.witness",
-    "zab.mutants",
-    "vr.mutants",
-    "generals.mutants",
-    "pbft.mutants",
-    "zyzzyva.mutants",
-    "hotstuff.mutants",
-    "hotstuff.liveness_mutants",
-    "hotstuff.chained_mutants",
-)

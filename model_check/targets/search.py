@@ -21,8 +21,6 @@ from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.errors import MAX_COUNT, ModelError, UserError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.options import parse_options
-from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.targets import models as load
 from paxiom.model_check.targets import specs as load_spec
 
@@ -174,7 +172,7 @@ def make(target: load.Target, args: Sequence[str]) -> Model:
 def load_model(name: str, args: Sequence[str]) -> Iterator[Model]:
     """Build a model, and add the line in the user's file to any error raised inside the block."""
     with redirect_stdout(sys.stderr):
-        target = find(name)
+        target, args = find(name).with_mutant(args)
         model = make(target, args)
         with _locating_errors(target):
             yield model
@@ -227,8 +225,7 @@ def sweep(
     from paxiom.model_check.explore.sweep.sweep import Sweep  # noqa: PLC0415 - imports Numba
 
     with redirect_stdout(sys.stderr), _locating_errors(target):
-        fixed = parse_options(target.name, target.options(), args, allow_missing=True)
-        space = Space(target.source, fixed)
+        space = target.space(args)
         points = None if repeat is None else [space.point(each) for each in repeat]
         per_search = ("symmetry", "reduce", "shortest", "reference", "max_states")
         return Sweep(

@@ -20,6 +20,7 @@ from paxiom.model_check.report.trace.replay import rerun_recorded
 from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.semantics.global_state import network_events, successors
 from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.targets.models import split_mutant
 
 NEARBY_STATES = 2000  # states to search for a message that the replay does not send
 
@@ -35,7 +36,7 @@ def check_saved_run(
     Args:
         trace: The JSON file of the trace.
         target: The model, named as for ``paxiom check``; by default, the one recorded in the trace.
-            A model file is looked up in the trace's directory, then in its parents.
+            The file of a model or mutant is looked up in the trace's directory, then its parents.
         options: The model's command-line options.
         diverges_at: The step at which the replay is known to diverge, to silence the warning.
 
@@ -58,9 +59,9 @@ def check_saved_run(
     """
     __tracebackhide__ = True  # for pytest: the trace is more useful than this frame
     document = parse(trace.name, trace.read_bytes())
-    candidates = [directory / target for directory in trace.absolute().parents] if target else []
-    target = next((str(each) for each in candidates if _file(each).is_file()), target)
-    with model_of(document.origin, [target, *options] if target else options) as model:
+    mutant, args = split_mutant(options)
+    args += [f"--mutant={_near(trace, mutant)}"] if mutant else []
+    with model_of(document.origin, [_near(trace, target), *args] if target else args) as model:
         require_holds(model, document, diverges_at=diverges_at)
 
 
@@ -130,5 +131,8 @@ def _kind(message: Json) -> str:
             return type(message).__name__
 
 
-def _file(target: Path) -> Path:
-    return target.with_name(target.name.partition(":")[0])
+def _near(trace: Path, name: str) -> str:
+    """Resolve ``FILE.py:NAME`` against the closest directory above ``trace`` that has the file."""
+    candidates = (directory / name for directory in trace.absolute().parents)
+    found = (each for each in candidates if each.with_name(each.name.partition(":")[0]).is_file())
+    return str(next(found, name))

@@ -36,6 +36,7 @@ from .impl.quorum import (
 
 # Models
 from .model_check.model.model import Model as Model, after_gst as after_gst
+from .model_check.protocols.mutant import mutant as mutant
 from .model_check.model.environment import (
     Network as Network,
     Delivery as Delivery,

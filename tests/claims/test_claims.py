@@ -3,17 +3,18 @@
 import re
 from collections import Counter
 from collections.abc import Mapping
+from inspect import signature
 from pathlib import Path
 
 import pytest
 
 from claims import page
 from claims.loader import Claim, ClaimError, read, topics
-from paxiom.model_check.protocols import zoo
+from paxiom.model_check.model.options import arguments, options_of, parse_options
 from paxiom.model_check.report.layout import count
-from paxiom.model_check.view.text.bugs import bug_lines
 from support.checkout import SOURCE
 from support.command import Run, script
+from support.mutants import KnownMutant, mutant_named
 
 CLAIMS = [claim for topic in topics() for claim in topic.claims]
 
@@ -21,17 +22,26 @@ OUTPUTS: dict[str, str] = {}  # many claims share a command: each runs once
 
 
 def searched(claim: Claim) -> dict[str, str]:
-    """Return the outputs that the zoo's tests already check: a mutant's, and its control's."""
+    """Return the outputs that the mutants' tests already check: a mutant's, and its control's."""
     found = {}
-    for command in (claim.run, claim.control):
-        if command.startswith("bugs "):
-            bug = zoo.bug(command.split()[1])
-            broken = f'"{bug.violates}"' if " " in bug.violates else bug.violates
-            found[command] = f"{broken}: {count(bug.length, 'step')}"
-            *_, rule = bug_lines(bug, width=1_000)
-            check = rule.plain.split(" paxiom ")[1]
-            found[check] = f"HOLDS {check.split()[1]}"
+    commands = [command for command in (claim.run, claim.control) if command.startswith("check ")]
+    for command in commands:
+        if match := re.fullmatch(r"check (\S+) --mutant (\w+)(?: --shortest)?", command):
+            mutant = mutant_named(f"{match[1]}.{match[2]}")
+            found[command] = f"{mutant.violates}, after {count(mutant.length, 'step')}"
+            for other in commands:
+                _, target, *args = other.split()
+                if target == match[1] and "--mutant" not in args and is_original(mutant, args):
+                    found[other] = f"HOLDS {target}"
     return found
+
+
+def is_original(mutant: KnownMutant, args: list[str]) -> bool:
+    """Whether ``args`` select the correct protocol at the bounds of a mutant."""
+    options = options_of(mutant.model)
+    given = arguments(parse_options(mutant.name, options, args))
+    defaults = {name: each.default for name, each in signature(mutant.model).parameters.items()}
+    return defaults | given == defaults | mutant.correct_arguments
 
 
 def output_of(paxiom: Run, command: str) -> str:
@@ -61,14 +71,14 @@ def assert_shown(paxiom: Run, claim: Claim, known: Mapping[str, str]) -> None:
 def test_the_evidence_shows_the_verdict_and_could_have_shown_the_opposite(
     paxiom: Run, claim: Claim
 ) -> None:
-    """Searches covered by the zoo's tests are not repeated."""
+    """Searches covered by the mutants' tests are not repeated."""
     assert_shown(paxiom, claim, searched(claim))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("claim", CLAIMS, ids=lambda claim: str(claim.number))
 def test_the_command_itself_shows_it(paxiom: Run, claim: Claim) -> None:
-    """Including the searches that the zoo's tests cover."""
+    """Including the searches that the mutants' tests cover."""
     assert_shown(paxiom, claim, {})
 
 
@@ -82,8 +92,8 @@ def test_a_claim_about_one_protocol_is_not_shown_on_another(protocol: str) -> No
         for claim in topic.claims
         if {*(names.findall(claim.statement.lower()) or names.findall(topic.title.lower()))}
         == {protocol}
-        for command, target in re.findall(r"(check|bugs) (\S+)", f"{claim.run} {claim.control}")
-        if protocol not in (zoo.bug(target).model.__name__ if command == "bugs" else target)
+        for target in re.findall(r"check (\S+)", f"{claim.run} {claim.control}")
+        if protocol not in target
     }
 
     # 111 runs Raft inside many_groups.py; 119 says that it abstracts a group to one node.
@@ -101,18 +111,18 @@ def test_a_claim_is_in_the_tutorial_or_has_a_source() -> None:
 
 
 @pytest.mark.parametrize(
-    ("what", "numbers"),
+    ("what", "names"),
     [
         ("question", {f"{n}{at}" for n in range(1, 8) for at in ("", ".1", ".1.1", ".2", ".2.1")}),
         ("pitfall", {str(n) for n in range(1, 8)}),
         ("practice", {str(n) for n in range(1, 11)}),
     ],
 )
-def test_each_part_of_the_tutorial_has_a_claim(what: str, numbers: set[str]) -> None:
+def test_each_part_of_the_tutorial_has_a_claim(what: str, names: set[str]) -> None:
     places = [each for claim in CLAIMS for each in claim.tutorial.lower().split("; ")]
     named = [re.findall(r"[\d.]+", each) for each in places if each.startswith(what)]
 
-    assert {number for each in named for number in each} == numbers
+    assert {name for each in named for name in each} == names
 
 
 def test_a_claim_without_a_verdict_is_rejected_by_file_and_row(tmp_path: Path) -> None:

@@ -1,7 +1,6 @@
 """CONTRIBUTING.md: its example protocol works with only the files shown."""
 
 import re
-from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -10,7 +9,6 @@ from paxiom import impl
 from paxiom.model_check import protocols
 from support.checkout import SOURCE
 from support.command import Run
-from support.mutants import assert_caught
 
 FILES = ("impl/ring.py", "protocols/ring/model.py", "protocols/ring/mutants.py")
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -30,5 +28,6 @@ def test_the_example_protocol_can_be_added(
     monkeypatch.setitem(protocols.MODELS, "ring", "ring.model")
 
     assert paxiom("check", "ring", "--nodes", "4").code == 0
-    (bug,) = import_module(f"{protocols.__name__}.ring.bugs").bugs.listed
-    assert_caught(bug)
+    ran = paxiom("check", "ring", "--mutant", "ForwardsEveryName")
+    assert ran.code == 1
+    assert "one leader, after 4 steps" in ran.out

@@ -4,14 +4,14 @@ import re
 
 import pytest
 
-from paxiom.model_check.protocols import zoo
 from support.checkout import SOURCE
 from support.command import Run
+from support.mutants import mutant_named
 
 PAGE = (SOURCE / "docs/explanation/split-brain.md").read_text()
 MODEL = str(SOURCE / "examples" / "failover.py:model")
 STRATEGIES = re.findall(r"^\| (?:none|`(--.*)`) \| (\w+) \| (\w+) \|$", PAGE, re.MULTILINE)
-BUGS = re.findall(r"`paxiom bugs (\w+)`, (\d+) steps? \|$", PAGE, re.MULTILINE)
+LISTED = re.findall(r"`paxiom check (\S+) --mutant (\w+)`, (\d+) steps? \|$", PAGE, re.MULTILINE)
 
 
 @pytest.mark.parametrize(("options", "primaries", "writes"), STRATEGIES)
@@ -26,10 +26,9 @@ def test_a_strategy_has_the_listed_verdicts(
 
 
 def test_counterexamples_have_the_listed_lengths() -> None:
-    assert [(number, zoo.bug(number).length) for number, _ in BUGS] == [
-        (number, int(steps)) for number, steps in BUGS
-    ]
+    for model, cls, steps in LISTED:
+        assert mutant_named(f"{model}.{cls}").length == int(steps)
 
 
 def test_both_tables_are_read() -> None:
-    assert (len(STRATEGIES), len(BUGS)) == (7, 3)
+    assert (len(STRATEGIES), len(LISTED)) == (7, 3)

@@ -9,23 +9,22 @@ from dataclasses import dataclass, replace
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.vr.model import vr
-from paxiom.model_check.protocols.zoo import BUGS
 from paxiom.spec.properties import multi_paxos as multi_paxos_spec
 from paxiom.spec.properties import raft as raft_spec
 from paxiom.spec.properties import vr as vr_spec
 from paxiom.spec.property import Kind, Property
 from support.checkout import SOURCE
+from support.mutants import KILLED, KnownMutant
 
 PAGE = SOURCE / "docs/reference/zoo.md"
 END = "<!-- end of table -->\n"
 MAX_STATES = 1_000_000  # a property not violated within this limit is inconclusive
 UNKNOWN = "?"
 
-Kills = dict[str, str]  # the cells of one mutant's column, by property
+Kills = dict[str, str]  # the cells of one mutant's row, by property
 
 
 def without(model: Model, violated: Iterable[str]) -> Model:
@@ -41,10 +40,10 @@ def parsed(text: str) -> dict[str, Kills]:
         for line in text.splitlines()
         if line.startswith("|")
     ]
-    (_, *numbers), _, *rows = cells
+    (_, *properties), _, *rows = cells
     return {
-        number: {row[0]: row[column] for row in rows if row[column]}
-        for column, number in enumerate(numbers, start=1)
+        name: {prop: cell for prop, cell in zip(properties, row, strict=True) if cell}
+        for name, *row in rows
     }
 
 
@@ -53,7 +52,7 @@ class Table:
     """The mutants of a protocol, and the properties that might kill them."""
 
     protocol: str
-    bugs: tuple[Bug, ...]
+    mutants: tuple[KnownMutant, ...]
     safety: tuple[Property, ...]
 
     @property
@@ -66,8 +65,8 @@ class Table:
         """The marker before the table."""
         return f"<!-- table: {self.protocol}, tests/support/kill_table.py -->\n"
 
-    def kills(self, bug: Bug) -> Kills:
-        """Return the length of a shortest counterexample for each property that kills ``bug``.
+    def kills(self, mutant: KnownMutant) -> Kills:
+        """Return the length of a shortest counterexample for each property that kills ``mutant``.
 
         A breadth-first search stops at the first level that violates a remaining property, and
         ignores dropped ones. Dropping each property once it is violated therefore gives the same
@@ -76,7 +75,7 @@ class Table:
         found: Kills = {}
         while True:
             limit = MAX_STATES if found else None  # the first search is known to find a violation
-            result = explore(without(bug.mutant_model(), found), max_states=limit, shortest=True)
+            result = explore(without(mutant.mutant_model(), found), max_states=limit, shortest=True)
             if result.violation is None:
                 break
             found[result.violation.name] = str(len(result.violation.trace))
@@ -85,11 +84,11 @@ class Table:
         return found
 
     def lines(self, table: dict[str, Kills]) -> str:
-        """Format one row per property, whose names are too long for columns."""
-        head = f"| | {' | '.join(table)} |\n|---|{'---:|' * len(table)}\n"
+        """Format one row per mutant."""
+        head = f"| | {' | '.join(self.names)} |\n|---|{'---:|' * len(self.names)}\n"
         return head + "".join(
-            f"| {name} | {' | '.join(found.get(name, '') for found in table.values())} |\n"
-            for name in self.names
+            f"| {mutant} | {' | '.join(found.get(name, '') for name in self.names)} |\n"
+            for mutant, found in table.items()
         )
 
     def idle(self, table: Iterable[Kills]) -> list[str]:
@@ -108,20 +107,21 @@ class Table:
 
     def write(self) -> None:
         """Regenerate the table."""
-        table = {bug.number: self.kills(bug) for bug in self.bugs}
+        table = {mutant.protocol.__name__: self.kills(mutant) for mutant in self.mutants}
         before, rest = PAGE.read_text().split(self.begin)
         after = rest.split(END, 1)[1]
         PAGE.write_text(f"{before}{self.begin}{self.section(table)}{END}{after}")
 
 
-def _bugs_of(model: object) -> tuple[Bug, ...]:
-    found = (bug for bug in BUGS if bug.model is model and "liveness" not in bug.found_at)
-    return tuple(sorted(found, key=lambda bug: bug.number))
+def _mutants_of(model: object) -> tuple[KnownMutant, ...]:
+    return tuple(
+        mutant for mutant in KILLED if mutant.model is model and "liveness" not in mutant.arguments
+    )
 
 
-RAFT = Table("Raft", _bugs_of(raft), raft_spec.SAFETY)
-MULTI_PAXOS = Table("Multi-Paxos", _bugs_of(multi_paxos), multi_paxos_spec.SAFETY)
-VR = Table("Viewstamped Replication", _bugs_of(vr), vr_spec.SAFETY)
+RAFT = Table("Raft", _mutants_of(raft), raft_spec.SAFETY)
+MULTI_PAXOS = Table("Multi-Paxos", _mutants_of(multi_paxos), multi_paxos_spec.SAFETY)
+VR = Table("Viewstamped Replication", _mutants_of(vr), vr_spec.SAFETY)
 TABLES = (RAFT, MULTI_PAXOS, VR)
 
 

@@ -14,36 +14,40 @@ import pytest
 
 from paxiom.model_check.explore.rerun import ScheduledStep, rerun, steps_of
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.trace.files import dumps
 from paxiom.model_check.report.trace.recording import trace_document
-from support.mutants import explore
+from support.mutants import KILLED, explore, mutant_named
 
 SCHEDULES = Path(__file__).with_suffix(".json")
-# The first mutant of each model, and S15, whose handler raises.
-SAMPLE = sorted({*{bug.model: bug.number for bug in reversed(zoo.BUGS)}.values(), "S15"})
+# The first mutant of each model, and ReadsCompactedEntry, whose handler raises.
+SAMPLE = sorted(
+    {
+        *{mutant.model: mutant.name for mutant in reversed(KILLED)}.values(),
+        "raft-snapshots.ReadsCompactedEntry",
+    }
+)
 # For tests of trace formats and tools: CI runs the sample, and the slow tests the rest.
-EACH_BUG = [
-    pytest.param(bug.number, marks=[] if bug.number in SAMPLE else pytest.mark.slow)
-    for bug in zoo.BUGS
+EACH_MUTANT = [
+    pytest.param(mutant.name, marks=[] if mutant.name in SAMPLE else pytest.mark.slow)
+    for mutant in KILLED
 ]
 SAMPLE_THEN_ALL = [
     pytest.param(SAMPLE, id="sample"),
-    pytest.param([bug.number for bug in zoo.BUGS], id="all", marks=pytest.mark.slow),
+    pytest.param([mutant.name for mutant in KILLED], id="all", marks=pytest.mark.slow),
 ]
 
 
 @cache
-def counterexample(number: str) -> Violation:
+def counterexample(name: str) -> Violation:
     """Search for a mutant's shortest counterexample, once per process."""
-    violation = explore(zoo.bug(number).mutant_model(), shortest=True).violation
+    violation = explore(mutant_named(name).mutant_model(), shortest=True).violation
     assert violation is not None
     return violation
 
 
 @cache
 def schedules() -> dict[str, list[ScheduledStep]]:
-    """Return the recorded schedules by mutant number."""
+    """Return the recorded schedules by the name of the mutant."""
     kept = json.loads(SCHEDULES.read_text())
     return {
         number: [ScheduledStep(**step) for step in each["steps"]] for number, each in kept.items()
@@ -51,28 +55,28 @@ def schedules() -> dict[str, list[ScheduledStep]]:
 
 
 @cache
-def _written(number: str) -> bytes:
-    bug = zoo.bug(number)
-    if schedule := schedules().get(number):
-        violation = rerun(bug.mutant_model(), schedule, bug.violates, exactly=True).violation
+def _written(name: str) -> bytes:
+    mutant = mutant_named(name)
+    if schedule := schedules().get(name):
+        violation = rerun(mutant.mutant_model(), schedule, mutant.violates, exactly=True).violation
     else:
-        violation = counterexample(number)
+        violation = counterexample(name)
     assert violation is not None
-    return dumps(trace_document(bug.mutant_model(), violation)).encode()
+    return dumps(trace_document(mutant.mutant_model(), violation)).encode()
 
 
-def zoo_run(number: str) -> dict[str, Any]:
+def zoo_run(name: str) -> dict[str, Any]:
     """Return a mutant's counterexample as the JSON of a trace file."""
-    found: dict[str, Any] = json.loads(_written(number))
+    found: dict[str, Any] = json.loads(_written(name))
     return found
 
 
-def _schedule(number: str) -> str:
-    violation = counterexample(number)
+def _schedule(name: str) -> str:
+    violation = counterexample(name)
     steps = [step._asdict() for step in steps_of(violation.trace)]
     return json.dumps({"property": {"name": violation.name}, "steps": steps})
 
 
 if __name__ == "__main__":
-    runs = [f"{json.dumps(bug.number)}: {_schedule(bug.number)}" for bug in zoo.BUGS]
+    runs = [f"{json.dumps(mutant.name)}: {_schedule(mutant.name)}" for mutant in KILLED]
     SCHEDULES.write_text("{\n" + ",\n".join(runs) + "\n}\n")

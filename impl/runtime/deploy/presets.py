@@ -96,12 +96,12 @@ def cluster(
 ) -> Cluster:
     """Return a cluster that replicates ``service``, called ``name``, sharded over ``groups``.
 
-    ``mutant`` is a pair: the name of a rule, and a class that lacks the rule. That class derives
+    ``mutant`` is a pair: the name of a mutant, and its class. That class derives
     from the protocol, from one of the protocol's bases, or from ``Sessions``. Only Raft supports
     ``witnesses``.
     """
     preset = PROTOCOLS[protocol]
-    rule, cls = mutant or (None, preset.protocol)
+    mutant_name, cls = mutant or (None, preset.protocol)
     sessions, log_class = (cls, preset.protocol) if issubclass(cls, Sessions) else (Sessions, cls)
     if not issubclass(log_class, preset.protocol):
         log_class = type(cls.__name__, (cls, preset.protocol), {})
@@ -115,7 +115,7 @@ def cluster(
         log=log,
         timing=preset.timing,
         transfer_request=preset.transfer_request,
-        removed_rule=rule,
+        mutant=mutant_name,
         sessions=sessions,
         groups=groups,
         witnesses=witnesses,

@@ -28,7 +28,7 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import location_of_rules, overriding_layer
 from paxiom.model_check.report.progress import progress
 from paxiom.model_check.report.viewer.page import page_of
-from paxiom.model_check.targets.models import Target, shortest_name
+from paxiom.model_check.targets.models import Target, shortest_name, split_mutant
 from paxiom.model_check.targets.search import CI, CheckOptions, find, make, sweep
 from paxiom.model_check.view.reports import baseline as baselines
 from paxiom.model_check.view.reports.suites import Case, CaseOutcome, ReportError, suite_of
@@ -118,7 +118,8 @@ def _with_reproduction(
     words = ["check", name, *["--"] * is_ambiguous, *args]
     if not result.sweep.is_reproduced:
         output = replace(output, trace=output.trace or SWEEP_TRACE)
-        words = ["replay", str(output.trace), name]
+        mutant, _ = split_mutant(args)
+        words = ["replay", str(output.trace), name, *(["--mutant", mutant] if mutant else [])]
     summary = structs.replace(result.sweep, command=shlex.join(["paxiom", *words]))
     return make(target, args), replace(result, sweep=summary), output
 

@@ -99,7 +99,7 @@ def _chain(
     name: str, args: Sequence[str], options: SearchOptions, proof_options: Options, *, quiet: bool
 ) -> ChainRecord:
     """Verify every link, even after a failure; on Ctrl-C, return the links finished so far."""
-    target = find(name)
+    target, args = find(name).with_mutant(args)
     refining = [*args, *([REFINEMENT_FLAG] if _supports_refinement(target) else [])]
     try:
         model = make(target, refining)

@@ -1,22 +1,15 @@
-"""Mutants of HotStuff."""
+"""Mutants of basic and chained HotStuff."""
 
-from paxiom.impl.byzantine.hotstuff import Block, HotStuff, Phase, Replica, Vote
+from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
+from paxiom.impl.byzantine.hotstuff import GENESIS, Block, HotStuff, Phase, Replica, Vote
 from paxiom.impl.names import NodeId
-from paxiom.model_check.protocols.bug import Bugs
+from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained
+from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
 from paxiom.model_check.protocols.hotstuff.model import hotstuff
-
-TWO_BLOCKS = {"views": 1, "value_count": 2}
-
-bugs = Bugs(hotstuff, violates="state machine safety")
+from paxiom.model_check.protocols.mutant import mutant
 
 
-@bugs.add(
-    "B14",
-    length=29,
-    found_at={"views": 2},
-    missed_at={"views": 1},
-    source="a classic error",
-)
+@mutant(hotstuff, "state machine safety")
 class NeverLocks(HotStuff):
     """A replica never locks on a block."""
 
@@ -24,13 +17,7 @@ class NeverLocks(HotStuff):
         return replica.locked
 
 
-@bugs.add(
-    "B14b",
-    length=29,
-    found_at={"views": 2},
-    missed_at={"views": 1},
-    source="a classic error",
-)
+@mutant(hotstuff, "state machine safety")
 class IgnoresLock(HotStuff):
     """A replica votes for a block regardless of its lock."""
 
@@ -38,12 +25,7 @@ class IgnoresLock(HotStuff):
         return True
 
 
-@bugs.add(
-    "B20",
-    length=15,
-    found_at=TWO_BLOCKS,
-    missed_at={"value_count": 1},
-)
+@mutant(hotstuff, "state machine safety", views=1, value_count=2)
 class CountsDuplicateSignatures(HotStuff):
     """A certificate may contain two signatures from the same replica."""
 
@@ -51,27 +33,86 @@ class CountsDuplicateSignatures(HotStuff):
         return len(signers) >= len(self.nodes) - self.tolerates
 
 
-@bugs.add(
-    "HS1",
-    length=15,
-    misconfiguration={"quorum": 2},
-    found_at=TWO_BLOCKS,
-    missed_at={"value_count": 1},
-)
+@mutant(hotstuff, "state machine safety", quorum=2, views=1, value_count=2)
 class TooFewSignatures(HotStuff):
     """A certificate needs only 2f signatures, so two certificates may share no honest signer."""
 
 
-@bugs.add(
-    "HS2",
-    length=28,
-    found_at=TWO_BLOCKS,
-    missed_at={"value_count": 1},
-    slow=True,
-)
+@mutant(hotstuff, "state machine safety", views=1, value_count=2)
 class VotesAgain(HotStuff):
     """A replica votes for two blocks in a view."""
 
     def may_vote(self, replica: Replica, vote: Vote) -> bool:
         is_second_vote = vote.phase is Phase.PREPARE and vote.block.view == replica.view
         return is_second_vote or super().may_vote(replica, vote)
+
+
+@mutant(hotstuff_liveness, "a block is decided")
+class TwoPhases(HotStuff):
+    """A replica locks on a block as soon as it is prepared, skipping the pre-commit phase.
+
+    (HS 4.4, Livelessness with two-phases)
+    """
+
+    def phase_after(self, phase: Phase) -> Phase:
+        return Phase.COMMIT if phase is Phase.PREPARE else HotStuff.phase_after(self, phase)
+
+
+@mutant(hotstuff_chained, "state machine safety", views=7)
+class IgnoresGaps(ChainedHotStuff):
+    """Three chained certificates decide a block even if their views are not consecutive.
+
+    (Locked view and 3-chains, hackmd.io, on HotStuff-rs)
+    """
+
+    def may_commit(self, chain: tuple[Block, ...]) -> bool:
+        return True
+
+
+@mutant(hotstuff_chained, "state machine safety", views=7)
+class IgnoresLaterGap(ChainedHotStuff):
+    """Views may be skipped between the second and the third certificate.
+
+    (Locked view and 3-chains, hackmd.io, on HotStuff-rs)
+    """
+
+    def may_commit(self, chain: tuple[Block, ...]) -> bool:
+        return super().may_commit(chain[:2])
+
+
+@mutant(hotstuff_chained, "state machine safety", views=7)
+class IgnoresEarlierGap(ChainedHotStuff):
+    """Views may be skipped between the first and the second certificate."""
+
+    def may_commit(self, chain: tuple[Block, ...]) -> bool:
+        return super().may_commit(chain[1:])
+
+
+@mutant(hotstuff_chained, "state machine safety")
+class IgnoresGapInTwoChain(TwoPhaseHotStuff):
+    """With two phases, two certificates decide a block even if their views are not consecutive."""
+
+    def may_commit(self, chain: tuple[Block, ...]) -> bool:
+        return True
+
+
+@mutant(hotstuff_chained, None)
+class RejectsLockedBranch(ChainedHotStuff):
+    """A locked replica votes only for blocks with a certificate higher than its lock.
+
+    (HS Algorithm 1)
+    """
+
+    def extends_lock(self, replica: Replica, block: Block) -> bool:
+        return replica.locked == GENESIS
+
+
+@mutant(hotstuff_chained, None)
+class NeverUnlocks(ChainedHotStuff):
+    """A replica never votes for a branch that does not extend its locked block.
+
+    (HS Algorithm 1, for liveness only)
+    """
+
+    def is_above_lock(self, replica: Replica, block: Block) -> bool:
+        return False

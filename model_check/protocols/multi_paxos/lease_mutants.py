@@ -1,7 +1,4 @@
-"""Mutants of leader leases in Multi-Paxos.
-
-Most are not known from real systems. Their ``source``, if any, is the paper that states the rule.
-"""
+"""Mutants of leader leases in Multi-Paxos."""
 
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import Accept, MultiPaxos, Server
@@ -9,41 +6,46 @@ from paxiom.impl.multi_paxos.lease import Grant, LeasedMultiPaxos, LeasedServer,
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
 from paxiom.model_check.model.environment import Faults, Network
-from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
+from paxiom.model_check.protocols.mutant import mutant
 
-PML = "Chandra et al., Paxos Made Live, section 5.2"
 CAPACITY_TWO = Network(capacity=2, keeps_ignored=True)
 
-# With one ballot, there is no second leader whose writes a read could miss.
-bugs = Bugs(multi_paxos_lease, violates="linearizability", missed_at={"ballots": 1})
 
-
-@bugs.add("P17", length=16, source=PML)
+@mutant(multi_paxos_lease, "linearizability")
 class PromisesDuringLease(LeasedMultiPaxos):
-    """An acceptor promises to another leader before the lease that it granted has expired."""
+    """An acceptor promises to another leader before the lease that it granted has expired.
+
+    (Chandra et al., Paxos Made Live, section 5.2)
+    """
 
     def may_promise(self, server: Server, ballot: Ballot) -> bool:
         return MultiPaxos.may_promise(self, server, ballot)
 
 
-@bugs.add("P17b", length=18, found_at={"faults": Faults(crashes=1)}, source=PML)
+@mutant(multi_paxos_lease, "linearizability", faults=Faults(crashes=1))
 class ForgetsGrants(LeasedMultiPaxos):
-    """A restarted acceptor promises at once, though a lease that it granted may still be valid."""
+    """A restarted acceptor promises at once, though a lease that it granted may still be valid.
+
+    (Chandra et al., Paxos Made Live, section 5.2)
+    """
 
     def grant_after_restart(self) -> Grant | None:
         return None
 
 
-@bugs.add("LS01", length=23, source=PML)
+@mutant(multi_paxos_lease, "linearizability")
 class NoMargin(LeasedMultiPaxos):
-    """A leader uses its lease for the full duration, with no margin for clock skew."""
+    """A leader uses its lease for the full duration, with no margin for clock skew.
+
+    (Chandra et al., Paxos Made Live, section 5.2)
+    """
 
     def lease_duration(self) -> int:
         return self.lease_ticks
 
 
-@bugs.add("LS02", length=23)
+@mutant(multi_paxos_lease, "linearizability")
 class CountsLeaseFromResponse(LeasedMultiPaxos):
     """A leader starts its lease when the last grant arrives, not when it sent the request."""
 
@@ -51,7 +53,7 @@ class CountsLeaseFromResponse(LeasedMultiPaxos):
         return self.lease_duration()
 
 
-@bugs.add("LS03", length=18, found_at={"nodes": 4, "phase1": 2, "phase2": 3})
+@mutant(multi_paxos_lease, "linearizability", nodes=4, phase1=2, phase2=3)
 class LeaseFromOneAcceptor(LeasedMultiPaxos):
     """A leader holds a lease without a quorum of grants."""
 
@@ -59,7 +61,7 @@ class LeaseFromOneAcceptor(LeasedMultiPaxos):
         return bool(granters)
 
 
-@bugs.add("LS04", length=23)
+@mutant(multi_paxos_lease, "linearizability")
 class ReadsWithoutLease(LeasedMultiPaxos):
     """A leader reads after its lease has expired."""
 
@@ -67,7 +69,7 @@ class ReadsWithoutLease(LeasedMultiPaxos):
         return True
 
 
-@bugs.add("LS05", length=23)
+@mutant(multi_paxos_lease, "linearizability")
 class ReadsBeforeCatchingUp(LeasedMultiPaxos):
     """A new leader reads before it has applied all earlier decisions."""
 
@@ -75,16 +77,20 @@ class ReadsBeforeCatchingUp(LeasedMultiPaxos):
         return True
 
 
-@bugs.add("LS06", length=21, misconfiguration={"skew": 2}, source=PML)
+@mutant(multi_paxos_lease, "linearizability", skew=2)
 class SkewExceedsMargin(LeasedMultiPaxos):
-    """Clock skew exceeds what the margin allows for."""
+    """Clock skew exceeds what the margin allows for.
+
+    (Chandra et al., Paxos Made Live, section 5.2)
+    """
 
 
-@bugs.survivor("LSC1", found_at={"network": CAPACITY_TWO}, source=PML)
+@mutant(multi_paxos_lease, None, network=CAPACITY_TWO)
 class IgnoresOtherLeaders(LeasedMultiPaxos):
     """An acceptor that granted a lease also rejects other leaders' proposals (Paxos Made Live).
 
-    The original protocol ignores only their Prepare messages. This variant is safe too.
+    The original protocol ignores only their Prepare messages. This variant is safe too. (Chandra et
+    al., Paxos Made Live, section 5.2)
     """
 
     def on_accept(self, server: Server, accept: Accept) -> Step[Server] | None:

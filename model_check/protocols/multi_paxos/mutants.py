@@ -21,79 +21,53 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Persist
 from paxiom.impl.quorum import minimal_quorums
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.bug import Bugs
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
+from paxiom.model_check.protocols.mutant import mutant
 
 Votes = frozenset[Vote]
-ONE_SLOT = {"slots": 1, "value_count": 2}
-# Two nodes give a smaller state space. Either node alone is a phase 1 quorum, and a phase 2 quorum
-# needs both.
-TWO_NODES = {"nodes": 2, "phase1": 1, **ONE_SLOT}
-CRASH, DISK_LOSS, NO_FAULT = Faults(crashes=1), Faults(disk_losses=1), Faults()
-CLASSIC = "a classic error"
-LEADER_COMPLETENESS = "leader has applied commands"
-NO_GAP = "leader leaves no gap"
-TWO_SLOTS = {"slots": 2, "requests": 2}
-NEW_LEADER_SOURCE = "Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504"
-
-bugs = Bugs(multi_paxos, base={"window": 2, "faults": Faults()}, violates="state machine safety")
+CRASH, DISK_LOSS = Faults(crashes=1), Faults(disk_losses=1)
 
 
-@bugs.add(
-    "P14",
-    length=19,
-    found_at={"slots": 1, "ballots": 2},
-    missed_at={"ballots": 1},
-    source=NEW_LEADER_SOURCE,
-)
+@mutant(multi_paxos, "state machine safety", window=2, faults=Faults(), slots=1)
 class ProposesOnlyNoops(MultiPaxos):
-    """A new leader proposes no-ops in all slots, whatever votes are reported."""
+    """A new leader proposes no-ops in all slots, whatever votes are reported.
+
+    (Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504)
+    """
 
     def command_to_propose(self, votes: Votes) -> Hashable:
         return NOOP
 
 
-@bugs.add(
-    "P14b",
-    violates=NO_GAP,
-    length=13,
-    found_at=TWO_SLOTS,
-    missed_at={"slots": 1},
-    source=NEW_LEADER_SOURCE,
-)
+@mutant(multi_paxos, "leader leaves no gap", window=2, faults=Faults(), requests=2)
 class LeavesGaps(MultiPaxos):
-    """A new leader proposes only in slots with reported votes, and leaves gaps."""
+    """A new leader proposes only in slots with reported votes, and leaves gaps.
+
+    (Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504)
+    """
 
     def slots_to_fill(self, server: Server, candidate: Candidate) -> set[int]:
         decided = {vote.slot for vote in server.decided}
         return {vote.slot for _, votes in candidate.promises for vote in votes} - decided
 
 
-@bugs.add(
-    "P14c",
-    violates="applied without gaps",
-    length=11,
-    found_at={"ballots": 1, **TWO_SLOTS},
-    missed_at={"slots": 1},
-    source=NEW_LEADER_SOURCE,
-)
+@mutant(multi_paxos, "applied without gaps", window=2, faults=Faults(), ballots=1, requests=2)
 class AppliesPastGaps(MultiPaxos):
-    """A node applies a decided command before earlier slots are decided."""
+    """A node applies a decided command before earlier slots are decided.
+
+    (Lamport, Paxos Made Simple, section 3; palantir/atlasdb#1504)
+    """
 
     def may_apply(self, server: Server, slot: int) -> bool:
         return True
 
 
-@bugs.add(
-    "P15",
-    violates="agreement in a slot",
-    length=20,
-    found_at=TWO_SLOTS,
-    missed_at={"slots": 1},
-    source="Cjen1/OCons#21",
-)
+@mutant(multi_paxos, "agreement in a slot", window=2, faults=Faults(), requests=2)
 class MergesByPosition(MultiPaxos):
-    """A new leader merges reported votes by their position in the report, not by slot."""
+    """A new leader merges reported votes by their position in the report, not by slot.
+
+    (Cjen1/OCons#21)
+    """
 
     def votes_in_slot(self, candidate: Candidate, slot: int) -> Votes:
         lists = [sorted(votes, key=lambda vote: vote.slot) for _, votes in candidate.promises]
@@ -101,12 +75,15 @@ class MergesByPosition(MultiPaxos):
         return frozenset(votes[position] for votes in lists if position < len(votes))
 
 
-@bugs.add(
-    "MP01",
-    length=20,
-    found_at={**ONE_SLOT, "ballots": 1, "requests": 2, "faults": CRASH},
-    missed_at={"faults": NO_FAULT},
-    source="the Multi-Paxos counterpart of P08",
+@mutant(
+    multi_paxos,
+    "state machine safety",
+    window=2,
+    faults=CRASH,
+    slots=1,
+    value_count=2,
+    ballots=1,
+    requests=2,
 )
 class ForgetsBallots(MultiPaxos):
     """A leader forgets its ballots in a crash, and reuses one."""
@@ -115,14 +92,7 @@ class ForgetsBallots(MultiPaxos):
         return (Persist(Stable(after.acceptor)),) if after != before else ()
 
 
-@bugs.add(
-    "MP02",
-    violates="monotone promise",
-    length=4,
-    found_at={"slots": 1, "ballots": 2},
-    missed_at={"ballots": 1},
-    source=CLASSIC,
-)
+@mutant(multi_paxos, "monotone promise", window=2, faults=Faults(), slots=1)
 class PromisesLowerBallots(MultiPaxos):
     """An acceptor promises a lower ballot after a higher one."""
 
@@ -130,7 +100,7 @@ class PromisesLowerBallots(MultiPaxos):
         return True
 
 
-@bugs.add("MP03", length=21, found_at=TWO_SLOTS, missed_at={"slots": 1})
+@mutant(multi_paxos, "state machine safety", window=2, faults=Faults(), requests=2)
 class ReportsOneVote(MultiPaxos):
     """An acceptor reports only its vote in the last slot."""
 
@@ -139,13 +109,14 @@ class ReportsOneVote(MultiPaxos):
         return frozenset(vote for vote in acceptor.votes if vote.slot == last >= first)
 
 
-@bugs.add(
-    "MP04",
-    violates=LEADER_COMPLETENESS,
-    length=16,
-    found_at={"slots": 1, "leaders": 2, "ballots": 3},
-    missed_at={"ballots": 2},
-    source="the Multi-Paxos counterpart of P09",
+@mutant(
+    multi_paxos,
+    "leader has applied commands",
+    window=2,
+    faults=Faults(),
+    slots=1,
+    leaders=2,
+    ballots=3,
 )
 class CountsOldPromises(MultiPaxos):
     """A candidate counts promises for an earlier ballot."""
@@ -154,13 +125,7 @@ class CountsOldPromises(MultiPaxos):
         return promise.ballot <= candidate.ballot
 
 
-@bugs.add(
-    "MP05",
-    violates=NO_GAP,
-    length=17,
-    found_at=TWO_SLOTS,
-    missed_at={"slots": 1},
-)
+@mutant(multi_paxos, "leader leaves no gap", window=2, faults=Faults(), requests=2)
 class PreparesAfterLastDecision(MultiPaxos):
     """A candidate prepares only slots after the last decided one, not the gaps before it."""
 
@@ -168,13 +133,15 @@ class PreparesAfterLastDecision(MultiPaxos):
         return max((vote.slot for vote in server.decided), default=0) + 1
 
 
-@bugs.add(
-    "MP06",
-    violates=LEADER_COMPLETENESS,
-    length=22,
-    found_at={**ONE_SLOT, "leaders": 2, "ballots": 3},
-    missed_at={"ballots": 2},
-    source="the Multi-Paxos counterpart of P02",
+@mutant(
+    multi_paxos,
+    "leader has applied commands",
+    window=2,
+    faults=Faults(),
+    slots=1,
+    value_count=2,
+    leaders=2,
+    ballots=3,
 )
 class AdoptsLowestVote(MultiPaxos):
     """A new leader adopts the command of the lowest vote reported in a slot."""
@@ -183,11 +150,16 @@ class AdoptsLowestVote(MultiPaxos):
         return min(votes, key=lambda vote: vote.ballot).command if votes else NOOP
 
 
-@bugs.add(
-    "MP07",
-    length=15,
-    found_at={**ONE_SLOT, "ballots": 1, "learners": 2, "requests": 2},
-    missed_at={"requests": 1},
+@mutant(
+    multi_paxos,
+    "state machine safety",
+    window=2,
+    faults=Faults(),
+    slots=1,
+    value_count=2,
+    ballots=1,
+    learners=2,
+    requests=2,
 )
 class ReusesSlots(MultiPaxos):
     """A leader proposes two commands for one slot."""
@@ -196,14 +168,7 @@ class ReusesSlots(MultiPaxos):
         return leader.next
 
 
-@bugs.add(
-    "MP08",
-    violates="monotone promise",
-    length=9,
-    found_at={"slots": 1, "ballots": 2},
-    missed_at={"ballots": 1},
-    source="the Multi-Paxos counterpart of P03",
-)
+@mutant(multi_paxos, "monotone promise", window=2, faults=Faults(), slots=1)
 class VotesDespitePromise(MultiPaxos):
     """An acceptor votes without checking its promise."""
 
@@ -211,13 +176,16 @@ class VotesDespitePromise(MultiPaxos):
         return True
 
 
-@bugs.add(
-    "MP09",
-    violates=LEADER_COMPLETENESS,
-    length=16,
-    found_at={**TWO_NODES, "ballots": 3},
-    missed_at={"ballots": 2},
-    source="the Multi-Paxos counterpart of P04",
+@mutant(
+    multi_paxos,
+    "leader has applied commands",
+    window=2,
+    faults=Faults(),
+    nodes=2,
+    phase1=1,
+    slots=1,
+    value_count=2,
+    ballots=3,
 )
 class VotesWithoutPromising(MultiPaxos):
     """An acceptor that votes does not raise its promise."""
@@ -226,12 +194,7 @@ class VotesWithoutPromising(MultiPaxos):
         return acceptor.promised
 
 
-@bugs.add(
-    "MP10",
-    length=21,
-    found_at=TWO_SLOTS,
-    missed_at={"slots": 1},
-)
+@mutant(multi_paxos, "state machine safety", window=2, faults=Faults(), requests=2)
 class KeepsLastVoteOnly(MultiPaxos):
     """An acceptor keeps only its most recent vote, and forgets its votes in other slots."""
 
@@ -239,13 +202,7 @@ class KeepsLastVoteOnly(MultiPaxos):
         return frozenset({vote})
 
 
-@bugs.add(
-    "MP11",
-    length=20,
-    found_at={**TWO_SLOTS, "ballots": 2},
-    missed_at={"ballots": 1},
-    source="the Multi-Paxos counterpart of P11",
-)
+@mutant(multi_paxos, "state machine safety", window=2, faults=Faults(), requests=2)
 class CountsVotesAcrossSlots(MultiPaxos):
     """A learner adds up votes for a command from different slots."""
 
@@ -255,12 +212,15 @@ class CountsVotesAcrossSlots(MultiPaxos):
         return self.phase2.is_quorum(voters)
 
 
-@bugs.add(
-    "MP12",
-    length=18,
-    found_at={**TWO_NODES, "faults": CRASH},
-    missed_at={"faults": NO_FAULT},
-    source="the Multi-Paxos counterpart of P05",
+@mutant(
+    multi_paxos,
+    "state machine safety",
+    window=2,
+    faults=CRASH,
+    nodes=2,
+    phase1=1,
+    slots=1,
+    value_count=2,
 )
 class ForgetsPromises(MultiPaxos):
     """An acceptor does not persist its promise."""
@@ -270,12 +230,15 @@ class ForgetsPromises(MultiPaxos):
         return (Persist(record),) if after != before else ()
 
 
-@bugs.add(
-    "MP13",
-    length=18,
-    found_at={**TWO_NODES, "faults": CRASH},
-    missed_at={"faults": NO_FAULT},
-    source="the Multi-Paxos counterpart of P06",
+@mutant(
+    multi_paxos,
+    "state machine safety",
+    window=2,
+    faults=CRASH,
+    nodes=2,
+    phase1=1,
+    slots=1,
+    value_count=2,
 )
 class ForgetsVotes(MultiPaxos):
     """An acceptor does not persist its votes."""
@@ -285,12 +248,15 @@ class ForgetsVotes(MultiPaxos):
         return (Persist(record),) if after != before else ()
 
 
-@bugs.add(
-    "MP14",
-    length=18,
-    found_at={**TWO_NODES, "faults": DISK_LOSS},
-    missed_at={"faults": NO_FAULT},
-    source="the Multi-Paxos counterpart of P07",
+@mutant(
+    multi_paxos,
+    "state machine safety",
+    window=2,
+    faults=DISK_LOSS,
+    nodes=2,
+    phase1=1,
+    slots=1,
+    value_count=2,
 )
 class RejoinsEmpty(MultiPaxos):
     """A node that has lost its disk participates as if it had never voted."""
@@ -299,24 +265,22 @@ class RejoinsEmpty(MultiPaxos):
         return Server(node)
 
 
-@bugs.add(
-    "MP15",
-    length=16,
-    misconfiguration={"phase1": 1},
-    found_at={**ONE_SLOT, "ballots": 2},
-    missed_at={"ballots": 1},
-    source="the Multi-Paxos counterpart of P13",
+@mutant(
+    multi_paxos, "state machine safety", phase1=1, window=2, faults=Faults(), slots=1, value_count=2
 )
 class DisjointQuorums(MultiPaxos):
     """Quorums of the two phases need not intersect."""
 
 
-@bugs.add(
-    "MP16",
-    length=12,
-    found_at={"nodes": 2, "acceptors": 1, **ONE_SLOT},
-    missed_at={"acceptors": 2},
-    source="the Multi-Paxos counterpart of P12",
+@mutant(
+    multi_paxos,
+    "state machine safety",
+    window=2,
+    faults=Faults(),
+    nodes=2,
+    acceptors=1,
+    slots=1,
+    value_count=2,
 )
 class CountsNonAcceptors(MultiPaxos):
     """A learner counts votes of nodes that are not acceptors."""
@@ -326,7 +290,7 @@ class CountsNonAcceptors(MultiPaxos):
         return len({node for node, cast in received if cast == vote}) >= quorum_size
 
 
-@bugs.survivor("MPC1", found_at={"slots": 1})
+@mutant(multi_paxos, None, window=2, faults=Faults(), slots=1)
 class NeverStepsDown(MultiPaxos):
     """A leader ignores higher ballots, so its proposals no longer reach a quorum."""
 
@@ -334,7 +298,7 @@ class NeverStepsDown(MultiPaxos):
         return False
 
 
-@bugs.survivor("MPC2", found_at={"ballots": 1, "requests": 2, "window": 1})
+@mutant(multi_paxos, None, faults=Faults(), ballots=1, requests=2)
 class NoWindow(MultiPaxos):
     """A leader proposes in any number of slots at a time."""
 
@@ -342,7 +306,7 @@ class NoWindow(MultiPaxos):
         return True
 
 
-@bugs.survivor("MPC3", found_at={"slots": 1, "requests": 2})
+@mutant(multi_paxos, None, window=2, faults=Faults(), slots=1, requests=2)
 class ReusesBallots(MultiPaxos):
     """A leader always uses the same ballot. Acceptors promise it only once, so it may stall."""
 

@@ -3,8 +3,6 @@
 Each mutant is checked with the smallest number of views that exposes its bug.
 """
 
-from typing import Any
-
 from paxiom.impl.byzantine.pbft import (
     Commit,
     Entry,
@@ -22,34 +20,21 @@ from paxiom.impl.byzantine.pbft import (
 from paxiom.impl.names import NodeId
 from paxiom.impl.requests import Request
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.bug import Bugs
+from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.pbft.model import pbft
 
-SAFETY = "state machine safety"
-ONE_VIEW: dict[str, Any] = {"found_at": {"views": 1}, "missed_at": {"requests": 1}}
-TWO_VIEWS: dict[str, Any] = {"found_at": {"views": 2}, "missed_at": {"views": 1}}
-TWO_SLOTS: dict[str, Any] = {"found_at": {"views": 1, "slots": 2}, "missed_at": {"slots": 1}}
-# The bugs that need three views occur even without a Byzantine replica.
-THREE_VIEWS: dict[str, Any] = {
-    "found_at": {"views": 3, "faults": Faults()},
-    "missed_at": {"views": 2},
-    "slow": True,
-}
 
-bugs = Bugs(pbft, violates=SAFETY)
-
-
-@bugs.add("B04", length=5, misconfiguration={"nodes": 3}, **ONE_VIEW)
+@mutant(pbft, "state machine safety", nodes=3, views=1)
 class TooFewReplicas(Pbft):
     """Three replicas try to tolerate one Byzantine fault."""
 
 
-@bugs.add("PB1", length=5, misconfiguration={"quorum": 2}, **ONE_VIEW)
+@mutant(pbft, "state machine safety", quorum=2, views=1)
 class SmallQuorums(Pbft):
     """Every quorum is one replica too small."""
 
 
-@bugs.add("B05", length=11, **ONE_VIEW)
+@mutant(pbft, "state machine safety", views=1)
 class CountsAnyCommit(Pbft):
     """A replica counts COMMITs before a proposal is prepared, and regardless of their digest."""
 
@@ -57,7 +42,7 @@ class CountsAnyCommit(Pbft):
         return True
 
 
-@bugs.add("PB20", length=19, **TWO_VIEWS)
+@mutant(pbft, "state machine safety")
 class CountsAnyPrepare(Pbft):
     """A replica counts PREPAREs regardless of their digest."""
 
@@ -65,7 +50,7 @@ class CountsAnyPrepare(Pbft):
         return True
 
 
-@bugs.add("PB2", length=14, **TWO_VIEWS)
+@mutant(pbft, "state machine safety")
 class PreparedTooEarly(Pbft):
     """A proposal becomes prepared with one PREPARE too few."""
 
@@ -73,7 +58,7 @@ class PreparedTooEarly(Pbft):
         return self.weak.is_quorum(entry.prepares | {self.primary(entry.view)})
 
 
-@bugs.add("PB3", length=19, **TWO_VIEWS)
+@mutant(pbft, "state machine safety")
 class CountsThePrimaryTwice(Pbft):
     """The primary is counted twice: for its PRE-PREPARE and for a PREPARE."""
 
@@ -81,7 +66,7 @@ class CountsThePrimaryTwice(Pbft):
         return self.weak.is_quorum(entry.prepares)
 
 
-@bugs.add("PB4", length=14, **TWO_VIEWS)
+@mutant(pbft, "state machine safety")
 class CommittedTooEarly(Pbft):
     """A request becomes committed with one COMMIT too few."""
 
@@ -89,7 +74,7 @@ class CommittedTooEarly(Pbft):
         return self.weak.is_quorum(entry.commits)
 
 
-@bugs.add("PB5", length=17, **TWO_VIEWS)
+@mutant(pbft, "state machine safety")
 class StartsViewWithoutQuorum(Pbft):
     """A new view starts with VIEW-CHANGE messages from only 2f replicas."""
 
@@ -97,7 +82,7 @@ class StartsViewWithoutQuorum(Pbft):
         return self.weak.is_quorum(senders)
 
 
-@bugs.add("PB19", length=18, **TWO_VIEWS)
+@mutant(pbft, "state machine safety")
 class SkipsCertificateValidation(Pbft):
     """Certificates are not checked: one signer may sign several times."""
 
@@ -105,7 +90,7 @@ class SkipsCertificateValidation(Pbft):
         return True
 
 
-@bugs.add("PB6", length=18, **TWO_VIEWS)
+@mutant(pbft, "state machine safety")
 class SkipsNewViewValidation(Pbft):
     """Backups accept the proposals of a NEW-VIEW without recomputing them."""
 
@@ -113,11 +98,7 @@ class SkipsNewViewValidation(Pbft):
         return True
 
 
-@bugs.add(
-    "B07",
-    length=17,
-    **TWO_VIEWS,
-)
+@mutant(pbft, "state machine safety")
 class IgnoresCertificates(Pbft):
     """A new view starts with null requests, ignoring the prepared certificates."""
 
@@ -125,7 +106,7 @@ class IgnoresCertificates(Pbft):
         return None
 
 
-@bugs.add("PB7", length=19, **TWO_VIEWS)
+@mutant(pbft, "state machine safety")
 class CommitsInAbandonedView(Pbft):
     """A replica that has left a view still sends COMMIT in it."""
 
@@ -133,7 +114,7 @@ class CommitsInAbandonedView(Pbft):
         return view == replica.view - (not replica.active)
 
 
-@bugs.add("PB8", length=13, **ONE_VIEW)
+@mutant(pbft, "state machine safety", views=1)
 class AcceptsTwoProposals(Pbft):
     """A backup accepts a second proposal for a slot."""
 
@@ -141,7 +122,7 @@ class AcceptsTwoProposals(Pbft):
         return True
 
 
-@bugs.add("B06", length=35, **THREE_VIEWS)
+@mutant(pbft, "state machine safety", views=3, faults=Faults())
 class ChoosesTheLowestView(Pbft):
     """A new view proposes what was prepared in the earliest view."""
 
@@ -149,7 +130,7 @@ class ChoosesTheLowestView(Pbft):
         return min(reported, key=lambda each: (each[1].view, each[0]))[1].request
 
 
-@bugs.add("PB9", length=28, **THREE_VIEWS)
+@mutant(pbft, "state machine safety", views=3, faults=Faults())
 class ForgetsEarlierViews(Pbft):
     """A replica reports only what was prepared in the view that it leaves."""
 
@@ -157,7 +138,7 @@ class ForgetsEarlierViews(Pbft):
         return frozenset(each for each in replica.prepared if each.view == replica.view)
 
 
-@bugs.add("PB12", violates="executed once", length=13, **TWO_SLOTS)
+@mutant(pbft, "executed once", views=1, slots=2)
 class ExecutesAgain(Pbft):
     """A request that is committed in two slots is executed twice."""
 
@@ -165,7 +146,7 @@ class ExecutesAgain(Pbft):
         return True
 
 
-@bugs.add("PB13", violates="applied in order", length=7, **TWO_SLOTS)
+@mutant(pbft, "applied in order", views=1, slots=2)
 class ExecutesOutOfOrder(Pbft):
     """A replica does not wait for earlier slots."""
 
@@ -173,13 +154,7 @@ class ExecutesOutOfOrder(Pbft):
         return entry.phase is Phase.COMMITTED and entry.slot > replica.executed
 
 
-@bugs.add(
-    "PB14",
-    violates="same order",
-    length=7,
-    found_at={"views": 2, "interval": 1},
-    missed_at={"views": 1},
-)
+@mutant(pbft, "same order", interval=1)
 class TrustsOneCheckpoint(Pbft):
     """A checkpoint is stable as soon as one replica has it."""
 
@@ -187,7 +162,7 @@ class TrustsOneCheckpoint(Pbft):
         return True
 
 
-@bugs.survivor("PB10", found_at={"views": 2})
+@mutant(pbft, None)
 class IgnoresDigestsOfCommits(Pbft):
     """Once a proposal is prepared, a COMMIT counts regardless of its digest."""
 
@@ -195,7 +170,7 @@ class IgnoresDigestsOfCommits(Pbft):
         return entry.phase is Phase.PREPARED
 
 
-@bugs.survivor("PB11", found_at={"views": 2})
+@mutant(pbft, None)
 class ExecutesUnprepared(Pbft):
     """A replica executes a request with 2f+1 COMMITs although it has not prepared it."""
 
@@ -203,7 +178,7 @@ class ExecutesUnprepared(Pbft):
         return commit.request == entry.request
 
 
-@bugs.survivor("PB15", found_at={"views": 1, "slots": 3, "interval": 1, "requests": 1})
+@mutant(pbft, None, views=1, slots=3, interval=1, requests=1)
 class HasNoWindow(Pbft):
     """A replica accepts proposals for any slot, which is safe but needs unbounded memory."""
 
@@ -211,7 +186,7 @@ class HasNoWindow(Pbft):
         return slot > replica.stable.slot
 
 
-@bugs.survivor("PB16", found_at={"views": 2})
+@mutant(pbft, None)
 class NeverSuspects(Pbft):
     """There is no view change timer, so a Byzantine primary is never replaced."""
 
@@ -219,7 +194,7 @@ class NeverSuspects(Pbft):
         return False
 
 
-@bugs.survivor("PB17", found_at={"views": 2})
+@mutant(pbft, None)
 class NeverJoinsViewChange(Pbft):
     """A replica leaves a view only when its own timer fires."""
 
@@ -227,7 +202,7 @@ class NeverJoinsViewChange(Pbft):
         return None
 
 
-@bugs.survivor("PB18", found_at={"views": 2})
+@mutant(pbft, None)
 class LeavesGaps(Pbft):
     """A new view does not fill gaps with null requests, so later slots wait forever."""
 

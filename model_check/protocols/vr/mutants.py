@@ -1,6 +1,6 @@
 """Mutants of Viewstamped Replication.
 
-VR1 and VR2 are bugs of the protocol as published.
+TruncatesWhileCatchingUp and ForgetsView are bugs of the protocol as published.
 """
 
 from dataclasses import replace
@@ -23,99 +23,63 @@ from paxiom.impl.vr import (
 from paxiom.impl.vr.core import Logs
 from paxiom.impl.vr.recovery import Responses
 from paxiom.model_check.model.environment import Delivery, Faults, Network
-from paxiom.model_check.protocols.bug import Bugs
+from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.vr.model import vr
 
-DUPLICATING = Network(delivery=Delivery.DUPLICATING)
-IN_ORDER = Network(delivery=Delivery.FIFO, capacity=2)
-CRASH, TWO_CRASHES, NO_FAULT = Faults(crashes=1), Faults(crashes=2), Faults()
-LOST_DISK, TWO_LOST_DISKS = Faults(disk_losses=1), Faults(disk_losses=2)
-# The counterexample of VR2 needs six distinct messages in flight to one node.
-CAPACITY_SIX = {"views": 2, "network": Network(delivery=Delivery.DUPLICATING, capacity=6)}
-TWO_COMMANDS = {"clients": 2, "requests": 2}
-COMPLETENESS, DURABILITY = "leader completeness", "durability"
-VANLIGHTLY = "VRR 5.2; Vanlightly, VR Revisited, part 3 (2022), and vsr-tlaplus"
-SIMILAR_REPORT = "VRR 4.2, step 3; kimberlite.dev describes a similar bug"
-DISC17 = "VRR 4.3; Michael, Ports, Sharma, Szekeres, DISC 2017"
-TWO_RECOVERIES = (
-    "A replica starts a view change, crashes, and recovers into the old view. A second replica "
-    "does the same, and recovers with the help of the first. The view change messages that they "
-    "sent before they crashed are still counted."
-)
-
-bugs = Bugs(
-    vr,
-    base={"faults": Faults()},
-    omitted={
-        "VR5": "The bug affects only liveness: if all replicas crash, none has a log to recover "
-        "from."
-    },
-)
+CRASH, TWO_CRASHES = Faults(crashes=1), Faults(crashes=2)
+TWO_LOST_DISKS = Faults(disk_losses=2)
 
 
-@bugs.add(
-    "VR1",
-    violates=COMPLETENESS,
-    length=13,
-    found_at={"views": 3},
-    missed_at={"views": 2},
-    source=VANLIGHTLY,
-    note="A request is committed, but one of the two replicas that store it does not know that it "
-    "is committed. That replica learns of the next view and truncates its log. The truncated log "
-    "now counts as a log of the latest view.",
-)
+@mutant(vr, "leader completeness", faults=Faults(), views=3)
 class TruncatesWhileCatchingUp(ViewstampedReplication):
-    """A replica that learns of a later view removes requests not known to be committed."""
+    """A replica that learns of a later view removes requests not known to be committed.
+
+    (VRR 5.2; Vanlightly, VR Revisited, part 3, 2022, and vsr-tlaplus)
+    """
 
     def during_state_transfer(self, replica: Replica, view: int) -> Replica:
         stable, log = replace(replica.stable, view=view), replica.log[: replica.commit]
         return replace(replica, stable=stable, status=Normal(), normal=view, log=log)
 
 
-@bugs.add(
-    "VR2",
-    violates=COMPLETENESS,
-    length=16,
-    found_at={**CAPACITY_SIX, "faults": TWO_CRASHES},
-    missed_at={"faults": CRASH},
-    source=DISC17,
-    note=TWO_RECOVERIES,
+@mutant(
+    vr,
+    "leader completeness",
+    faults=TWO_CRASHES,
+    network=Network(delivery=Delivery.DUPLICATING, capacity=6),
 )
 class ForgetsView(ViewstampedReplication):
-    """A replica persists only nonces, and forgets in a crash which views it has left."""
+    """A replica persists only nonces, and forgets in a crash which views it has left.
+
+    (VRR 4.3; Michael, Ports, Sharma, Szekeres, DISC 2017)
+    """
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
         return (Persist(Stable(0, after.recoveries)),) if after != before else ()
 
 
-@bugs.add(
-    "VR2b",
-    violates=COMPLETENESS,
-    length=16,
-    found_at={**CAPACITY_SIX, "faults": TWO_CRASHES},
-    missed_at={"faults": CRASH},
-    source="as VR2",
-    note=TWO_RECOVERIES,
+@mutant(
+    vr,
+    "leader completeness",
+    faults=TWO_CRASHES,
+    network=Network(delivery=Delivery.DUPLICATING, capacity=6),
 )
 class RecoversIntoEarlierView(ViewstampedReplication):
-    """A replica recovers into the view of the others, which it had left before the crash."""
+    """A replica recovers into the view of the others, which it had left before the crash.
+
+    (VRR 4.3; Michael, Ports, Sharma, Szekeres, DISC 2017)
+    """
 
     def view_to_rejoin(self, replica: Replica, view: int) -> int:
         return view
 
 
-@bugs.add(
-    "VR3",
-    violates=COMPLETENESS,
-    length=14,
-    found_at={"views": 3, **TWO_COMMANDS, "nodes": 3},
-    missed_at={"nodes": 2},
-    source=SIMILAR_REPORT,
-    note="An isolated primary has two requests in its log, while the next view commits a different "
-    "request.",
-)
+@mutant(vr, "leader completeness", faults=Faults(), views=3, clients=2, requests=2)
 class StartsWithLongestLog(ViewstampedReplication):
-    """A view starts with the longest log, regardless of its last normal view."""
+    """A view starts with the longest log, regardless of its last normal view.
+
+    (VRR 4.2, step 3; kimberlite.dev describes a similar bug)
+    """
 
     def log_of_new_view(self, logs: Logs) -> Log:
         return max(logs, key=lambda report: (len(report[1].log), report[1].normal, report[0]))[
@@ -123,13 +87,7 @@ class StartsWithLongestLog(ViewstampedReplication):
         ].log
 
 
-@bugs.add(
-    "VR3b",
-    violates=COMPLETENESS,
-    length=7,
-    found_at={"views": 2, "nodes": 3},
-    missed_at={"nodes": 2},
-)
+@mutant(vr, "leader completeness", faults=Faults())
 class StartsWithShorterLog(ViewstampedReplication):
     """A view starts with a log of the latest normal view, but not with the longest."""
 
@@ -139,76 +97,43 @@ class StartsWithShorterLog(ViewstampedReplication):
         ].log
 
 
-@bugs.add(
-    "VR4",
-    violates=DURABILITY,
-    length=13,
-    found_at={"views": 2, "faults": CRASH},
-    missed_at={"views": 1},
-    source="VRR 4.3, step 3",
-)
+@mutant(vr, "durability", faults=CRASH)
 class RecoversFromAnyPrimary(ViewstampedReplication):
-    """A replica recovers from the primary of an earlier view."""
+    """A replica recovers from the primary of an earlier view (VRR 4.3, step 3)."""
 
     def response_to_adopt(self, responses: Responses) -> RecoveryResponse | None:
         states = (each for _, each in responses if each.state)
         return min(states, key=lambda each: each.view, default=None)
 
 
-@bugs.add(
-    "VR4b",
-    violates=DURABILITY,
-    length=13,
-    found_at={"views": 1, "faults": TWO_CRASHES},
-    missed_at={"faults": CRASH},
-    source="VRR 4.3, step 3",
-    note="The responses to the first recovery carry an empty log. They are delivered again during "
-    "the second recovery.",
-)
+@mutant(vr, "durability", faults=TWO_CRASHES, views=1)
 class CountsOldResponses(ViewstampedReplication):
-    """A recovering replica ignores nonces, and counts responses to earlier recoveries."""
+    """A recovering replica ignores nonces, and counts responses to earlier recoveries.
+
+    (VRR 4.3, step 3)
+    """
 
     def is_current_response(self, replica: Replica, response: RecoveryResponse) -> bool:
         return True
 
 
-@bugs.add(
-    "VR4c",
-    violates=DURABILITY,
-    length=13,
-    found_at={"views": 1, "faults": TWO_CRASHES},
-    missed_at={"faults": CRASH},
-    source="VRR 4.3, step 1",
-)
+@mutant(vr, "durability", faults=TWO_CRASHES, views=1)
 class ReusesNonce(ViewstampedReplication):
-    """A replica always recovers with the same nonce."""
+    """A replica always recovers with the same nonce (VRR 4.3, step 1)."""
 
     def next_nonce(self, stable: Stable) -> int:
         return 1
 
 
-@bugs.add(
-    "VR4d",
-    violates=DURABILITY,
-    length=11,
-    found_at={"views": 2, "faults": CRASH},
-    missed_at={"views": 1},
-    source="VRR 4.3, step 3",
-)
+@mutant(vr, "durability", faults=CRASH)
 class RecoversFromOneResponse(ViewstampedReplication):
-    """A replica recovers from the first primary that responds."""
+    """A replica recovers from the first primary that responds (VRR 4.3, step 3)."""
 
     def may_rejoin(self, responses: Responses) -> bool:
         return True
 
 
-@bugs.add(
-    "VR6",
-    violates="executed once",
-    length=5,
-    found_at={"views": 1, "requests": 2},
-    missed_at={"requests": 1},
-)
+@mutant(vr, "executed once", faults=Faults(), views=1, requests=2)
 class AcceptsRequestTwice(ViewstampedReplication):
     """A primary accepts a request that is already in its log."""
 
@@ -216,13 +141,7 @@ class AcceptsRequestTwice(ViewstampedReplication):
         return True
 
 
-@bugs.add(
-    "VR7",
-    violates="one log in a view",
-    length=3,
-    found_at={"views": 1, "operations": 2, "requests": 2},
-    missed_at={"requests": 1},
-)
+@mutant(vr, "one log in a view", faults=Faults(), views=1, operations=2, requests=2)
 class PreparesWithGaps(ViewstampedReplication):
     """A backup prepares a request without the earlier ones."""
 
@@ -230,9 +149,7 @@ class PreparesWithGaps(ViewstampedReplication):
         return prepare.op > replica.op
 
 
-@bugs.add(
-    "VR8", violates=DURABILITY, length=1, found_at={"views": 1, "nodes": 3}, missed_at={"nodes": 1}
-)
+@mutant(vr, "durability", faults=Faults(), views=1)
 class CommitsAlone(ViewstampedReplication):
     """A primary commits a request that no backup has prepared."""
 
@@ -240,13 +157,7 @@ class CommitsAlone(ViewstampedReplication):
         return True
 
 
-@bugs.add(
-    "VR9",
-    violates="monotone commit",
-    length=6,
-    found_at={"views": 1, "network": DUPLICATING},
-    missed_at={"network": IN_ORDER},
-)
+@mutant(vr, "monotone commit", faults=Faults(), views=1)
 class CommitDecreases(ViewstampedReplication):
     """A late message decreases a backup's commit-number."""
 
@@ -254,13 +165,7 @@ class CommitDecreases(ViewstampedReplication):
         return commit
 
 
-@bugs.add(
-    "VR10",
-    violates=COMPLETENESS,
-    length=5,
-    found_at={"views": 2, "nodes": 3},
-    missed_at={"nodes": 2},
-)
+@mutant(vr, "leader completeness", faults=Faults())
 class StartsWithOneLog(ViewstampedReplication):
     """A view starts with the first log that the primary receives."""
 
@@ -268,13 +173,7 @@ class StartsWithOneLog(ViewstampedReplication):
         return True
 
 
-@bugs.add(
-    "VR11",
-    violates="leader append only",
-    length=11,
-    found_at={"views": 2, **TWO_COMMANDS},
-    missed_at={"clients": 1},
-)
+@mutant(vr, "leader append only", faults=Faults(), clients=2, requests=2)
 class SendsStateOfAnyView(ViewstampedReplication):
     """A replica serves a state transfer during a view change."""
 
@@ -282,13 +181,7 @@ class SendsStateOfAnyView(ViewstampedReplication):
         return True
 
 
-@bugs.add(
-    "VR12",
-    violates="one log in a view",
-    length=9,
-    found_at={"views": 2, "clients": 2},
-    missed_at={"clients": 1},
-)
+@mutant(vr, "one log in a view", faults=Faults(), clients=2)
 class KeepsUncommittedLog(ViewstampedReplication):
     """State transfer into a later view keeps uncommitted requests."""
 
@@ -296,28 +189,18 @@ class KeepsUncommittedLog(ViewstampedReplication):
         return replica.op
 
 
-@bugs.add(
-    "VR13",
-    violates=DURABILITY,
-    length=4,
-    found_at={"views": 1, "faults": CRASH},
-    missed_at={"faults": NO_FAULT},
-    source="VRR 4.3 warns of this bug",
-)
+@mutant(vr, "durability", faults=CRASH, views=1)
 class RestartsWithEmptyLog(ViewstampedReplication):
-    """A replica that has crashed continues in its view with an empty log."""
+    """A replica that has crashed continues in its view with an empty log.
+
+    (VRR 4.3 warns of this bug)
+    """
 
     def after_restart(self, node: NodeId, stable: Stable) -> Replica:
         return Replica(node, stable, Normal(), stable.view)
 
 
-@bugs.add(
-    "VR14",
-    violates=DURABILITY,
-    length=9,
-    found_at={"views": 2, "faults": CRASH},
-    missed_at={"views": 1},
-)
+@mutant(vr, "durability", faults=CRASH)
 class RespondsDuringViewChange(ViewstampedReplication):
     """A replica responds to a recovery request during a view change."""
 
@@ -325,14 +208,7 @@ class RespondsDuringViewChange(ViewstampedReplication):
         return True
 
 
-@bugs.add(
-    "VR15",
-    violates=DURABILITY,
-    length=14,
-    found_at={"views": 1, "faults": TWO_LOST_DISKS},
-    missed_at={"faults": LOST_DISK},
-    note="The second recovery reuses the nonce of the first.",
-)
+@mutant(vr, "durability", faults=TWO_LOST_DISKS, views=1)
 class RecoversWithoutDisk(ViewstampedReplication):
     """A replica that has lost its disk recovers as if it had never recovered before."""
 
@@ -340,27 +216,15 @@ class RecoversWithoutDisk(ViewstampedReplication):
         return Replica(node, Stable(0, 1), Recovering())
 
 
-@bugs.add(
-    "VR16",
-    violates=COMPLETENESS,
-    length=7,
-    found_at={"views": 2},
-    missed_at={"views": 1},
-    source="VRR 8.1 warns of this bug",
-)
+@mutant(vr, "leader completeness", faults=Faults())
 class PreparesInOldViews(ViewstampedReplication):
-    """A backup prepares requests of a view that it has left."""
+    """A backup prepares requests of a view that it has left (VRR 8.1 warns of this bug)."""
 
     def may_prepare(self, replica: Replica, prepare: Prepare) -> bool:
         return True
 
 
-@bugs.survivor(
-    "VRC1",
-    found_at={"views": 2},
-    source="ours",
-    note="As VRR 8.2 states, one round of messages suffices if the view is persisted.",
-)
+@mutant(vr, None, faults=Faults())
 class SkipsViewChangeQuorum(ViewstampedReplication):
     """A replica sends DoViewChange without waiting for f others to leave the view."""
 
@@ -368,14 +232,7 @@ class SkipsViewChangeQuorum(ViewstampedReplication):
         return True
 
 
-@bugs.survivor(
-    "VRC2",
-    found_at={"views": 4, "nodes": 2},
-    source="ours",
-    note="With three replicas, the primary and one backup that stored a request in the same view "
-    "form a quorum, so the request is not lost. With five replicas, a request may be lost when the "
-    "first primary leads again, in the sixth view.",
-)
+@mutant(vr, None, faults=Faults(), views=4, nodes=2)
 class CountsOldAcks(ViewstampedReplication):
     """A primary counts PrepareOk messages of an earlier view that it led."""
 

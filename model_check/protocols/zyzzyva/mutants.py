@@ -1,4 +1,4 @@
-"""Mutants of Zyzzyva. B09 and B09b are bugs of the published protocol."""
+"""Mutants of Zyzzyva. The first two are bugs of the published protocol."""
 
 from paxiom.impl.byzantine.zyzzyva import (
     Certificate,
@@ -10,49 +10,34 @@ from paxiom.impl.byzantine.zyzzyva import (
     Zyzzyva,
 )
 from paxiom.impl.names import NodeId
-from paxiom.model_check.protocols.bug import Bugs
+from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.zyzzyva.model import zyzzyva
 
-PAPER = "Abraham, Gueta, Malkhi et al., arXiv 1712.01367, section 2"
-THREE_VIEWS = {"found_at": {"views": 3}, "missed_at": {"views": 2}, "slow": True}
-TWO_VIEWS = {"found_at": {"views": 2}, "missed_at": {"views": 1}}
 
-bugs = Bugs(zyzzyva, violates="one request completes")
-
-
-@bugs.add(
-    "B09",
-    length=28,
-    source=PAPER,
-    note="A Byzantine replica withholds a commit certificate. In the next view, another request "
-    "completes on the fast path. In the following view change, the Byzantine replica reports the "
-    "old certificate.",
-    **THREE_VIEWS,
-)
+@mutant(zyzzyva, "one request completes", views=3)
 class PrefersCertificates(Zyzzyva):
-    """A commit certificate takes precedence over what f+1 replicas executed in a later view."""
+    """A commit certificate takes precedence over what f+1 replicas executed in a later view.
+
+    (Abraham, Gueta, Malkhi et al., arXiv 1712.01367, section 2)
+    """
 
     def is_outdated(self, certificate: Certificate, order: OrderRequest) -> bool:
         return False
 
 
-@bugs.add(
-    "B09b",
-    length=29,
-    source=PAPER,
-    note="The trace is like that of B09, but the second request also gets a commit certificate. "
-    "With one slot, all histories have the same length, so the older certificate may win.",
-    **THREE_VIEWS,
-)
+@mutant(zyzzyva, "one request completes", views=3)
 class PrefersLongHistories(Zyzzyva):
-    """A view change prefers the certificate with the longer history, not the later view."""
+    """A view change prefers the certificate with the longer history, not the later view.
+
+    (Abraham, Gueta, Malkhi et al., arXiv 1712.01367, section 2)
+    """
 
     def best_certificate(self, certificates: Certificates) -> Certificate | None:
         oldest = min(certificates, key=lambda each: (each[1].view, each[0]), default=None)
         return oldest[1] if oldest else None
 
 
-@bugs.add("ZY1", length=7, found_at={"views": 1, "requests": 2}, missed_at={"requests": 1})
+@mutant(zyzzyva, "one request completes", views=1)
 class ExecutesTwice(Zyzzyva):
     """A replica executes every order of the primary."""
 
@@ -60,7 +45,7 @@ class ExecutesTwice(Zyzzyva):
         return order.view == replica.view
 
 
-@bugs.add("ZY2", length=16, **TWO_VIEWS)
+@mutant(zyzzyva, "one request completes")
 class SmallCertificates(Zyzzyva):
     """A commit certificate needs only f+1 responses."""
 
@@ -68,7 +53,7 @@ class SmallCertificates(Zyzzyva):
         return self.weak.is_quorum(responders)
 
 
-@bugs.add("ZY3", length=13, **TWO_VIEWS)
+@mutant(zyzzyva, "one request completes")
 class StartsViewWithoutQuorum(Zyzzyva):
     """A view starts with the reports of f+1 replicas."""
 
@@ -76,7 +61,7 @@ class StartsViewWithoutQuorum(Zyzzyva):
         return self.weak.is_quorum({node for node, _ in reports})
 
 
-@bugs.add("ZY4", length=16, **TWO_VIEWS)
+@mutant(zyzzyva, "one request completes")
 class DropsUncertifiedRequests(Zyzzyva):
     """A view change drops requests that were executed speculatively but have no certificate."""
 

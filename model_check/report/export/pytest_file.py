@@ -18,7 +18,7 @@ def test_{name}() -> None:
 
 
 def to_pytest(trace: TraceDocument) -> bytes:
-    """Return a test that replays ``trace``; the test names the trace's target, if it has one."""
+    """Return a test that replays ``trace``; it names the trace's target and mutant, if any."""
     if trace.property is None:
         raise UserError("this trace violates nothing, so there is nothing to test for")
     if trace.property.kind.is_temporal and trace.cycle is None:
@@ -29,4 +29,6 @@ def to_pytest(trace: TraceDocument) -> bytes:
     name = re.sub(r"[^0-9a-z]+", "_", trace.property.name.lower()).strip("_") or "property"
     origin = trace.origin
     target = f", {origin.target!a}" if origin and origin.target else ""
+    if origin and origin.target and (mutant := origin.options.get("mutant")):
+        target += f", '--mutant', {str(mutant)!a}"
     return TEST.format(name=name, target=target).encode()

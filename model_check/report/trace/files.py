@@ -17,7 +17,6 @@ from paxiom.model_check.report.trace.format import VERSION, TraceDocument
 
 FORMAT = "paxiom trace"
 RESULT_FORMAT = "paxiom result"
-BUG_FORMAT = "paxiom bugs"
 NAME_MAX = 100  # characters of a name that a file name keeps
 MAX_BYTES = 32_000_000  # far larger than any trace that a person would read
 
@@ -86,8 +85,6 @@ def parse(name: str, content: bytes) -> TraceDocument:
 
 def _trace_in(name: str, document: Json) -> dict[str, Json]:
     match document:
-        case {"format": str(file_format), "result": dict(result)} if file_format == BUG_FORMAT:
-            return _trace_in(name, result)
         case {"format": str(file_format), "trace": dict(trace)} if file_format == RESULT_FORMAT:
             return _trace_in(name, trace)
         case {"format": str(file_format), "verdict": verdict} if file_format == RESULT_FORMAT:

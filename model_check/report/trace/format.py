@@ -16,7 +16,7 @@ from paxiom.model_check.model.json_values import Change, Json
 from paxiom.model_check.semantics.environment import Alternative
 from paxiom.spec.property import Kind, Subject
 
-VERSION: Final = 4
+VERSION: Final = 5
 
 
 def paxiom_version() -> str:
@@ -85,23 +85,11 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
     assumptions: dict[str, str] = {}  # keyed by topic, such as fairness or GST
 
 
-class BugSummary(Struct, frozen=True, kw_only=True):
-    """A mutant, and the rule that it changes."""
-
-    number: str
-    title: str
-    rule: str
-    rule_doc: str
-    place: str
-    source: str
-
-
 class Origin(Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """How to rebuild the model: from a target and its options, or from a mutant."""
+    """How to rebuild the model: a target and its options, among which may be "mutant"."""
 
     target: str | None = None
     options: dict[str, Json] = {}
-    bug: BugSummary | None = None
 
 
 class PropertySummary(Struct, frozen=True, kw_only=True):
@@ -242,11 +230,11 @@ class EvidenceRecord(Struct, frozen=True, kw_only=True):
 class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="paxiom trace"):
     """A trace of a model, with enough detail to display it without the model."""
 
-    version: Literal[4]
+    version: Literal[5]
     paxiom: str
     model: ModelSummary
     origin: Origin | None
-    verdict: Literal["VIOLATED", "INCONCLUSIVE", "EXAMPLE"]
+    verdict: Literal["VIOLATED", "INCOMPLETE", "EXAMPLE"]
     shortest: bool
     property: ViolatedProperty | None
     properties: list[PropertySummary]

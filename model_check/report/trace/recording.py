@@ -94,7 +94,7 @@ def trace_document(model: Model, violation: Violation, *, shortest: bool = True)
 
 def inconclusive_document(model: Model, pending: Violation) -> TraceDocument:
     """Return the document of a trace that exceeds a bound while a temporal property is pending."""
-    return _document(model, pending.trace, "INCONCLUSIVE", pending, shortest=False)
+    return _document(model, pending.trace, "INCOMPLETE", pending, shortest=False)
 
 
 def behaviour_document(model: Model, trace: Trace) -> TraceDocument:
@@ -105,7 +105,7 @@ def behaviour_document(model: Model, trace: Trace) -> TraceDocument:
 def _document(
     model: Model,
     trace: Trace,
-    verdict: Literal["VIOLATED", "INCONCLUSIVE", "EXAMPLE"],
+    verdict: Literal["VIOLATED", "INCOMPLETE", "EXAMPLE"],
     violation: Violation | None,
     *,
     shortest: bool,

@@ -53,7 +53,6 @@ class View:
     """How to show a trace."""
 
     detail: Detail = Detail.LANES
-    rule: bool = True  # whether to quote the rule that a mutant removes
     glyphs: Glyphs = UNICODE
 
 
@@ -89,10 +88,6 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
     ):
         yield Text()
         yield from _constraints(document, document.cycle, width)
-    if view.rule and document.origin and (bug := document.origin.bug):
-        yield Text()
-        yield Text(f"Without {plain(bug.rule)}, as in {plain(bug.number)}: {plain(bug.place)}")
-        yield from rule_text(bug.rule_doc, "  ", width)
 
 
 def _title(document: TraceDocument, width: int) -> Iterator[Text]:
@@ -479,12 +474,6 @@ def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:
         else:
             yield from _value_lines(Text.assemble("  ", name, " before  "), each.before, width)
             yield from _value_lines(Text.assemble("  ", name, " after   "), each.value, width)
-
-
-def rule_text(text: str, indent: str, width: int) -> Iterator[Text]:
-    """Render a rule's docstring, paragraph by paragraph."""
-    for paragraph in text.split("\n\n"):
-        yield from hang(indent, Text(plain(" ".join(paragraph.split())), "italic"), width)
 
 
 def _value_lines(head: Text, value: Json, width: int) -> Iterator[Text]:

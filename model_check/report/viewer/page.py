@@ -8,7 +8,7 @@ the contents of a trace are displayed but never executed.
 The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
 
     {"traces": [{"title", "document", "analysis", "headlines", "constraints", "taken"}, ...],
-     "diverges_at": step | null, "divergence_reason": "..." | null}   # where the two differ
+     "diverges_at": step | null}   # where the two differ
 """
 
 import base64
@@ -63,12 +63,7 @@ class TitledTrace:
         }
 
 
-def page_data(
-    traces: Sequence[TitledTrace],
-    *,
-    diverges_at: int | None = None,
-    divergence_reason: str | None = None,
-) -> dict[str, Json]:
+def page_data(traces: Sequence[TitledTrace], *, diverges_at: int | None = None) -> dict[str, Json]:
     """Return the data of a page with one trace, or with two to compare.
 
     ``diverges_at`` is the first step at which the two traces differ; by default it is computed
@@ -76,11 +71,7 @@ def page_data(
     """
     if diverges_at is None and len(traces) > 1:
         diverges_at = _first_difference(*(each.document.steps for each in traces))
-    return {
-        "traces": [each.data() for each in traces],
-        "diverges_at": diverges_at,
-        "divergence_reason": divergence_reason,
-    }
+    return {"traces": [each.data() for each in traces], "diverges_at": diverges_at}
 
 
 def _first_difference(first: list[StepRecord], second: list[StepRecord]) -> int | None:

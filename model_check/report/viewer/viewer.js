@@ -160,15 +160,13 @@ export class Viewer {
 function titleOf({ property, steps, model, shortest, verdict }) {
   const subject = `${steps.length} ${steps.length === 1 ? "step" : "steps"} of ${plain(model.name)}`;
   if (!property) return `Trace: ${subject}`;
-  if (verdict === "INCONCLUSIVE")
+  if (verdict === "INCOMPLETE")
     return `Inconclusive trace for ${plain(property.name)}: ${subject}`;
   const kind = shortest === false ? "Counterexample" : "Shortest counterexample";
   return `${kind} to ${plain(property.name)}: ${subject}`;
 }
 
-function summary({ property, origin, model, confirmed }) {
-  const bug = origin?.bug;
-  const text = (value) => plain(String(value).replace(/\s+/g, " "));
+function summary({ property, model, confirmed }) {
   const isShown = ([name]) =>
     model.transition_system ? SYSTEM_SETTINGS.includes(name) : name !== "transition_system";
   const shownSettings = Object.entries(model).filter(isShown);
@@ -189,22 +187,18 @@ function summary({ property, origin, model, confirmed }) {
     {},
     property && h("p", { class: "description" }, plain(property.description)),
     confirmed && h("p", {}, "Confirmed on fresh live nodes."),
-    bug && h("p", {}, h("b", {}, text(bug.number)), ` ${text(bug.title)} (${text(bug.source)})`),
-    bug &&
-      h("p", {}, "It mutates the rule ", h("code", {}, text(bug.rule)), `: ${text(bug.rule_doc)}`),
     h("details", {}, h("summary", {}, "The model"), h("dl", {}, settings)),
   );
 }
 
-function reasons({ traces, diverges_at: step, divergence_reason: why }) {
+function reasons({ traces, diverges_at: step }) {
   const { why: explanation, ending } = traces[0].analysis;
   const { gst } = traces[0].document;
   const paragraphs = ending ? [`Ending: ${ending}.`, ...explanation] : [...explanation];
   if (typeof gst === "number")
     paragraphs.unshift(gst ? `GST occurs after step ${gst}.` : "GST occurs in the initial state.");
   if (traces[1] && step === null) paragraphs.push("≠ The two traces are the same.");
-  if (step !== null)
-    paragraphs.push(`≠ The traces differ from step ${step} on${why ? `: ${why}` : "."}`);
+  if (step !== null) paragraphs.push(`≠ The traces differ from step ${step} on.`);
   return h(
     "div",
     {},

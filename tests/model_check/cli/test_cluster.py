@@ -90,10 +90,11 @@ nothing = 7
         ("kv --witness n3 --protocol multi-paxos", "multi-paxos does not support witnesses; use"),
         ("kv --protocol paxos", 'invalid value "paxos" for --protocol.'),
         (
-            "kv --mutant raft.may_comit",
-            "there is no rule 'raft.may_comit'; did you mean raft.may_",
+            "kv --mutant AlwaysTruncate",
+            "a cluster of raft has no mutant 'AlwaysTruncate' (did you mean AlwaysTruncates?)",
         ),
-        ("kv --mutant paxos.may_vote", "paxos.may_vote is not a rule of raft, which this cluster"),
+        ("kv --mutant VotesDespitePromise", "a cluster of raft has no mutant"),
+        ("kv --mutant StaysCandidate", "several mutants are called StaysCandidate: write raft."),
         (
             "kv --listen 127.0.0.1:1",
             "options such as --listen apply to a single node: add --nam",
@@ -149,7 +150,7 @@ def test_a_user_defined_service(tmp_path: Path) -> None:
     with cluster(tmp_path, *args):
         assert retry_until_up(lambda: paxiom("cluster", "call", "Add(0)")).out == "7\n"
 
-    with cluster(tmp_path, *args, "--mutant", "raft.is_of_current_term") as running:
+    with cluster(tmp_path, *args, "--mutant", "CommitsOldTerms") as running:
         _, told = running.communicate()
         assert running.returncode == 2
         assert re.search("Counter-data/n. has the data of another cluster: counter.py:Count", told)

@@ -13,7 +13,7 @@ from paxiom.model_check.targets.search import SearchOptions
 from support.command import COMMAND, Run, refused
 
 CLUSTER = "paxiom.model_check.explore.distributed.on_ray"
-WITH_THEIR_OWN = ("check", "simulate", "graph", "bugs", "explore", "prove", "verify")
+WITH_THEIR_OWN = ("check", "simulate", "graph", "explore", "prove", "verify")
 
 
 @pytest.mark.parametrize(
@@ -24,8 +24,7 @@ WITH_THEIR_OWN = ("check", "simulate", "graph", "bugs", "explore", "prove", "ver
         ("--versoin", "no command '--versoin' (did you mean --version?); paxiom -h lists them"),
         ("prove --cross-chek", "unknown option: --cross-chek. Did you mean --cross-check?"),
         ("prove -z", "unknown option: -z."),
-        ("why", 'command "why" parameter RULE requires an argument.'),
-        ("bugs P03 P04", "unexpected argument 'P04'"),
+        ("models paxos raft", "unexpected argument 'raft'"),
         ("check paxos --workers", 'command "check" parameter --workers requires an argument.'),
         ("check paxos --workers 0", 'invalid value "0" for --workers. Must be >= 1.'),
         ("check paxos --workers two", 'invalid value for --workers: unable to convert "two" into '),

@@ -104,8 +104,6 @@ def test_a_huge_count_in_a_users_model_is_reported_with_its_line(paxiom: Run) ->
         (("explore", *SMALL, "--port", HUGE), "--port"),
         (("prove", "paxos", "--seeds", HUGE), "--seeds"),
         (("prove", "paxos", "--workers", HUGE), "--workers"),
-        (("bugs", "P03", "--workers", HUGE), "--workers"),
-        (("why", "paxos.may_vote", "--workers", HUGE), "--workers"),
     ],
 )
 def test_every_command_rejects_huge_options(

@@ -32,10 +32,10 @@ from paxiom.spec.logic.system import Action, action, axiom, when
 from paxiom.spec.abstract.consensus import Value
 from paxiom.spec.abstract.paxos import FlexiblePaxos, Node, Phase1, Phase2, Round
 
-def P01(refinement: bool = False):
+def ignores_reported_votes(refinement: bool = False):
     return paxos(protocol=IgnoresReportedVotes, refinement=refinement)
 
-def P03(refinement: bool = False):
+def votes_despite_promise(refinement: bool = False):
     return paxos(protocol=VotesDespitePromise, refinement=refinement)
 
 class EagerPaxos(FlexiblePaxos):
@@ -122,7 +122,7 @@ def test_json_has_every_link(paxiom: Run) -> None:
     refinement, spec, axioms, abstraction, own = document["links"]
 
     assert ran.code == 0
-    assert (document["format"], document["version"]) == ("paxiom chain", 4)
+    assert (document["format"], document["version"]) == ("paxiom chain", 5)
     assert (document["spec"], document["verdict"]) == ("FlexiblePaxos", "HOLDS")
     assert refinement["search"]["verdict"] == "HOLDS"
     assert refinement["search"]["states"] >= 10
@@ -145,8 +145,8 @@ def test_json_has_every_link(paxiom: Run) -> None:
 @pytest.mark.parametrize(
     ("name", "guard"),
     [
-        ("P03", "cast("),
-        pytest.param("P01", "propose(r=2, ", marks=pytest.mark.slow),
+        ("votes_despite_promise", "cast("),
+        pytest.param("ignores_reported_votes", "propose(r=2, ", marks=pytest.mark.slow),
     ],
 )
 def test_a_broken_protocol_breaks_link_1(paxiom: Run, own: str, name: str, guard: str) -> None:
@@ -225,7 +225,7 @@ def test_the_chain_of_raft_holds(paxiom: Run) -> None:
 
 @pytest.mark.slow
 def test_a_broken_raft_breaks_link_1(paxiom: Run, tmp_path: Path) -> None:
-    """R05: a voter does not look at the candidate's log."""
+    """VotesForAnyLog: a voter does not look at the candidate's log."""
     (tmp_path / "broken.py").write_text(
         "from paxiom.model_check.protocols.raft.model import raft\n"
         "from paxiom.model_check.protocols.raft.mutants.elections import VotesForAnyLog\n"

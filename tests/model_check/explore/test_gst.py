@@ -21,10 +21,9 @@ from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.pbft.model import pbft
 from support.fault_free import multi_paxos, paxos, raft, vr, zab
-from support.mutants import assert_caught, assert_holds
+from support.mutants import assert_caught, assert_holds, mutant_named
 
 Make = Callable[..., Model]
 
@@ -115,12 +114,12 @@ def test_a_rule_without_which_nothing_is_decided(
 
 @pytest.mark.thorough
 def test_raft_needs_its_way_to_commit_old_entries() -> None:
-    """Bug R02 is found, but not with one term fewer, and not in the correct protocol."""
-    bug = zoo.bug("R02")
+    """The mutant is found, but not with one term fewer, and not in the correct protocol."""
+    mutant = mutant_named("raft.StopsAtOldTerms")
 
-    assert_caught(bug)
-    assert_holds(bug.undersized_model())
-    assert_holds(bug.correct_model())
+    assert_caught(mutant)
+    assert_holds(mutant.mutant_model(terms=1))
+    assert_holds(mutant.correct_model())
 
 
 def _summary(found: Result) -> tuple[object, ...]:

@@ -20,7 +20,6 @@ from paxiom.model_check.explore.engine.covering.witness import Witness
 from paxiom.model_check.explore.progress import SearchProgress
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import INTERRUPTED, Result
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.report.viewer.nearest import nearest
 from paxiom.model_check.semantics.adapter import AdapterError
@@ -28,6 +27,7 @@ from paxiom.model_check.semantics.trace import ReplayError
 from support.adapted import election
 from support.command import SMALL, STUBBORN, Run, write
 from support.gossip import gossip
+from support.mutants import mutant_named
 from support.partitions import comparable, explore_partitioned
 from support.ranged import ranged
 from support.reduction import coverage
@@ -203,7 +203,7 @@ def test_a_path_that_lacks_a_step_is_rejected(
 @pytest.mark.thorough
 def test_no_step_of_a_counterexample_is_superfluous(delivery: Delivery) -> None:
     model = paxos(
-        protocol=zoo.bug("P03").protocol,
+        protocol=mutant_named("paxos.VotesDespitePromise").protocol,
         nodes=2,
         network=Network(delivery=delivery),
         faults=Faults(),
@@ -237,7 +237,8 @@ def test_the_output_does_not_call_a_counterexample_shortest(paxiom: Run) -> None
 @pytest.mark.thorough
 def test_callers_that_promise_a_shortest_trace_decline_the_covering_search(paxiom: Run) -> None:
     assert not nearest(deciding(), undecided, None).covering
-    assert json.loads(paxiom("bugs", "P12", "--json").out)["result"]["trace"]["shortest"]
+    ran = paxiom("check", "paxos", "--mutant=CountsNonAcceptors", "--shortest", "--json")
+    assert json.loads(ran.out)["trace"]["shortest"]
 
 
 # --- limits and progress -----------------------------------------------------------------------

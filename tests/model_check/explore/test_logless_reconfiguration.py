@@ -38,7 +38,7 @@ def test_larger_bounds_as_tlc_counts_them(terms: int, versions: int, counts: Cou
 
 @pytest.mark.slow
 def test_without_the_term_check_a_term_has_two_leaders() -> None:
-    """TLC's counterexample has 8 states. J01 is this mistake in Raft."""
+    """TLC's counterexample has 8 states. ReconfiguresBeforeFirstCommit is this mistake in Raft."""
     violation = explore(
         logless(3, terms=3, versions=3, protocol=NoTermCheck), reduce=False
     ).violation

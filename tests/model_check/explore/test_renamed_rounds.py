@@ -18,7 +18,7 @@ from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
-from paxiom.model_check.protocols.hotstuff.liveness_mutants import TwoPhases
+from paxiom.model_check.protocols.hotstuff.mutants import TwoPhases
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states, satisfied

@@ -20,12 +20,12 @@ from paxiom.model_check.explore.walks import walkers as walking
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes, bugs
+from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.spec.property import Subject, always, step
 from support import mutants
 from support.agreement import no_violation
 from support.fault_free import paxos
+from support.mutants import KnownMutant, killed
 from support.random.protocols import random_models
 from support.two_phase import two_phase
 from support.walks import assert_uniform, is_counterexample, possible, walked
@@ -206,18 +206,22 @@ def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> N
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "bug", mutants.each((bug for bug in bugs.listed if bug.number != "P08"), slow={"P11"})
+    "mutant",
+    mutants.each(
+        (mutant for mutant in killed("paxos") if mutant.name != "paxos.ReusesBallots"),
+        slow={"paxos.CountsVotesAcrossBallots"},
+    ),
 )
-def test_a_mutant_of_paxos_is_found(bug: Bug) -> None:
-    """Each has a valid counterexample, except P08, whose traces are too improbable."""
-    model = bug.mutant_model()
+def test_a_mutant_of_paxos_is_found(mutant: KnownMutant) -> None:
+    """Each has a valid counterexample, except ReusesBallots, whose traces are too improbable."""
+    model = mutant.mutant_model()
     result = simulate(model, walks=200_000, depth=100, seed=1)
 
     assert result.verdict is Verdict.VIOLATED
     assert result.violation is not None
     assert result.violation.name == "agreement"
     assert is_counterexample(model, result.violation)
-    assert bug.length <= len(result.violation.trace) < 2 * bug.length
+    assert mutant.length <= len(result.violation.trace) < 2 * mutant.length
 
 
 def test_simulation_never_reports_that_a_protocol_holds() -> None:
@@ -402,19 +406,19 @@ def test_a_memory_limit_ends_a_simulation() -> None:
 
 
 @pytest.mark.parametrize(
-    "numbers",
+    "names",
     [{"walks": 0}, {"depth": 0}, {"seed": -1}, {"seed": 2**64}, {"fault_one_in": 0}],
     ids=str,
 )
-def test_numbers_out_of_range_are_rejected(numbers: dict[str, int]) -> None:
+def test_numbers_out_of_range_are_rejected(names: dict[str, int]) -> None:
     """The error names the parameter."""
-    with pytest.raises(ValueError, match=next(iter(numbers))):
-        simulate(two_phase(2), **numbers)  # type: ignore[arg-type]
+    with pytest.raises(ValueError, match=next(iter(names))):
+        simulate(two_phase(2), **names)  # type: ignore[arg-type]
 
 
 @pytest.mark.thorough
 def test_paxos_passes_where_its_mutants_fail() -> None:
-    """Same bounds as P05 and P06, and many more walks than they need."""
+    """Same bounds as ForgetsPromises and ForgetsVotes, and many more walks than they need."""
     result = simulate(paxos(ballots=2, faults=CRASH), walks=60_000)
 
     assert result.verdict is Verdict.PASSED

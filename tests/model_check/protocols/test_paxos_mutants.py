@@ -10,19 +10,22 @@ from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.paxos.mutants import DUPLICATING, bugs
+from paxiom.model_check.protocols.paxos.mutants import DUPLICATING
 from support.agreement import no_violation
 from support.fault_free import paxos
+from support.mutants import killed
 
 
 def test_each_mutant_names_the_rule_and_what_goes_wrong() -> None:
     """Each has one rule or one wrong argument, and a one-sentence title."""
-    rules = {bug.number: bug.rule for bug in bugs.listed}
+    rules = {mutant.protocol.__name__: mutant.rule for mutant in killed("paxos")}
 
-    assert rules["P03"] == "may_vote"
-    assert rules["P13"] == "phase1"
-    assert len(rules) == len(bugs.listed) == 12
-    assert all(bug.title.endswith(".") and bug.title[0].isupper() for bug in bugs.listed)
+    assert rules["VotesDespitePromise"] == "may_vote"
+    assert rules["DisjointQuorums"] == "phase1"
+    assert len(rules) == len(killed("paxos")) == 12
+    assert all(
+        mutant.title.endswith(".") and mutant.title[0].isupper() for mutant in killed("paxos")
+    )
 
 
 @pytest.mark.thorough

@@ -1,15 +1,11 @@
 """The results in pinned.toml, which no refactoring may change."""
 
-import tomllib
-from pathlib import Path
-
 import pytest
 
 from paxiom import check
-from paxiom.model_check.protocols.zoo import BUGS
 from paxiom.model_check.targets.models import built_in
+from support.mutants import KILLED, PINNED
 
-PINNED = tomllib.loads(Path(__file__).with_name("pinned.toml").read_text())
 SMALL = 1_000  # a search of more states is a slow test
 
 
@@ -30,11 +26,12 @@ def test_a_model_has_its_pinned_verdict_and_counts(name: str) -> None:
     assert [result.verdict.name, result.states, result.transitions] == PINNED["models"][name]
 
 
-def test_every_mutant_expects_its_pinned_counterexample() -> None:
-    """test_zoo.py searches for each, and compares it with what the mutant expects."""
-    expected: dict[str, dict[str, list[object]]] = {}
-    for bug in BUGS:
-        of_model = expected.setdefault(bug.model.__name__.replace("_", "-"), {})
-        of_model[bug.protocol.__name__] = [bug.violates, bug.length]
+def test_every_mutant_declares_its_pinned_property() -> None:
+    """test_mutants.py searches for each, and compares the property and the pinned length."""
+    pinned = {
+        f"{model}.{name}": violates
+        for model, rows in PINNED["mutants"].items()
+        for name, (violates, _) in rows.items()
+    }
 
-    assert expected == PINNED["mutants"]
+    assert {mutant.name: mutant.violates for mutant in KILLED} == pinned

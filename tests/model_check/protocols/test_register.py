@@ -13,10 +13,10 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.register.model import register
-from paxiom.model_check.protocols.register.mutants import bugs
 from support.agreement import no_violation, summary
+from support.mutants import mutant_named
 
-(P16,) = bugs.listed
+NO_WRITE_BACK = mutant_named("register.ReadsWithoutWritingBack")
 
 
 @pytest.mark.thorough
@@ -148,11 +148,11 @@ def test_writers_must_query_if_their_quorums_do_not_intersect() -> None:
 @pytest.mark.thorough
 def test_a_read_that_does_not_write_back_is_found() -> None:
     """W + R > N is not enough: successive reads return the new value, then the old one."""
-    violation = explore(P16.mutant_model()).violation
+    violation = explore(NO_WRITE_BACK.mutant_model()).violation
 
     assert violation is not None
-    assert (violation.name, len(violation.trace)) == (P16.violates, P16.length)
-    assert no_violation(explore(P16.undersized_model()))
+    assert (violation.name, len(violation.trace)) == (NO_WRITE_BACK.violates, NO_WRITE_BACK.length)
+    assert no_violation(explore(NO_WRITE_BACK.mutant_model(clients=2)))
 
 
 def test_a_node_that_may_not_write_ignores_writes() -> None:

@@ -14,18 +14,17 @@ from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.paxos.mutants import bugs
 from support.agreement import no_violation
 from support.fault_free import paxos
+from support.mutants import KnownMutant, killed
 from support.traces import explanation_of
 
-ZOO = {bug.number: bug for bug in bugs.listed}
+ZOO = {mutant.protocol.__name__: mutant for mutant in killed("paxos")}
 
 
-def refining(bug: Bug) -> Model:
+def refining(mutant: KnownMutant) -> Model:
     """Return a model with the bounds of a bug and with refinement checking."""
-    return bug.model(protocol=bug.protocol, refinement=True, **bug.misconfiguration, **bug.found_at)
+    return mutant.model(protocol=mutant.protocol, refinement=True, **mutant.arguments)
 
 
 ENVIRONMENTS: dict[str, dict[str, Any]] = {
@@ -72,35 +71,56 @@ def test_both_explorers_agree() -> None:
 
 # bug -> the action that its step would be, the guard that fails, and why, in parts.
 BREAKS = {
-    "P01": ("propose", "(guard 4 of 4)", ("vote(",)),  # a vote is ignored
-    "P02": ("propose", "(guard 4 of 4)", ("vote(",)),  # the highest is
-    "P03": ("cast", "\N{NOT SIGN}left(", ()),  # it votes where it had promised not to
+    "IgnoresReportedVotes": ("propose", "(guard 4 of 4)", ("vote(",)),  # a vote is ignored
+    "AdoptsLowestVote": ("propose", "(guard 4 of 4)", ("vote(",)),  # the highest is
+    "VotesDespitePromise": (
+        "cast",
+        "\N{NOT SIGN}left(",
+        (),
+    ),  # it votes where it had promised not to
     # It reports the last vote it cast, which is no longer the highest.
-    "P04": ("propose", "(guard 4 of 4)", ("vote(",)),
+    "VotesWithoutPromising": ("propose", "(guard 4 of 4)", ("vote(",)),
     # Having forgotten its promise, it makes a lower one; a vote would take more steps.
-    "P05": ("promise", "\N{NOT SIGN}left(", ()),
-    "P06": ("propose", "(guard 4 of 4)", ("vote(",)),  # a vote is forgotten, so not reported
-    "P07": ("promise", "\N{NOT SIGN}left(", ()),  # as P05
-    "P08": ("propose", "\N{FOR ALL} w: Value. \N{NOT SIGN}proposal(1, w)", ("proposal(1, ",)),
-    "P09": ("propose", "promised(n, 3)", ("promises(", "\N{NOT SIGN}promised(")),
-    "P11": ("decide", "vote(n, ", ("votes(", "\N{NOT SIGN}vote(")),  # of no one ballot
-    "P12": ("decide", "vote(n, ", ("votes(", "\N{NOT SIGN}vote(")),  # of no acceptor
+    "ForgetsPromises": ("promise", "\N{NOT SIGN}left(", ()),
+    "ForgetsVotes": (
+        "propose",
+        "(guard 4 of 4)",
+        ("vote(",),
+    ),  # a vote is forgotten, so not reported
+    "RejoinsEmpty": ("promise", "\N{NOT SIGN}left(", ()),  # as ForgetsPromises
+    "ReusesBallots": (
+        "propose",
+        "\N{FOR ALL} w: Value. \N{NOT SIGN}proposal(1, w)",
+        ("proposal(1, ",),
+    ),
+    "CountsOldPromises": ("propose", "promised(n, 3)", ("promises(", "\N{NOT SIGN}promised(")),
+    "CountsVotesAcrossBallots": (
+        "decide",
+        "vote(n, ",
+        ("votes(", "\N{NOT SIGN}vote("),
+    ),  # of no one ballot
+    "CountsNonAcceptors": ("decide", "vote(n, ", ("votes(", "\N{NOT SIGN}vote(")),  # of no acceptor
 }
-SLOW = {"P02", "P04", "P06", "P11"}  # over a million states, except for P06
+SLOW = {
+    "AdoptsLowestVote",
+    "VotesWithoutPromising",
+    "ForgetsVotes",
+    "CountsVotesAcrossBallots",
+}  # over a million states, except for ForgetsVotes
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "number", [pytest.param(each, marks=[pytest.mark.slow] * (each in SLOW)) for each in BREAKS]
+    "name", [pytest.param(each, marks=[pytest.mark.slow] * (each in SLOW)) for each in BREAKS]
 )
-def test_a_mutant_breaks_a_guard(number: str) -> None:
+def test_a_mutant_breaks_a_guard(name: str) -> None:
     """The guard matches the removed rule, and fails before agreement is violated."""
-    bug, (action, guard, because) = ZOO[number], BREAKS[number]
-    violation = explore(refining(bug)).violation
+    mutant, (action, guard, because) = ZOO[name], BREAKS[name]
+    violation = explore(refining(mutant)).violation
 
     assert violation is not None
     assert violation.name == "refines FlexiblePaxos"
-    found = explanation_of(refining(bug), violation)
+    found = explanation_of(refining(mutant), violation)
     said, _, why = found.partition(" does not hold")
     assert said.startswith(f"{action}(")
     assert ": the guard " in said
@@ -108,32 +128,38 @@ def test_a_mutant_breaks_a_guard(number: str) -> None:
     assert why.startswith(", because ") == bool(because)
     assert all(each in why for each in because)
     assert len(found) < 300  # that guard of propose alone is longer
-    assert len(violation.trace) < bug.length
+    assert len(violation.trace) < mutant.length
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "number",
-    ["P08", *(pytest.param(each, marks=pytest.mark.slow) for each in ("P03", "P05", "P07"))],
+    "name",
+    [
+        "ReusesBallots",
+        *(
+            pytest.param(each, marks=pytest.mark.slow)
+            for each in ("VotesDespitePromise", "ForgetsPromises", "RejoinsEmpty")
+        ),
+    ],
 )
-def test_paxos_refines_its_spec_where_the_mutant_fails(number: str) -> None:
-    """The same bounds with the rule in place. Those of P02, P04, P09 and P11 are too large."""
-    bug = ZOO[number]
-    result = explore(bug.model(protocol=bug.original, refinement=True, **bug.found_at))
+def test_paxos_refines_its_spec_where_the_mutant_fails(name: str) -> None:
+    """The same bounds with the rule in place. Those with three or more ballots are too large."""
+    mutant = ZOO[name]
+    result = explore(mutant.model(protocol=mutant.original, refinement=True, **mutant.arguments))
 
     assert no_violation(result)
     assert all(result.examples.values())
 
 
-def test_each_bug_breaks_refinement() -> None:
-    """P13 is covered by the next test."""
-    assert {*BREAKS, "P13"} == set(ZOO)
+def test_each_mutant_breaks_refinement() -> None:
+    """DisjointQuorums is covered by the next test."""
+    assert {*BREAKS, "DisjointQuorums"} == set(ZOO)
 
 
 def test_disjoint_quorums_are_not_an_instance_of_the_spec() -> None:
-    """P13 is rejected before any search, because the axiom is false."""
+    """DisjointQuorums is rejected before any search, because the axiom is false."""
     with pytest.raises(ModelError, match="quorums intersect"):
-        refining(ZOO["P13"])
+        refining(ZOO["DisjointQuorums"])
 
 
 # --- decisions that the monitor does not see -----------------------------------------------------

@@ -14,7 +14,7 @@ from paxiom.model_check.report.trace.format import TraceDocument
 from support.checkout import SOURCE
 from support.tools import missing, tool
 from support.traces import read
-from support.zoo_runs import EACH_BUG, SAMPLE_THEN_ALL, zoo_run
+from support.zoo_runs import EACH_MUTANT, SAMPLE_THEN_ALL, zoo_run
 
 pytestmark = pytest.mark.thorough
 
@@ -22,7 +22,7 @@ PARSER = Path(__file__).parents[2] / "support" / "mermaid_parse.mjs"
 HOSTILE = '\x1b[2J;end\n%%{init}%% "#lt;" <script>alert(1)</script>--> ]]>&amp; \u202e\ud800 é'
 
 
-def hostile(number: str) -> TraceDocument:
+def hostile(mutant_name: str) -> TraceDocument:
     """A mutant's counterexample, with names that a format might parse as syntax."""
     names = {"n1": f"end {HOSTILE}", "n2": f"loop {HOSTILE}", "n3": "a b", "a": HOSTILE, "b": "#"}
     words = {"RequestVote": "end", "Prepare": "end\nend", "Leader": "<b>"}
@@ -38,14 +38,14 @@ def hostile(number: str) -> TraceDocument:
             case _:
                 return value
 
-    found: dict[str, Any] = renamed(zoo_run(number))
+    found: dict[str, Any] = renamed(zoo_run(mutant_name))
     return read(found)
 
 
-@pytest.mark.parametrize("number", EACH_BUG)
-def test_every_mutant_is_written_in_every_format(number: str) -> None:
+@pytest.mark.parametrize("mutant_name", EACH_MUTANT)
+def test_every_mutant_is_written_in_every_format(mutant_name: str) -> None:
     """The same every time, and whatever its names are."""
-    document, renamed = read(zoo_run(number)), hostile(number)
+    document, renamed = read(zoo_run(mutant_name)), hostile(mutant_name)
 
     for name, form in FORMATS.items():
         written = form.write(document)
@@ -56,7 +56,7 @@ def test_every_mutant_is_written_in_every_format(number: str) -> None:
 
 @pytest.mark.parametrize("form", FORMATS)
 def test_no_format_contains_control_characters(form: str) -> None:
-    written = FORMATS[form].write(hostile("R07")).decode()
+    written = FORMATS[form].write(hostile("raft.ForgetsVote")).decode()
 
     assert written.replace("\n", "").isprintable()
 
@@ -74,9 +74,9 @@ def parsed(*diagrams: bytes) -> list[str]:
     return found
 
 
-@pytest.mark.parametrize("numbers", SAMPLE_THEN_ALL)
-def test_mermaid_parses_every_bug(numbers: list[str]) -> None:
-    traces = [each for number in numbers for each in (read(zoo_run(number)), hostile(number))]
+@pytest.mark.parametrize("names", SAMPLE_THEN_ALL)
+def test_mermaid_parses_every_mutant(names: list[str]) -> None:
+    traces = [each for name in names for each in (read(zoo_run(name)), hostile(name))]
     diagrams = [to_mermaid(each) for each in traces]
 
     assert set(parsed(*diagrams)) == {"sequence"}
@@ -85,7 +85,7 @@ def test_mermaid_parses_every_bug(numbers: list[str]) -> None:
 
 def long_run(steps: int) -> dict[str, Any]:
     """A counterexample that is padded with stuttering timer steps."""
-    document = zoo_run("R29")
+    document = zoo_run("raft.AppliesBeforePersisting")
     initial, (*_, last) = document["initial"], document["steps"]
     node = initial["nodes"][0]
     idle = last | {

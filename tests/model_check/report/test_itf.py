@@ -13,7 +13,7 @@ from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.report.export.itf import expression, to_itf
 from support.command import Run, refused
 from support.traces import read
-from support.zoo_runs import EACH_BUG, zoo_run
+from support.zoo_runs import EACH_MUTANT, zoo_run
 
 pytestmark = pytest.mark.thorough
 
@@ -82,9 +82,9 @@ VALID = jsonschema_rs.validator_for(ITF)
 # --- ours --------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("number", EACH_BUG)
-def test_the_trace_of_every_mutant_is_valid_itf(number: str) -> None:
-    document = zoo_run(number)
+@pytest.mark.parametrize("name", EACH_MUTANT)
+def test_the_trace_of_every_mutant_is_valid_itf(name: str) -> None:
+    document = zoo_run(name)
     written = json.loads(json.dumps(to_itf(read(document))))
 
     VALID.validate(written)
@@ -127,10 +127,10 @@ def understood(value: Any) -> Any:
             return value
 
 
-@pytest.mark.parametrize("number", EACH_BUG)
-def test_itf_py_reads_the_same_values(number: str) -> None:
+@pytest.mark.parametrize("name", EACH_MUTANT)
+def test_itf_py_reads_the_same_values(name: str) -> None:
     """Each node's state, field by field, and the history."""
-    document = zoo_run(number)
+    document = zoo_run(name)
     written = json.loads(json.dumps(to_itf(read(document))))
     states = itf_py.trace_from_json(written).states
 
@@ -178,7 +178,7 @@ def test_no_name_in_a_record_collides_with_itf_syntax() -> None:
 
 
 def test_the_command_writes_it(paxiom: Run) -> None:
-    Path("run.json").write_text(json.dumps(zoo_run("R31b")))
+    Path("run.json").write_text(json.dumps(zoo_run("raft.RejoinsEmpty")))
 
     assert paxiom("show", "run.json", "-o", "run.itf.json").code == 0
     VALID.validate(json.loads(Path("run.itf.json").read_text()))
@@ -201,7 +201,7 @@ def test_the_command_writes_it(paxiom: Run) -> None:
     ],
 )
 def test_the_command_rejects_invalid_arguments(paxiom: Run, words: list[str], reason: str) -> None:
-    text = json.dumps(zoo_run("R31b"))
+    text = json.dumps(zoo_run("raft.RejoinsEmpty"))
     Path("run.json").write_text(text)
     Path("half.json").write_text(text[: len(text) // 2])
 

@@ -17,11 +17,11 @@ from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.export.state_graph import state_graph, to_dot, to_graphml
 from paxiom.spec.property import Subject, always
 from support.command import Run, refused
 from support.fault_free import paxos, raft
+from support.mutants import mutant_named
 from support.tools import tool
 
 pytestmark = pytest.mark.thorough
@@ -76,21 +76,21 @@ def test_the_graph_has_the_states_and_steps_that_the_reference_explorer_visits(n
     assert not any(told["violates"] for _, told in graph.nodes(data=True))
 
 
-@pytest.mark.parametrize("number", ["R29", "Q6"])
-def test_violations_are_at_the_depth_recorded_in_the_zoo(number: str) -> None:
+@pytest.mark.parametrize("name", ["raft.AppliesBeforePersisting", "raft.WinsWithHalfTheVotes"])
+def test_violations_are_at_the_depth_recorded_in_the_zoo(name: str) -> None:
     """A step that violates a property, or a state."""
-    bug = zoo.bug(number)
-    graph = state_graph(bug.mutant_model())
+    mutant = mutant_named(name)
+    graph = state_graph(mutant.mutant_model())
     states = [
-        told["depth"] for _, told in graph.nodes(data=True) if bug.violates in told["violates"]
+        told["depth"] for _, told in graph.nodes(data=True) if mutant.violates in told["violates"]
     ]
     steps = [
         graph.nodes[source]["depth"] + 1
         for source, _, told in graph.edges(data=True)
-        if bug.violates in told["violates"]
+        if mutant.violates in told["violates"]
     ]
 
-    assert min([*states, *steps]) == bug.length
+    assert min([*states, *steps]) == mutant.length
 
 
 def test_a_handler_that_raises_leads_to_a_node_of_its_own() -> None:

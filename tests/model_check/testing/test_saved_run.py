@@ -14,53 +14,55 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.analyses.record import ModelCheckWarning
 from paxiom.model_check.explore.rerun import TraceMismatchError
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.testing.saved_run import check_saved_run, require_holds
 from support.command import Run, refused
 from support.counting import Count, Counter, counting, silence, violation_of
 from support.fault_free import paxos
+from support.mutants import mutant_named
 from support.traces import read
-from support.zoo_runs import EACH_BUG, zoo_run
+from support.zoo_runs import EACH_MUTANT, zoo_run
 
 pytestmark = pytest.mark.thorough
 
 fixed = pytest.mark.filterwarnings("ignore:.*If that is the fix")
 
 MINE = """
-from paxiom.model_check.protocols import zoo
-
-bug = zoo.bug("R21")
+from paxiom import Faults
+from paxiom.impl.raft import Raft
+from paxiom.model_check.protocols.raft.mutants.logs import CommitDecreases
+from paxiom.protocols import raft
 
 def mine(correct: bool = False):
-    return bug.correct_model() if correct else bug.mutant_model()
+    protocol = Raft if correct else CommitDecreases
+    return raft(protocol=protocol, nodes=2, terms=1, max_log=1, requests=0, faults=Faults())
 """
 
 
-def saved(number: str, folder: Path) -> Path:
+def saved(name: str, folder: Path) -> Path:
     """Return the saved trace of a mutant."""
     file = folder / "test_it.json"
-    file.write_text(json.dumps(zoo_run(number)))
+    file.write_text(json.dumps(zoo_run(name)))
     return file
 
 
 @fixed
-@pytest.mark.parametrize("number", EACH_BUG)
+@pytest.mark.parametrize("mutant_name", EACH_MUTANT)
 def test_a_trace_fails_on_the_mutant_and_passes_on_the_original(
-    number: str, tmp_path: Path
+    mutant_name: str, tmp_path: Path
 ) -> None:
-    bug = zoo.bug(number)
-    name = f'"{bug.violates}"' if " " in bug.violates else bug.violates
+    mutant = mutant_named(mutant_name)
+    name = f'"{mutant.violates}"' if " " in mutant.violates else mutant.violates
 
-    with pytest.raises(AssertionError, match=f"Counterexample to {name}: {bug.length} step"):
-        check_saved_run(saved(number, tmp_path))
-    if bug.length > 1:  # the fix may disable the only step of a shorter trace
-        require_holds(bug.correct_model(), read(zoo_run(number)))
+    with pytest.raises(AssertionError, match=f"Counterexample to {name}: {mutant.length} step"):
+        check_saved_run(saved(mutant_name, tmp_path))
+    if mutant.length > 1:  # the fix may disable the only step of a shorter trace
+        require_holds(mutant.correct_model(), read(zoo_run(mutant_name)))
 
 
 def test_a_trace_cannot_inject_code_into_the_generated_test() -> None:
     """Names in the trace are always quoted."""
-    document = zoo_run("R07")
+    document = zoo_run("raft.ForgetsVote")
     evil = '"""\nraise SystemExit("run")\n"""\\'
     document["property"]["name"] = document["origin"]["target"] = evil
     tree = ast.parse(to_pytest(read(document)))
@@ -72,7 +74,7 @@ def test_a_trace_cannot_inject_code_into_the_generated_test() -> None:
 
 
 def test_a_trace_without_an_enabled_step_is_rejected() -> None:
-    document = zoo_run("R07")
+    document = zoo_run("raft.ForgetsVote")
     document["property"]["name"] = "agreement"
 
     with pytest.raises(TraceMismatchError, match="none of 7 steps is enabled in paxos"):
@@ -167,7 +169,7 @@ def test_a_built_in_model_is_built_with_its_options(paxiom: Run) -> None:
 
 
 def test_a_trace_without_a_violation_cannot_be_exported_as_a_test(paxiom: Run) -> None:
-    document: dict[str, Any] = zoo_run("R07") | {
+    document: dict[str, Any] = zoo_run("raft.ForgetsVote") | {
         "property": None,
         "verdict": "EXAMPLE",
         "evidence": [],

@@ -29,7 +29,6 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.model_check.report.trace import files as trace_file
@@ -44,6 +43,7 @@ from paxiom.model_check.semantics.trace import Trace, replay
 from paxiom.model_check.testing.stateful import RUNS_PER_EXAMPLE, RunStats, Violated, machine, run
 from paxiom.spec.property import Subject, always
 from support.command import Run
+from support.mutants import mutant_named
 from support.random.protocols import random_models
 
 STORMY = Network(delivery=Delivery.DUPLICATING, lossy=True)
@@ -130,18 +130,25 @@ def test_lifting_bounds_keeps_the_fault_assumptions() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "number", ["P01", *(pytest.param(each, marks=pytest.mark.slow) for each in ("P06", "P13"))]
+    "name",
+    [
+        "paxos.IgnoresReportedVotes",
+        *(
+            pytest.param(each, marks=pytest.mark.slow)
+            for each in ("paxos.ForgetsVotes", "paxos.DisjointQuorums")
+        ),
+    ],
 )
-def test_a_mutant_is_found_and_its_trace_shrunk(number: str, tmp_path: Path) -> None:
+def test_a_mutant_is_found_and_its_trace_shrunk(name: str, tmp_path: Path) -> None:
     """No single step can be removed from the reported trace."""
-    bug = zoo.bug(number)
+    mutant = mutant_named(name)
     with pytest.raises(Violated) as caught:
-        run(bug.mutant_model(), runs=2000, seed=1, directory=tmp_path)
+        run(mutant.mutant_model(), runs=2000, seed=1, directory=tmp_path)
     found = caught.value
     trace = found.violation.trace
 
     assert found.violation.name == "agreement"
-    assert bug.length <= len(trace) <= 2 * bug.length
+    assert mutant.length <= len(trace) <= 2 * mutant.length
     assert taken_again(found.model, trace) == trace
     for place in range(len(trace)):
         fewer = steps_of(trace)
@@ -155,7 +162,11 @@ def test_a_mutant_is_found_and_its_trace_shrunk(number: str, tmp_path: Path) -> 
 @pytest.mark.thorough
 def test_a_test_case_fails_with_the_trace_and_saves_it(tmp_path: Path) -> None:
     """Run it as unittest and pytest do, then show the saved file with the command."""
-    made = machine(zoo.bug("P01").mutant_model(), runs=2000, directory=tmp_path / "new")
+    made = machine(
+        mutant_named("paxos.IgnoresReportedVotes").mutant_model(),
+        runs=2000,
+        directory=tmp_path / "new",
+    )
     outcome = made.TestCase().run()
     assert outcome is not None
     ((_, failure),) = outcome.failures
@@ -232,11 +243,11 @@ def test_a_handler_that_raises_is_reported_with_its_trace() -> None:
 FIND = """
 import sys
 from paxiom.model_check.report.trace import files as trace_file
-from paxiom.model_check.protocols import zoo
+from paxiom.model_check.targets.models import find
 from paxiom.model_check.testing.stateful import Violated, run
 
 try:
-    run(zoo.bug("P01").mutant_model(), runs=2000, seed=3)
+    run(find("paxos").model(["--mutant=IgnoresReportedVotes"]), runs=2000, seed=3)
 except Violated as found:
     sys.stdout.write(trace_file.dumps(found.document()))
 """

@@ -44,7 +44,7 @@ def simulate(
 
     :param seed: Seed of the fault schedule and the workload.
     :param protocol: The replication protocol.
-    :param mutant: Run a mutant, specified by its number (such as R18) or by the rule it removes.
+    :param mutant: Run a mutant, such as AlwaysTruncates.
     :param runs: Number of simulations, with consecutive seeds.
     """
     title, instance = find_service(service)

@@ -1,9 +1,4 @@
-"""Mutants of Raft that affect elections and the persistence of votes.
-
-The ``note`` of a mutant derives the length of its counterexample by hand. With three nodes, an
-election takes three steps: the candidate times out, one server votes, and the candidate counts that
-vote.
-"""
+"""Mutants of Raft that affect elections and the persistence of votes."""
 
 from dataclasses import replace
 
@@ -21,31 +16,10 @@ from paxiom.impl.raft import (
     term_at,
 )
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.bug import Bugs
+from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.raft.model import raft
 
-CRASH, NO_FAULT = Faults(crashes=1), Faults()
-# These bounds allow only elections: no log entry is ever created.
-ONE_TERM = {"nodes": 3, "terms": 1, "max_log": 0, "noop": False}
-LIVENESS = {"nodes": 3, "terms": 1, "max_log": 1, "liveness": True}
-TWO_TERMS = {**ONE_TERM, "terms": 2}
-SPECULA = "found by Specula, specula-org/specula-case-studies"
-TWO_LEADERS_NOTE = (
-    "A server wins an election and crashes in the same step. It recovers, and a second leader is "
-    "elected in the same term."
-)
-
-bugs = Bugs(
-    raft,
-    base={"max_log": 2, "requests": 0, "faults": Faults()},
-    violates="election safety",
-    omitted={
-        "R06": "A voter compares logs by leader ID before it compares them by index. Here a term "
-        "has only one leader, so the ID makes no difference. In openraft a term may have several "
-        "leaders, but the maintainers replied that the bug cannot occur there either "
-        "(databendlabs/openraft#1722).",
-    },
-)
+CRASH = Faults(crashes=1)
 
 
 def without_vote(server: Server) -> Server:
@@ -53,33 +27,18 @@ def without_vote(server: Server) -> Server:
     return replace(server, stable=replace(server.stable, vote=None))
 
 
-@bugs.add(
-    "R03",
-    violates="leader completeness",
-    length=12,
-    found_at={"nodes": 3, "terms": 3, "max_log": 2},
-    missed_at={"terms": 2},
-    source="sile/noraft#22; liferaft#8",
-    note="Two leaders are elected in turn (6 steps), the second commits an entry (2), and the "
-    "first is elected again (4).",
-)
+@mutant(raft, "leader completeness", max_log=2, requests=0, faults=Faults(), terms=3)
 class ComparesLengthsOnly(Raft):
-    """A voter compares only the lengths of the logs, not the terms of their last entries."""
+    """A voter compares only the lengths of the logs, not the terms of their last entries.
+
+    (sile/noraft#22; liferaft#8)
+    """
 
     def is_up_to_date(self, log: Log, request: RequestVote) -> bool:
         return request.last_index >= len(log)
 
 
-@bugs.add(
-    "R04",
-    violates="leader completeness",
-    length=10,
-    found_at={"nodes": 3, "terms": 2, "requests": 1, "noop": True},
-    missed_at={"max_log": 1},
-    source="a classic error, the opposite of R03",
-    note="A leader is elected (3 steps), and a voter stores its no-op (1). The leader appends a "
-    "client request, and commits it with another server (3). The first voter is then elected (3).",
-)
+@mutant(raft, "leader completeness", max_log=2, requests=1, faults=Faults(), noop=True)
 class ComparesLastTermsOnly(Raft):
     """A voter compares only the terms of the last entries, not the lengths of the logs."""
 
@@ -87,16 +46,7 @@ class ComparesLastTermsOnly(Raft):
         return request.last_term >= term_at(log, len(log))
 
 
-@bugs.add(
-    "R05",
-    violates="leader completeness",
-    length=8,
-    found_at={"nodes": 3, "terms": 2, "max_log": 1},
-    missed_at={"terms": 1},
-    source="a classic error",
-    note="A leader is elected (3 steps) and commits an entry (2). A server without that entry is "
-    "then elected (3).",
-)
+@mutant(raft, "leader completeness", requests=0, faults=Faults())
 class VotesForAnyLog(Raft):
     """A voter ignores the candidate's log."""
 
@@ -104,53 +54,32 @@ class VotesForAnyLog(Raft):
         return True
 
 
-@bugs.add(
-    "R07",
-    length=7,
-    found_at={**ONE_TERM, "faults": CRASH},
-    missed_at={"faults": NO_FAULT},
-    source="tikv/tikv#8381; sofastack/sofa-jraft#1241",
-    note=TWO_LEADERS_NOTE,
-)
+@mutant(raft, "election safety", max_log=0, requests=0, faults=CRASH, terms=1, noop=False)
 class ForgetsVote(Raft):
-    """A server does not persist its vote."""
+    """A server does not persist its vote (tikv/tikv#8381; sofastack/sofa-jraft#1241)."""
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
         return super().persist(before, replace(after, vote=None))
 
 
-@bugs.add(
-    "R08",
-    length=7,
-    found_at={**ONE_TERM, "faults": CRASH},
-    missed_at={"faults": NO_FAULT},
-    source=f"sofastack/sofa-jraft: a lost term file is read as term 0 ({SPECULA})",
-    note=f"{TWO_LEADERS_NOTE} Losing the term is not itself a violation, because a node's term is "
-    "compared only across steps in which the node keeps running.",
-)
+@mutant(raft, "election safety", max_log=0, requests=0, faults=CRASH, terms=1, noop=False)
 class ForgetsTerm(Raft):
-    """A server does not persist its term."""
+    """A server does not persist its term.
+
+    (sofastack/sofa-jraft: a lost term file is read as term 0, found by Specula)
+    """
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
         return super().persist(before, replace(after, term=0))
 
 
-@bugs.add(
-    "R09",
-    length=10,
-    found_at={**TWO_TERMS, "faults": CRASH},
-    missed_at={"terms": 1},
-    source=f"sofastack/sofa-jraft#1241; baidu/braft: two files for term and vote ({SPECULA})",
-    note="A leader is elected (3 steps). A voter times out and rejects the leader's heartbeat, so "
-    "the leader learns the new term and crashes between its two writes (3). It recovers with "
-    "its old term and no vote (1), and a second leader is elected in that term (3). "
-    "Writing in the opposite order is safe: see R09b.",
-)
+@mutant(raft, "election safety", max_log=0, requests=0, faults=CRASH, noop=False)
 class WritesVoteThenTerm(Raft):
     """A server persists its vote, then its term, in two writes.
 
     After a crash between the writes, the old term is stored together with the vote of the new term,
-    which may be empty.
+    which may be empty. (sofastack/sofa-jraft#1241; baidu/braft: two files for term and vote, found
+    by Specula)
     """
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
@@ -161,16 +90,13 @@ class WritesVoteThenTerm(Raft):
         )
 
 
-@bugs.survivor(
-    "R09b",
-    found_at={**TWO_TERMS, "faults": CRASH},
-    source="willemt/raft#47 forbids this order of writes",
-)
+@mutant(raft, None, max_log=0, requests=0, faults=CRASH, noop=False)
 class WritesTermThenVote(Raft):
     """A server persists its term, then its vote, in two writes.
 
     After a crash between the writes, the new term is stored with the old vote. That is safe,
-    because the server has not yet sent any message in the new term.
+    because the server has not yet sent any message in the new term. (willemt/raft#47 forbids this
+    order of writes)
     """
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
@@ -181,27 +107,23 @@ class WritesTermThenVote(Raft):
         )
 
 
-@bugs.add(
-    "R10",
-    length=7,
-    found_at=ONE_TERM,
-    missed_at={"nodes": 2},
-    source="ktoso/akka-raft#56; camunda/camunda#5368; microsoft/CCF#8094",
-    note="A leader is elected, its heartbeat clears a voter's vote, and a second leader is "
-    "elected in the same term. A heartbeat with entries would mask the bug.",
-)
+@mutant(raft, "election safety", max_log=0, requests=0, faults=Faults(), terms=1, noop=False)
 class ClearsVoteForLeader(Raft):
-    """A server clears its vote on a message from the leader of its term."""
+    """A server clears its vote on a message from the leader of its term.
+
+    (ktoso/akka-raft#56; camunda/camunda#5368; microsoft/CCF#8094)
+    """
 
     def follow(self, server: Server, leader: NodeId) -> Server:
         return without_vote(super().follow(server, leader))
 
 
-@bugs.survivor("CCF5891", found_at=TWO_TERMS, source="microsoft/CCF#5891")
+@mutant(raft, None, max_log=0, requests=0, faults=Faults(), noop=False)
 class FormerCandidateVotes(Raft):
     """A candidate clears its vote for itself on a message from the leader of its term.
 
     It may then vote again, which is safe because its first vote elected nobody.
+    (microsoft/CCF#5891)
     """
 
     def follow(self, server: Server, leader: NodeId) -> Server:
@@ -209,40 +131,28 @@ class FormerCandidateVotes(Raft):
         return without_vote(follower) if isinstance(server.role, Candidate) else follower
 
 
-@bugs.add(
-    "R11",
-    length=7,
-    found_at=TWO_TERMS,
-    missed_at={"terms": 1},
-    source="xnnyygn/xraft#33, found by SandTable (EuroSys 2024) in 8 steps",
-    note="A candidate times out again, then wins with a vote from its previous term (4 steps). A "
-    "second leader is elected in the same term (3).",
-)
+@mutant(raft, "election safety", max_log=0, requests=0, faults=Faults(), noop=False)
 class CountsOldVotes(Raft):
     """A candidate counts votes from earlier terms.
 
     The same bug occurs if a server requests votes one after another, and then becomes leader
-    without checking that its term is unchanged.
+    without checking that its term is unchanged. (xnnyygn/xraft#33, found by SandTable, EuroSys 2024
+    in 8 steps)
     """
 
     def is_current_vote(self, server: Server, vote: RequestVoteResponse) -> bool:
         return vote.granted
 
 
-@bugs.add(
-    "R12",
-    length=8,
-    found_at={**ONE_TERM, "nodes": 4},
-    missed_at={"nodes": 3},
-    source="microsoft/coyote-samples#8",
-    note="Two candidates each win by counting one vote twice (4 + 4 steps). With three nodes, a "
-    "single vote from another server is enough to win, so a duplicate never matters.",
+@mutant(
+    raft, "election safety", max_log=0, requests=0, faults=Faults(), nodes=4, terms=1, noop=False
 )
 class CountsVotesTwice(Raft):
     """A candidate counts a duplicated vote twice, as an integer counter would.
 
     Here a candidate keeps a set of voters, not a counter. The mutant therefore credits the
     duplicate to another node, if one more vote is enough to win the election.
+    (microsoft/coyote-samples#8)
     """
 
     def on_vote(
@@ -256,17 +166,9 @@ class CountsVotesTwice(Raft):
         return super().on_vote(server, source, vote)
 
 
-@bugs.add(
-    "R13",
-    length=7,
-    found_at={**ONE_TERM, "faults": CRASH},
-    missed_at={"faults": NO_FAULT},
-    source=f"sofastack/sofa-jraft ({SPECULA})",
-    note="The trace is like that of R07, but the voter crashes. If there were log entries, "
-    "durability would be violated first.",
-)
+@mutant(raft, "election safety", max_log=0, requests=0, faults=CRASH, terms=1, noop=False)
 class RespondsBeforePersisting(Raft):
-    """A server responds before it persists its state."""
+    """A server responds before it persists its state (sofastack/sofa-jraft, found by Specula)."""
 
     def order_effects(
         self, durable: tuple[Persist, ...], others: tuple[Effect, ...]
@@ -274,16 +176,12 @@ class RespondsBeforePersisting(Raft):
         return (*others, *durable)
 
 
-@bugs.add(
-    "R16",
-    violates="no leader is disrupted",
-    length=5,
-    found_at=LIVENESS,
-    missed_at={"nodes": 2},
-    source="goraft#53; adjoint-io/raft#121; sile/noraft#24",
-)
+@mutant(raft, "no leader is disrupted", requests=0, faults=Faults(), terms=1, liveness=True)
 class StaysCandidate(Raft):
-    """A candidate ignores the leader of its own term, and later times out and starts a new term."""
+    """A candidate ignores the leader of its own term, and later times out and starts a new term.
+
+    (goraft#53; adjoint-io/raft#121; sile/noraft#24)
+    """
 
     def on_append_entries(
         self, server: Server, source: NodeId, append: AppendEntries
@@ -293,16 +191,12 @@ class StaysCandidate(Raft):
         return super().on_append_entries(server, source, append)
 
 
-@bugs.add(
-    "R17",
-    violates="no leader is disrupted",
-    length=5,
-    found_at=LIVENESS,
-    missed_at={"nodes": 2},
-    source="sile/noraft#24",
-)
+@mutant(raft, "no leader is disrupted", requests=0, faults=Faults(), terms=1, liveness=True)
 class FollowsOnlyItsCandidate(Raft):
-    """A server ignores the leader of its term if it voted for a different candidate."""
+    """A server ignores the leader of its term if it voted for a different candidate.
+
+    (sile/noraft#24)
+    """
 
     def on_append_entries(
         self, server: Server, source: NodeId, append: AppendEntries
@@ -312,48 +206,35 @@ class FollowsOnlyItsCandidate(Raft):
         return super().on_append_entries(server, source, append)
 
 
-@bugs.add(
-    "R31",
-    violates="durability",
-    length=7,
-    found_at={"nodes": 3, "terms": 1, "max_log": 1, "faults": CRASH},
-    missed_at={"faults": NO_FAULT},
-    source="eBay/NuRaft#185",
-    note="A leader is elected (3 steps) and commits an entry (2). A server that stored the entry "
-    "crashes and recovers without it (2). Leader completeness is violated only later, when "
-    "that server votes in another term.",
-)
+@mutant(raft, "durability", requests=0, faults=CRASH, terms=1)
 class VotesAfterLosingTail(Raft):
-    """A server that has lost the end of its log participates as before."""
+    """A server that has lost the end of its log participates as before (eBay/NuRaft#185)."""
 
     def after_restart(self, node: NodeId, stable: Stable) -> Server:
         return Server(node, replace(stable, log=stable.log[:-1]))
 
 
-@bugs.add(
-    "R31b",
-    length=7,
-    found_at={**ONE_TERM, "faults": Faults(disk_losses=1)},
-    missed_at={"faults": NO_FAULT},
-    source="eBay/NuRaft#185, with an empty disk",
-    note=TWO_LEADERS_NOTE,
+@mutant(
+    raft,
+    "election safety",
+    max_log=0,
+    requests=0,
+    faults=Faults(disk_losses=1),
+    terms=1,
+    noop=False,
 )
 class RejoinsEmpty(Raft):
-    """A server that has lost its disk participates as if it were new."""
+    """A server that has lost its disk participates as if it were new.
+
+    (eBay/NuRaft#185, with an empty disk)
+    """
 
     def after_disk_loss(self, node: NodeId) -> Server:
         return Server(node)
 
 
-@bugs.add(
-    "Q6",
-    length=2,
-    found_at={**ONE_TERM, "nodes": 2},
-    missed_at={"nodes": 1},
-    source="a classic error with an even number of nodes",
-    note="With two nodes, each node elects itself. With four nodes, the violation takes two "
-    "elections (6 steps). With three nodes there is no violation, because at least half of the "
-    "votes is already a majority.",
+@mutant(
+    raft, "election safety", max_log=0, requests=0, faults=Faults(), nodes=2, terms=1, noop=False
 )
 class WinsWithHalfTheVotes(Raft):
     """A candidate wins with exactly half of the votes instead of a majority."""

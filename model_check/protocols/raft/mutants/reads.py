@@ -1,77 +1,137 @@
-"""Mutants of ReadIndex in Raft. Most of them serve a stale read."""
+"""Mutants of ReadIndex and of leader leases in Raft. Most of them serve a stale read."""
 
-from paxiom.impl.raft import Server
+from paxiom.impl.names import NodeId
+from paxiom.impl.raft import Leader, RequestVote, Server
+from paxiom.impl.raft.lease import LeaseRaft, LeaseServer, LeaseTransferRaft
 from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft, ReadServer
-from paxiom.model_check.protocols.bug import Bugs
+from paxiom.impl.raft.transfer import TransferServer
+from paxiom.model_check.model.environment import Faults
+from paxiom.model_check.protocols.mutant import mutant
+from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 
-SMALL = {"terms": 2, "max_log": 1, "noop": False}
 
-bugs = Bugs(
-    raft_reads,
-    violates="linearizability",
-    found_at=SMALL,
-    missed_at={"terms": 1},
-    omitted={
-        "V15": "tikv/tikv#9239: a leader has two commit indexes; it checks one, but responds with "
-        "the other. Here a leader has only one commit index, so the bug would be the same as V12.",
-    },
-)
-
-
-@bugs.add("V12", length=19, source="etcd-io/etcd#7331; RedisLabs/redisraft#18; adjoint-io/raft#41")
+@mutant(raft_reads, "linearizability", max_log=1, noop=False)
 class ReadsBeforeFirstCommit(ReadIndexRaft):
-    """A new leader serves reads before it has committed an entry of its own term."""
+    """A new leader serves reads before it has committed an entry of its own term.
+
+    (etcd-io/etcd#7331; RedisLabs/redisraft#18; adjoint-io/raft#41)
+    """
 
     def read_index(self, server: Server) -> int:
         return server.commit
 
 
-@bugs.add("V13", length=16, source="hashicorp/consul#54; Kingsbury on etcd and Consul (2014)")
+@mutant(raft_reads, "linearizability", max_log=1, noop=False)
 class SkipsLeadershipCheck(ReadIndexRaft):
-    """A leader serves reads without confirming that it is still the leader."""
+    """A leader serves reads without confirming that it is still the leader.
+
+    (hashicorp/consul#54; Kingsbury on etcd and Consul, 2014)
+    """
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         return True
 
 
-@bugs.add(
-    "V14",
-    length=20,
-    found_at={**SMALL, "requests": 2},
-    missed_at={"requests": 1},
-    source="similar to etcd-io/etcd#20418: stale reads after a pause",
-)
+@mutant(raft_reads, "linearizability", max_log=1, noop=False, requests=2)
 class CountsOldConfirmations(ReadIndexRaft):
-    """A leader counts confirmations from rounds that began before the read."""
+    """A leader counts confirmations from rounds that began before the read.
+
+    (similar to etcd-io/etcd#20418: stale reads after a pause)
+    """
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         confirmers = {node for node, _ in server.confirmed}
         return self.quorum_of(server).is_quorum({server.id, *confirmers})
 
 
-@bugs.add(
-    "V19",
-    length=15,
-    found_at={**SMALL, "terms": 1},
-    missed_at={"max_log": 0},
-    source="tikv/raft-rs#368",
-)
+@mutant(raft_reads, "linearizability", terms=1, max_log=1, noop=False)
 class ReadsBeforeApplying(FollowerReadRaft):
-    """A follower serves a read before it has applied the log up to the read index."""
+    """A follower serves a read before it has applied the log up to the read index.
+
+    (tikv/raft-rs#368)
+    """
 
     def is_applied(self, server: Server, read: PendingRead) -> bool:
         return read.index is not None
 
 
-@bugs.add(
-    "V20",
-    violates="no read waits",
-    length=20,
-    misconfiguration={"noop": False},
-    found_at={"nodes": 2, "max_log": 2, "liveness": True},
-    missed_at={"terms": 1},
-    source="RedisLabs/redisraft#22; willemt/raft#120; floyd#17",
-)
+@mutant(raft_reads, "no read waits", noop=False, nodes=2, max_log=2, liveness=True)
 class WritesNoNoop(ReadIndexRaft):
-    """A new leader appends no no-op, so it never learns the commit index and reads block."""
+    """A new leader appends no no-op, so it never learns the commit index and reads block.
+
+    (RedisLabs/redisraft#22; willemt/raft#120; floyd#17)
+    """
+
+
+@mutant(raft_leases, "linearizability", skew=2)
+class SkewExceedsMargin(LeaseRaft):
+    """Clock skew exceeds what the margin allows for (tikv/tikv#964; etcd-io/etcd#8450)."""
+
+
+@mutant(raft_leases, "linearizability")
+class NoMargin(LeaseRaft):
+    """A leader uses its lease for the full duration, with no margin for clock skew.
+
+    (Ongaro's thesis, section 6.4.1)
+    """
+
+    def lease_duration(self) -> int:
+        return self.lease_ticks
+
+
+@mutant(raft_leases, "linearizability")
+class LeaseLastsUntilItStepsDown(LeaseRaft):
+    """A leader serves reads until it steps down, which may be too late in a partition.
+
+    (etcd-io/raft#166; sofastack/sofa-jraft#34)
+    """
+
+    def holds_lease(self, server: LeaseServer) -> bool:
+        return isinstance(server.role, Leader)
+
+
+@mutant(raft_leases, "linearizability")
+class VotesDuringLease(LeaseRaft):
+    """A server votes for another candidate before the lease that it granted has expired."""
+
+    def may_grant_vote(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
+        return ReadIndexRaft.may_grant_vote(self, server, candidate, request)
+
+
+@mutant(raft_leases, "linearizability")
+class CampaignsDuringLease(LeaseRaft):
+    """A server votes for itself before the lease that it granted has expired."""
+
+    def may_time_out(self, server: LeaseServer) -> bool:
+        return True
+
+
+@mutant(raft_leases, "linearizability", faults=Faults(crashes=1))
+class ForgetsGrant(LeaseRaft):
+    """A restarted server votes at once, although a lease that it granted may still be valid."""
+
+    def grant_after_restart(self) -> int:
+        return 0
+
+
+@mutant(raft_leases, "linearizability", requests=3, skew=None)
+class ReadsDuringTransfer(LeaseTransferRaft):
+    """A leader serves reads under its lease after it has sent TimeoutNow.
+
+    (etcd-io/etcd#12704; databendlabs/openraft#1747)
+    """
+
+    def holds_lease(self, server: LeaseServer) -> bool:
+        return LeaseRaft.holds_lease(self, server)
+
+
+@mutant(raft_leases, "linearizability", requests=3, skew=None)
+class ResumesAfterTimeoutNow(LeaseTransferRaft):
+    """A leader aborts a transfer and serves reads, although its TimeoutNow is still in flight.
+
+    (tikv/raft-rs#234; etcd-io/raft#99)
+    """
+
+    def may_resume(self, server: TransferServer) -> bool:
+        return True

@@ -3,22 +3,16 @@
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import RequestVote, Server, term_at
 from paxiom.impl.raft.witness import WitnessedRaft
-from paxiom.model_check.protocols.bug import Bugs
+from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
 
-bugs = Bugs(raft_witness)
 
-
-@bugs.add(
-    "W01",
-    violates="leader completeness",
-    length=10,
-    found_at={"terms": 2, "max_log": 2},
-    missed_at={"terms": 1},
-    source="tikv/rfcs#31, which explains why this is unsafe",
-)
+@mutant(raft_witness, "leader completeness")
 class WitnessIgnoresLogLength(WitnessedRaft):
-    """A witness votes for a candidate with a shorter log, if its last term is the same."""
+    """A witness votes for a candidate with a shorter log, if its last term is the same.
+
+    (tikv/rfcs#31, which explains why this is unsafe)
+    """
 
     def may_grant_vote(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
         last_term = term_at(server.log, len(server.log))
@@ -27,16 +21,9 @@ class WitnessIgnoresLogLength(WitnessedRaft):
         return super().may_grant_vote(server, candidate, request)
 
 
-@bugs.add(
-    "W02",
-    violates="durability",
-    length=10,
-    found_at={"terms": 2, "max_log": 3},
-    missed_at={"requests": 0},
-    source="tikv/tikv#14118; tikv/tikv#14268",
-)
+@mutant(raft_witness, "durability", max_log=3)
 class WitnessLeads(WitnessedRaft):
-    """A witness campaigns for leadership."""
+    """A witness campaigns for leadership (tikv/tikv#14118; tikv/tikv#14268)."""
 
     def may_campaign(self, server: Server) -> bool:
         return True

@@ -1,53 +1,58 @@
 """The covering search finds mutants, alone and in the default check, with traces that replay."""
 
-from dataclasses import replace
-
 import pytest
 
-from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.parameters import DUPLICATING
 from support.covering import assert_replays, check_covering_first
-from support.mutants import each, explore
+from support.mutants import KILLED, KnownMutant, each, explore, mutant_named
 
-IN_CI = {"P12", "MP02", "R05", "R13b", "S18", "ZB13", "VR8", "B03"}
+IN_CI = {
+    "paxos.CountsNonAcceptors",
+    "multi-paxos.PromisesLowerBallots",
+    "raft.VotesForAnyLog",
+    "raft.AcknowledgesBeforePersisting",
+    "raft-snapshots.RestartsWithCommitIndexZero",
+    "zab.CommitsAlone",
+    "vr.CommitsAlone",
+    "generals.DoesNotWait",
+}
 
 
-def may_be_handed_over(bug: Bug) -> bool:
+def may_be_handed_over(mutant: KnownMutant) -> bool:
     """Whether the model has only safety properties and no capacity."""
-    model = bug.mutant_model()
+    model = mutant.mutant_model()
     needs_every_state = model.temporal_properties or model.after_gst or model.rounds
     return not (needs_every_state or model.network.capacity)
 
 
-def is_coverable(bug: Bug) -> bool:
+def is_coverable(mutant: KnownMutant) -> bool:
     """Whether the model may be handed over, and has several nodes and no clocks.
 
     The prototype did not finish the models of leases, or those whose one node is a whole system.
     """
-    model = bug.mutant_model()
-    return may_be_handed_over(bug) and not model.skew and len(model.nodes) > 1
+    model = mutant.mutant_model()
+    return may_be_handed_over(mutant) and not model.skew and len(model.nodes) > 1
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("bug", each(zoo.BUGS, slow={bug.number for bug in zoo.BUGS} - IN_CI))
-def test_a_mutant_is_found(bug: Bug) -> None:
-    if bug.number not in IN_CI and not is_coverable(bug):
+@pytest.mark.parametrize("mutant", each(KILLED, slow={mutant.name for mutant in KILLED} - IN_CI))
+def test_a_mutant_is_found(mutant: KnownMutant) -> None:
+    if mutant.name not in IN_CI and not is_coverable(mutant):
         pytest.skip("left to the breadth-first search")
-    model = bug.mutant_model()
+    model = mutant.mutant_model()
     result = check_covering_first(model)
 
     assert result.covering
     assert result.violation
     assert_replays(model, result.violation)
-    assert len(result.violation.trace) >= bug.length
+    assert len(result.violation.trace) >= mutant.length
 
 
 @pytest.mark.slow
 def test_figure_8_is_found_without_its_capacity() -> None:
-    """The zoo needs the capacity to find a shortest counterexample. Reaching the limit fails."""
-    bug = zoo.bug("R01")
-    model = replace(bug, found_at={**bug.found_at, "network": DUPLICATING}).mutant_model()
+    """The mutant needs its capacity to find a shortest counterexample. Reaching the limit fails."""
+    mutant = mutant_named("raft.CommitsOldTerms")
+    model = mutant.mutant_model(network=DUPLICATING)
     result = check_covering_first(model, max_states=100_000)
 
     assert result.violation, result.stopped
@@ -55,15 +60,18 @@ def test_figure_8_is_found_without_its_capacity() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("bug", each(filter(may_be_handed_over, zoo.BUGS)))
-def test_the_default_check_finds_a_mutant(bug: Bug) -> None:
-    """The zoo's own tests ask for a shortest counterexample, so they never hand over."""
-    model = bug.mutant_model()
+@pytest.mark.parametrize("mutant", each(filter(may_be_handed_over, KILLED)))
+def test_the_default_check_finds_a_mutant(mutant: KnownMutant) -> None:
+    """The mutants' own tests ask for a shortest counterexample, so they never hand over."""
+    model = mutant.mutant_model()
     result = explore(model)
 
     assert result.violation
     assert_replays(model, result.violation)
     if result.covering:
-        assert len(result.violation.trace) >= bug.length
+        assert len(result.violation.trace) >= mutant.length
     else:
-        assert (result.violation.name, len(result.violation.trace)) == (bug.violates, bug.length)
+        assert (result.violation.name, len(result.violation.trace)) == (
+            mutant.violates,
+            mutant.length,
+        )

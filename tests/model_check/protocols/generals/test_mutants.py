@@ -1,16 +1,15 @@
 """Every rule of OM(1) has a mutant, and both explorers agree on three generals."""
 
 from paxiom.impl.byzantine.oral_messages import OralMessages
-from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.generals.model import generals
-from paxiom.model_check.protocols.generals.mutants import bugs
 from support.agreement import summary
+from support.mutants import killed, rules
 
 
 def test_every_rule_has_a_mutant() -> None:
-    assert {rule.name for rule in rules(OralMessages)} == {bug.rule for bug in bugs.listed}
+    assert rules(OralMessages) == {mutant.rule for mutant in killed("generals")}
 
 
 def test_engine_and_reference_agree() -> None:

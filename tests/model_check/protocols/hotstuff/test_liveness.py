@@ -8,7 +8,7 @@ from paxiom.impl.byzantine.hotstuff import GENESIS, Block
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.hotstuff.liveness import ViewState, hotstuff_liveness, pruned
-from paxiom.model_check.protocols.hotstuff.liveness_mutants import TwoPhases
+from paxiom.model_check.protocols.hotstuff.mutants import TwoPhases
 
 
 @pytest.mark.thorough(after=1)

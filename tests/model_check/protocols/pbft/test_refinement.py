@@ -12,12 +12,17 @@ from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import NoInstanceError
 from paxiom.model_check.protocols.pbft.model import pbft
-from paxiom.model_check.protocols.pbft.mutants import bugs
 from support.agreement import no_violation
+from support.mutants import killed
 from support.traces import explanation_of
 
-ZOO = {bug.number: bug for bug in bugs.listed}
-SLOW = {"PB20", "PB19", "PB6", "B07"}
+ZOO = {mutant.protocol.__name__: mutant for mutant in killed("pbft")}
+SLOW = {
+    "CountsAnyPrepare",
+    "SkipsCertificateValidation",
+    "SkipsNewViewValidation",
+    "IgnoresCertificates",
+}
 
 
 @pytest.mark.thorough
@@ -62,28 +67,40 @@ def test_both_explorers_agree() -> None:
 
 # By mutant: the closest action of the spec, and text from the guard that fails.
 BREAKS = {
-    "B05": ("decide", "\N{NOT SIGN}commit("),  # without a quorum of COMMITs
-    "PB20": ("send_commit", "\N{NOT SIGN}prepare("),  # with PREPAREs for another request
-    "PB2": ("send_commit", "\N{NOT SIGN}prepare("),  # with a PREPARE too few
-    "PB3": ("send_commit", "\N{NOT SIGN}prepare("),  # with the primary's vote counted twice
-    "PB4": ("decide", "\N{NOT SIGN}commit("),  # with a COMMIT too few
-    "PB5": ("send_prepare", "\N{NOT SIGN}left("),  # in a view that too few have moved to
-    "PB19": ("send_prepare", "commit("),  # contradicts the prepared certificates
-    "PB6": ("send_prepare", "commit("),  # contradicts the prepared certificates
-    "B07": ("send_prepare", "commit("),  # contradicts the prepared certificates
-    "PB7": ("send_prepare", "\N{NOT SIGN}left("),  # in a view that it has left
-    "PB8": ("send_prepare", "\N{NOT SIGN}prepare("),  # a second request
+    "CountsAnyCommit": ("decide", "\N{NOT SIGN}commit("),  # without a quorum of COMMITs
+    "CountsAnyPrepare": (
+        "send_commit",
+        "\N{NOT SIGN}prepare(",
+    ),  # with PREPAREs for another request
+    "PreparedTooEarly": ("send_commit", "\N{NOT SIGN}prepare("),  # with a PREPARE too few
+    "CountsThePrimaryTwice": (
+        "send_commit",
+        "\N{NOT SIGN}prepare(",
+    ),  # with the primary's vote counted twice
+    "CommittedTooEarly": ("decide", "\N{NOT SIGN}commit("),  # with a COMMIT too few
+    "StartsViewWithoutQuorum": (
+        "send_prepare",
+        "\N{NOT SIGN}left(",
+    ),  # in a view that too few have moved to
+    "SkipsCertificateValidation": (
+        "send_prepare",
+        "commit(",
+    ),  # contradicts the prepared certificates
+    "SkipsNewViewValidation": ("send_prepare", "commit("),  # contradicts the prepared certificates
+    "IgnoresCertificates": ("send_prepare", "commit("),  # contradicts the prepared certificates
+    "CommitsInAbandonedView": ("send_prepare", "\N{NOT SIGN}left("),  # in a view that it has left
+    "AcceptsTwoProposals": ("send_prepare", "\N{NOT SIGN}prepare("),  # a second request
 }
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "number", [pytest.param(each, marks=[pytest.mark.slow] * (each in SLOW)) for each in BREAKS]
+    "name", [pytest.param(each, marks=[pytest.mark.slow] * (each in SLOW)) for each in BREAKS]
 )
-def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
+def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
-    bug, (action, because) = ZOO[number], BREAKS[number]
-    model = bug.model(protocol=bug.protocol, refinement=True, **bug.found_at)
+    mutant, (action, because) = ZOO[name], BREAKS[name]
+    model = mutant.model(protocol=mutant.protocol, refinement=True, **mutant.arguments)
     violation = explore(model, shortest=True).violation
 
     assert violation is not None
@@ -91,14 +108,14 @@ def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
     found = explanation_of(model, violation)
     assert found.startswith(f"{action}(")
     assert because in found.partition(": the guard ")[2]
-    assert len(violation.trace) <= bug.length
+    assert len(violation.trace) <= mutant.length
 
 
-@pytest.mark.parametrize("number", ["B04", "PB1"])
-def test_small_quorums_violate_the_axiom(number: str) -> None:
-    bug = ZOO[number]
+@pytest.mark.parametrize("name", ["TooFewReplicas", "SmallQuorums"])
+def test_small_quorums_violate_the_axiom(name: str) -> None:
+    mutant = ZOO[name]
     with pytest.raises(NoInstanceError, match="quorums share an honest node"):
-        bug.model(protocol=bug.protocol, refinement=True, **bug.misconfiguration, **bug.found_at)
+        mutant.model(protocol=mutant.protocol, refinement=True, **mutant.arguments)
 
 
 class RepliesEarly(Pbft):

@@ -4,18 +4,18 @@ import pytest
 
 from paxiom.impl.raft import Raft
 from paxiom.impl.raft.membership import Membership
-from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
-from paxiom.model_check.protocols.raft.mutants.membership import bugs
 from support.agreement import both_hold
-from support.mutants import assert_holds
+from support.mutants import assert_holds, killed, rules
 
 
 def test_every_rule_has_a_mutant() -> None:
-    ours, theirs = ({rule.name for rule in rules(of)} for of in (Membership, Raft))
+    ours, theirs = (rules(of) for of in (Membership, Raft))
 
-    assert ours - theirs <= {bug.rule for bug in bugs.listed} | {"applied_configuration"}
+    assert ours - theirs <= {mutant.rule for mutant in killed("raft-membership")} | {
+        "applied_configuration"
+    }
 
 
 def test_engine_and_reference_agree() -> None:

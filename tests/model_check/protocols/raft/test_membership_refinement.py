@@ -7,11 +7,11 @@ import pytest
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
-from paxiom.model_check.protocols.raft.mutants.membership import bugs
 from support.agreement import no_violation
+from support.mutants import killed
 from support.traces import explanation_of
 
-ZOO = {bug.number: bug for bug in bugs.listed}
+ZOO = {mutant.protocol.__name__: mutant for mutant in killed("raft-membership")}
 ONE_LEAVES = {"nodes": 2, "spare": 0, "add": 0, "remove": 1}
 ONE_REPLACES_ANOTHER = {"nodes": 1, "spare": 1, "add": 1, "remove": 1}
 
@@ -40,21 +40,31 @@ def test_raft_refines_its_spec_while_members_change(bounds: dict[str, Any]) -> N
 
 # By mutant: the closest action of the spec, and text from the guard that fails.
 BREAKS = {
-    "J02": ("change", "(1, 2) \N{LESS-THAN OR EQUAL TO} (1, 1) does not hold"),  # not committed
-    "J03": ("change", "one_apart(({n1, n2, n3}), ({n3}))"),  # quorums need not intersect
-    "J05": ("elect", "quorum_of({n1}, ({n1}, {n2})) does not hold"),  # a non-voter's vote
-    "J16": ("change", "(1, 2) \N{LESS-THAN OR EQUAL TO} (1, 1) does not hold"),  # joint consensus
+    "OverlapsChanges": (
+        "change",
+        "(1, 2) \N{LESS-THAN OR EQUAL TO} (1, 1) does not hold",
+    ),  # not committed
+    "SkipsJointConsensus": (
+        "change",
+        "one_apart(({n1, n2, n3}), ({n3}))",
+    ),  # quorums need not intersect
+    "CountsNonVoters": (
+        "elect",
+        "quorum_of({n1}, ({n1}, {n2})) does not hold",
+    ),  # a non-voter's vote
+    "LeavesJointConsensusEarly": (
+        "change",
+        "(1, 2) \N{LESS-THAN OR EQUAL TO} (1, 1) does not hold",
+    ),  # joint consensus
 }
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("number", BREAKS)
-def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
+@pytest.mark.parametrize("name", BREAKS)
+def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
-    bug, (action, because) = ZOO[number], BREAKS[number]
-    model = bug.model(
-        protocol=bug.protocol, refinement=True, **bug.misconfiguration, **bug.found_at
-    )
+    mutant, (action, because) = ZOO[name], BREAKS[name]
+    model = mutant.model(protocol=mutant.protocol, refinement=True, **mutant.arguments)
     violation = explore(model, shortest=True).violation
 
     assert violation is not None
@@ -62,4 +72,4 @@ def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
     found = explanation_of(model, violation)
     assert found.startswith(f"{action}(")
     assert because in found
-    assert len(violation.trace) <= bug.length
+    assert len(violation.trace) <= mutant.length

@@ -2,7 +2,7 @@
 
 Three servers are the fewest whose majority is not all of them. Two leaders and conflicting entries
 need a second term, and an entry that is overwritten and reappears needs a third. The Figure 8 bug
-needs four terms: see the zoo. ``capacity`` limits the messages in flight to one node. With a
+needs four terms: see its mutant. ``capacity`` limits the messages in flight to one node. With a
 capacity of 1, a node's messages are never reordered. Without a limit, any sent message can arrive
 at any time, which is the worst case for safety.
 """

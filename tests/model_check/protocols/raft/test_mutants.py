@@ -6,43 +6,41 @@ from paxiom.impl.raft import Raft
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.raft.mutants.elections import WinsWithHalfTheVotes
-from paxiom.model_check.protocols.zoo import SURVIVORS
 from support.agreement import no_violation
 from support.kill_table import RAFT
-from support.mutants import each
+from support.mutants import SURVIVORS, KnownMutant, each
 
-RAFT_BUGS = list(RAFT.bugs)
-RAFT_SURVIVORS = [bug for bug in SURVIVORS if bug.model is raft]
+RAFT_MUTANTS = list(RAFT.mutants)
+RAFT_SURVIVORS = [mutant for mutant in SURVIVORS if mutant.model is raft]
 MOST_ORBITS = 20_000  # the state limit of the reference explorer
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("bug", each(RAFT_BUGS))
-def test_the_reference_explorer_finds_no_shorter_counterexample(bug: Bug) -> None:
+@pytest.mark.parametrize("mutant", each(RAFT_MUTANTS))
+def test_the_reference_explorer_finds_no_shorter_counterexample(mutant: KnownMutant) -> None:
     """Lengths are measured by two explorers that share no search."""
-    orbits = explore(bug.mutant_model(), reduce=False).states
+    orbits = explore(mutant.mutant_model(), reduce=False).states
     if orbits > MOST_ORBITS:
         pytest.skip(
             f"{orbits:,} orbits, each of up to six states: hours for the reference explorer"
         )
-    result = reference.explore(bug.mutant_model())
+    result = reference.explore(mutant.mutant_model())
 
     assert result.violation is not None
-    assert (result.violation.name, len(result.violation.trace)) == (bug.violates, bug.length)
+    assert (result.violation.name, len(result.violation.trace)) == (mutant.violates, mutant.length)
 
 
-@pytest.mark.parametrize("bug", each([*RAFT_BUGS, *RAFT_SURVIVORS]))
-def test_a_mutant_removes_exactly_one_rule(bug: Bug) -> None:
+@pytest.mark.parametrize("mutant", each([*RAFT_MUTANTS, *RAFT_SURVIVORS]))
+def test_a_mutant_removes_exactly_one_rule(mutant: KnownMutant) -> None:
     """It overrides one method of Raft or of a surviving mutant, and adds nothing."""
-    members = {name for name in vars(bug.protocol) if not name.startswith("_")}
+    members = {name for name in vars(mutant.protocol) if not name.startswith("_")}
 
-    assert members == {bug.rule}
-    assert bug.rule in vars(Raft)
-    assert bug.original in {Raft, *(control.protocol for control in RAFT_SURVIVORS)}
-    assert bug.title
+    assert members == {mutant.rule}
+    assert mutant.rule in vars(Raft)
+    assert mutant.original in {Raft, *(control.protocol for control in RAFT_SURVIVORS)}
+    assert mutant.title
 
 
 @pytest.mark.thorough(after=1)

@@ -7,28 +7,32 @@ import pytest
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Raft, RequestVote, Server
 from paxiom.impl.raft.pre_vote import PreVoteRaft
-from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
-from paxiom.model_check.protocols.raft.mutants.pre_vote import LIVENESS, bugs
 from support.agreement import both_hold, no_violation
 from support.mutants import (
+    KnownMutant,
     assert_holds,
     each,
     explore,
+    killed,
+    mutant_named,
+    rules,
+    survivors,
 )
 
 
-@pytest.mark.parametrize("bug", each([*bugs.listed, *bugs.survivors]))
-def test_a_mutant_removes_one_rule(bug: Bug) -> None:
-    assert bug.rule in dir(PreVoteRaft)
+@pytest.mark.parametrize("mutant", each([*killed("raft-pre-vote"), *survivors("raft-pre-vote")]))
+def test_a_mutant_removes_one_rule(mutant: KnownMutant) -> None:
+    assert mutant.rule in dir(PreVoteRaft)
 
 
 def test_every_rule_has_a_mutant() -> None:
-    ours, theirs = ({rule.name for rule in rules(of)} for of in (PreVoteRaft, Raft))
+    ours, theirs = (rules(of) for of in (PreVoteRaft, Raft))
 
-    assert ours - theirs <= {bug.rule for bug in (*bugs.listed, *bugs.survivors)}
+    assert ours - theirs <= {
+        mutant.rule for mutant in (*killed("raft-pre-vote"), *survivors("raft-pre-vote"))
+    }
 
 
 class PlainRaft(PreVoteRaft):
@@ -46,7 +50,7 @@ class PlainRaft(PreVoteRaft):
 
 @pytest.mark.thorough
 def test_one_broken_link_prevents_a_stable_leader_in_plain_raft() -> None:
-    bounds: dict[str, Any] = {**LIVENESS, "reachable_peers": 1}
+    bounds: dict[str, Any] = {**mutant_named("raft-pre-vote.NoLeaderStickiness").arguments}
     plain, whole = (
         explore(raft_pre_vote(protocol=each, **bounds)) for each in (PlainRaft, PreVoteRaft)
     )

@@ -5,17 +5,12 @@ import pytest
 from paxiom.impl.raft import Raft
 from paxiom.impl.raft.lease import LeaseRaft, LeaseTransferRaft
 from paxiom.impl.raft.reads import ReadIndexRaft
-from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
-from paxiom.model_check.protocols.raft.mutants import leases as leases_bugs
-from paxiom.model_check.protocols.raft.mutants import reads as reads_bugs
 from support.agreement import both_hold, no_violation
-from support.mutants import assert_holds, explore
-
-BUGS = [*reads_bugs.bugs.listed, *leases_bugs.bugs.listed]
+from support.mutants import assert_holds, explore, killed, rules
 
 
 @pytest.mark.slow
@@ -26,7 +21,7 @@ BUGS = [*reads_bugs.bugs.listed, *leases_bugs.bugs.listed]
         raft_leases(
             requests=1, faults=Faults(crashes=1)
         ),  # with two, over a hundred million states
-        raft_leases(protocol=LeaseTransferRaft, **leases_bugs.TRANSFER),
+        raft_leases(protocol=LeaseTransferRaft, requests=3, skew=None),
     ],
     ids=["clocks", "a crash", "transfers"],
 )
@@ -35,9 +30,9 @@ def test_reads_under_leases_are_linearizable(model: Model) -> None:
 
 
 def test_every_rule_has_a_mutant() -> None:
-    ours = {rule.name for of in (ReadIndexRaft, LeaseRaft) for rule in rules(of)}
+    ours = rules(ReadIndexRaft) | rules(LeaseRaft)
 
-    assert ours - {rule.name for rule in rules(Raft)} <= {bug.rule for bug in BUGS}
+    assert ours - rules(Raft) <= {mutant.rule for mutant in killed("raft-reads", "raft-leases")}
 
 
 @pytest.mark.thorough

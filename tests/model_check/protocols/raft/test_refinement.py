@@ -8,15 +8,13 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.raft.mutants.elections import bugs as elections
-from paxiom.model_check.protocols.raft.mutants.logs import bugs as logs
 from paxiom.model_check.semantics.environment import Lose
 from support.agreement import no_violation
 from support.fault_free import raft
+from support.mutants import KnownMutant, killed
 from support.traces import explanation_of
 
-ZOO = {bug.number: bug for bug in (*elections.listed, *logs.listed)}
+ZOO = {mutant.protocol.__name__: mutant for mutant in killed("raft")}
 
 
 @pytest.mark.thorough
@@ -52,49 +50,78 @@ def test_both_explorers_agree() -> None:
     assert (one.states, one.transitions) == (other.states, other.transitions)
 
 
-def refining(bug: Bug) -> Model:
+def refining(mutant: KnownMutant) -> Model:
     """Return the mutant at its bounds, with refinement checking."""
-    bounds = {**bug.misconfiguration, **bug.found_at}
-    if bug.number == "R03":  # three terms with the state of the spec take too long otherwise
+    bounds = dict(mutant.arguments)
+    if (
+        mutant.protocol.__name__ == "ComparesLengthsOnly"
+    ):  # three terms with the state of the spec take too long otherwise
         bounds["network"] = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
-    return bug.model(protocol=bug.protocol, refinement=True, **bounds)
+    return mutant.model(protocol=mutant.protocol, refinement=True, **bounds)
 
 
 # By mutant: the closest action of the spec, and text from the guard that fails.
 BREAKS = {
-    "R03": ("grant", ("log(n2, j, x, v) \N{RIGHTWARDS ARROW} x < 1",)),  # a shorter, later log
-    "R05": ("grant", ("x < 0", "because log(n")),  # any log is up to date
-    "R07": ("grant", ("campaigned(n1, 1, 0, 0)",)),  # its candidacy is not persisted
-    "R08": ("campaign", ("\N{NOT SIGN}seen(n1, 0)",)),  # its term is not persisted
-    "R10": ("grant", ("\N{FOR ALL} d: Node. vote(n3, 1, d)",)),  # votes twice
-    "R11": ("elect", ("\N{NOT SIGN}vote(n2, 2, n1)",)),  # with a vote of an earlier term
-    "R12": ("elect", ("\N{NOT SIGN}vote(n3, 1, n1)",)),  # with a vote counted twice
-    "Q6": ("elect", ("\N{NOT SIGN}vote(",)),  # with too few votes
-    "R01": ("commit", ("term_log(2, 1, 2, None)",)),  # Figure 8: the entry is of an earlier term
-    "R13b": ("acknowledge", ("log(n2, 1, 1, None)",)),  # an entry that is not persisted
-    "R18": ("store", ("term_log(1, 0, 0, None)",)),  # truncates without storing an entry
-    "R19": ("apply", ("2 \N{LESS-THAN OR EQUAL TO} 1",)),  # beyond the commit index
-    "R24": ("acknowledge", ("log(n1, 1, 2, ",)),  # the leader's entry, which it does not have
+    "ComparesLengthsOnly": (
+        "grant",
+        ("log(n2, j, x, v) \N{RIGHTWARDS ARROW} x < 1",),
+    ),  # a shorter, later log
+    "VotesForAnyLog": ("grant", ("x < 0", "because log(n")),  # any log is up to date
+    "ForgetsVote": ("grant", ("campaigned(n1, 1, 0, 0)",)),  # its candidacy is not persisted
+    "ForgetsTerm": ("campaign", ("\N{NOT SIGN}seen(n1, 0)",)),  # its term is not persisted
+    "ClearsVoteForLeader": ("grant", ("\N{FOR ALL} d: Node. vote(n3, 1, d)",)),  # votes twice
+    "CountsOldVotes": ("elect", ("\N{NOT SIGN}vote(n2, 2, n1)",)),  # with a vote of an earlier term
+    "CountsVotesTwice": ("elect", ("\N{NOT SIGN}vote(n3, 1, n1)",)),  # with a vote counted twice
+    "WinsWithHalfTheVotes": ("elect", ("\N{NOT SIGN}vote(",)),  # with too few votes
+    "CommitsOldTerms": (
+        "commit",
+        ("term_log(2, 1, 2, None)",),
+    ),  # Figure 8: the entry is of an earlier term
+    "AcknowledgesBeforePersisting": (
+        "acknowledge",
+        ("log(n2, 1, 1, None)",),
+    ),  # an entry that is not persisted
+    "AlwaysTruncates": (
+        "store",
+        ("term_log(1, 0, 0, None)",),
+    ),  # truncates without storing an entry
+    "CommitsToEndOfLog": ("apply", ("2 \N{LESS-THAN OR EQUAL TO} 1",)),  # beyond the commit index
+    "AcknowledgesFullLog": (
+        "acknowledge",
+        ("log(n1, 1, 2, ",),
+    ),  # the leader's entry, which it does not have
 }
-SLOW = {"R01", "R03", "R05", "R19", "R24"}
+SLOW = {
+    "CommitsOldTerms",
+    "ComparesLengthsOnly",
+    "VotesForAnyLog",
+    "CommitsToEndOfLog",
+    "AcknowledgesFullLog",
+}
 
 # These steps match no action at all: the spec cannot store entries after a gap, recreate entries
 # after a crash, or apply an entry that is not persisted.
-NOTHING_LIKE_IT = ("R14", "R27", "R29")
+NOTHING_LIKE_IT = ("ResumesWithoutTail", "AcceptsGapWhenEmpty", "AppliesBeforePersisting")
 
 # The spec has no follower commit index, nextIndex or matchIndex. Refinement misses a bug in these
 # unless it causes a wrong entry to be committed or applied.
-UNSEEN = ("R20", "R21", "R22", "R23", "R25")
+UNSEEN = (
+    "TrustsLeaderCommit",
+    "CommitDecreases",
+    "MatchDecreases",
+    "NextStaysBehind",
+    "RejectionRewinds",
+)
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "number", [pytest.param(each, marks=[pytest.mark.slow] * (each in SLOW)) for each in BREAKS]
+    "name", [pytest.param(each, marks=[pytest.mark.slow] * (each in SLOW)) for each in BREAKS]
 )
-def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
+def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
-    bug, (action, because) = ZOO[number], BREAKS[number]
-    model = refining(bug)
+    mutant, (action, because) = ZOO[name], BREAKS[name]
+    model = refining(mutant)
     violation = explore(model, shortest=True).violation
 
     assert violation is not None
@@ -104,13 +131,13 @@ def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
     for each in because:
         assert each in found.partition(": the guard ")[2]
     losses = sum(isinstance(step.event, Lose) for step in violation.trace.steps)
-    assert len(violation.trace) - (losses if number == "R03" else 0) <= bug.length
+    assert len(violation.trace) - (losses if name == "ComparesLengthsOnly" else 0) <= mutant.length
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("number", NOTHING_LIKE_IT)
-def test_a_step_without_an_action_is_reported(number: str) -> None:
-    model = refining(ZOO[number])
+@pytest.mark.parametrize("name", NOTHING_LIKE_IT)
+def test_a_step_without_an_action_is_reported(name: str) -> None:
+    model = refining(ZOO[name])
     violation = explore(model).violation
 
     assert violation is not None
@@ -119,6 +146,6 @@ def test_a_step_without_an_action_is_reported(number: str) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("number", UNSEEN)
-def test_a_refinement_misses_bugs_in_state_that_the_spec_does_not_have(number: str) -> None:
-    assert no_violation(explore(refining(ZOO[number])))
+@pytest.mark.parametrize("name", UNSEEN)
+def test_a_refinement_misses_bugs_in_state_that_the_spec_does_not_have(name: str) -> None:
+    assert no_violation(explore(refining(ZOO[name])))

@@ -3,16 +3,14 @@
 import pytest
 
 from paxiom.impl.service import Sessions
-from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.protocols.raft.mutants.sessions import bugs
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
 from support.agreement import both_hold
-from support.mutants import assert_holds
+from support.mutants import assert_holds, killed, rules
 
 
 def test_every_rule_has_a_mutant() -> None:
-    assert {rule.name for rule in rules(Sessions)} == {
-        bug.rule for bug in bugs.listed if bug.original is Sessions
+    assert rules(Sessions) == {
+        mutant.rule for mutant in killed("raft-sessions") if mutant.original is Sessions
     }
 
 

@@ -4,18 +4,16 @@ import pytest
 
 from paxiom.impl.raft import Raft
 from paxiom.impl.raft.snapshots import SnapshotRaft
-from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
-from paxiom.model_check.protocols.raft.mutants.snapshots import bugs
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
 from support.agreement import both_hold
-from support.mutants import assert_holds
+from support.mutants import assert_holds, killed, rules
 
 
 def test_every_rule_has_a_mutant() -> None:
-    ours, theirs = ({rule.name for rule in rules(of)} for of in (SnapshotRaft, Raft))
-    removed = {bug.rule for bug in bugs.listed}
+    ours, theirs = (rules(of) for of in (SnapshotRaft, Raft))
+    removed = {mutant.rule for mutant in killed("raft-snapshots")}
 
     assert ours - theirs <= removed
     assert {"has_previous_entry", "merge", "after_restart"} <= removed
@@ -45,7 +43,7 @@ def test_raft_with_snapshots_refines_the_spec_of_raft(terms: int) -> None:
 
 @pytest.mark.slow
 def test_sessions_and_snapshots_hold_together() -> None:
-    """X02 shows what a snapshot must contain."""
+    """SnapshotWithoutResponses shows what a snapshot must contain."""
     assert_holds(raft_sessions(snapshots=True))
 
 

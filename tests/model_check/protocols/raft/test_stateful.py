@@ -68,7 +68,7 @@ def test_random_traces_hold_and_make_progress(
 
 @pytest.mark.slow
 def test_a_vote_for_any_log_is_found() -> None:
-    """The mutant R04. A leader then lacks a committed entry."""
+    """The mutant ComparesLastTermsOnly. A leader then lacks a committed entry."""
     with pytest.raises(Violated) as caught:
         run(with_faults(3, VotesForAnyLog), runs=350, seed=1)
 

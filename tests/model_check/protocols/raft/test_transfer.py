@@ -4,26 +4,29 @@ import pytest
 
 from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.impl.raft.transfer import TransferRaft
-from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
-from paxiom.model_check.protocols.raft.mutants.transfer import bugs
 from support.agreement import both_hold
 from support.mutants import (
+    KnownMutant,
     assert_holds,
     each,
+    killed,
+    rules,
 )
 
 
-@pytest.mark.parametrize("bug", each(bugs.listed))
-def test_a_mutant_removes_one_rule(bug: Bug) -> None:
-    assert bug.rule in vars(TransferRaft)
+@pytest.mark.parametrize("mutant", each(killed("raft-transfer")))
+def test_a_mutant_removes_one_rule(mutant: KnownMutant) -> None:
+    assert mutant.rule in vars(TransferRaft)
 
 
 def test_every_rule_has_a_mutant() -> None:
-    ours, theirs = ({rule.name for rule in rules(of)} for of in (TransferRaft, PreVoteRaft))
+    ours, theirs = (rules(of) for of in (TransferRaft, PreVoteRaft))
 
-    assert ours - theirs == {"may_resume", *(bug.rule for bug in bugs.listed)} - theirs
+    assert (
+        ours - theirs
+        == {"may_resume", *(mutant.rule for mutant in killed("raft-transfer"))} - theirs
+    )
 
 
 @pytest.mark.thorough

@@ -1,11 +1,10 @@
 """Every rule of Viewstamped Replication has a mutant."""
 
 from paxiom.impl.vr import ViewstampedReplication
-from paxiom.model_check.analyses.rules import rules
-from paxiom.model_check.protocols.vr.mutants import bugs
+from support.mutants import killed, rules, survivors
 
 
 def test_every_rule_has_a_mutant() -> None:
-    rules_ = {rule.name for rule in rules(ViewstampedReplication)}
+    rules_ = rules(ViewstampedReplication)
 
-    assert rules_ == {bug.rule for bug in (*bugs.listed, *bugs.survivors)}
+    assert rules_ == {mutant.rule for mutant in (*killed("vr"), *survivors("vr"))}

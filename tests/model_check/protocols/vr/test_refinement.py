@@ -13,13 +13,12 @@ from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.vr.mutants import bugs
 from support.agreement import no_violation
 from support.fault_free import vr
+from support.mutants import KnownMutant, killed
 from support.traces import explanation_of
 
-ZOO = {bug.number: bug for bug in bugs.listed}
+ZOO = {mutant.protocol.__name__: mutant for mutant in killed("vr")}
 
 
 @pytest.mark.thorough
@@ -61,36 +60,47 @@ def test_models_beyond_the_spec_are_rejected(bounds: dict[str, Any], why: str) -
         vr(refinement=True, **bounds)
 
 
-def refining(bug: Bug) -> Model:
+def refining(mutant: KnownMutant) -> Model:
     """Return the mutant at its bounds with refinement checking, and without crashes."""
-    shown = {name: value for name, value in bug.found_at.items() if name != "faults"}
-    return bug.model(protocol=bug.protocol, refinement=True, **shown)
+    shown = {name: value for name, value in mutant.arguments.items() if name != "faults"}
+    return mutant.model(protocol=mutant.protocol, refinement=True, **shown)
 
 
 # By mutant: the closest action of the spec, and text from the guard that fails.
 BREAKS = {
-    "VR1": ("acknowledge", "normal("),  # in a view whose log it lacks
-    "VR2": ("start_view", "\N{NOT SIGN}seen("),  # the view change is not persisted
-    "VR3": ("start_view", "0 < 1"),  # a quorum member was normal in a later view
-    "VR3b": ("start_view", "\N{NOT SIGN}acked("),  # a quorum member has a longer log
-    "VR8": ("commit", "\N{NOT SIGN}acked("),  # without a quorum
-    "VR10": ("start_view", "\N{NOT SIGN}acked("),  # with too few logs
-    "VR12": ("acknowledge", "filled("),  # an entry that the view's log lacks
-    "VR16": ("acknowledge", "\N{NOT SIGN}left("),  # in a view that it has left
+    "TruncatesWhileCatchingUp": ("acknowledge", "normal("),  # in a view whose log it lacks
+    "ForgetsView": ("start_view", "\N{NOT SIGN}seen("),  # the view change is not persisted
+    "StartsWithLongestLog": ("start_view", "0 < 1"),  # a quorum member was normal in a later view
+    "StartsWithShorterLog": (
+        "start_view",
+        "\N{NOT SIGN}acked(",
+    ),  # a quorum member has a longer log
+    "CommitsAlone": ("commit", "\N{NOT SIGN}acked("),  # without a quorum
+    "StartsWithOneLog": ("start_view", "\N{NOT SIGN}acked("),  # with too few logs
+    "KeepsUncommittedLog": ("acknowledge", "filled("),  # an entry that the view's log lacks
+    "PreparesInOldViews": ("acknowledge", "\N{NOT SIGN}left("),  # in a view that it has left
 }
 
 # The spec has no client table, no per-replica commit number and no recovery.
-UNSEEN = ("VR6", "VR9", "VR4", "VR4d", "VR13", "VR14")
+UNSEEN = (
+    "AcceptsRequestTwice",
+    "CommitDecreases",
+    "RecoversFromAnyPrimary",
+    "RecoversFromOneResponse",
+    "RestartsWithEmptyLog",
+    "RespondsDuringViewChange",
+)
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "number", [pytest.param(n, marks=[pytest.mark.slow] * (n == "VR3")) for n in BREAKS]
+    "name",
+    [pytest.param(n, marks=[pytest.mark.slow] * (n == "StartsWithLongestLog")) for n in BREAKS],
 )
-def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
+def test_a_mutant_violates_a_guard_of_the_spec(name: str) -> None:
     """The guard for the removed rule fails no later than the property is violated."""
-    bug, (action, because) = ZOO[number], BREAKS[number]
-    model = refining(bug)
+    mutant, (action, because) = ZOO[name], BREAKS[name]
+    model = refining(mutant)
     violation = explore(model, shortest=True).violation
 
     assert violation is not None
@@ -98,13 +108,13 @@ def test_a_mutant_violates_a_guard_of_the_spec(number: str) -> None:
     found = explanation_of(model, violation)
     assert found.startswith(f"{action}(")
     assert because in found.partition(": the guard ")[2]
-    assert len(violation.trace) <= bug.length
+    assert len(violation.trace) <= mutant.length
 
 
 @pytest.mark.thorough
 def test_a_step_without_an_action_is_reported() -> None:
-    """VR11: a replica that is in a view, though the view has not begun."""
-    model = refining(ZOO["VR11"])
+    """SendsStateOfAnyView: a replica that is in a view, though the view has not begun."""
+    model = refining(ZOO["SendsStateOfAnyView"])
     violation = explore(model).violation
 
     assert violation is not None
@@ -114,8 +124,8 @@ def test_a_step_without_an_action_is_reported() -> None:
 
 @pytest.mark.thorough
 def test_a_log_with_gaps_is_found_in_the_next_view() -> None:
-    """VR7: PrepareOk acknowledges more than the log contains, which the next view exposes."""
-    mutant = ZOO["VR7"].protocol
+    """PrepareOk acknowledges more than the log contains, which the next view exposes."""
+    mutant = ZOO["PreparesWithGaps"].protocol
     violation = explore(
         vr(protocol=mutant, nodes=2, operations=2, requests=2, refinement=True)
     ).violation
@@ -125,9 +135,9 @@ def test_a_log_with_gaps_is_found_in_the_next_view() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("number", UNSEEN)
-def test_a_refinement_misses_bugs_in_state_that_the_spec_does_not_have(number: str) -> None:
-    assert no_violation(explore(refining(ZOO[number])))
+@pytest.mark.parametrize("name", UNSEEN)
+def test_a_refinement_misses_bugs_in_state_that_the_spec_does_not_have(name: str) -> None:
+    assert no_violation(explore(refining(ZOO[name])))
 
 
 class RepliesEarly(ViewstampedReplication):

@@ -107,7 +107,7 @@ def test_random_traces_hold_and_make_progress(
 
 @pytest.mark.thorough
 def test_random_tests_find_a_node_that_delivers_pending_transactions() -> None:
-    """The mutant Z02."""
+    """The mutant DeliversUncommitted."""
     with pytest.raises(Violated) as caught:
         run(with_faults(3, DeliversUncommitted), runs=30, seed=1)
 

@@ -3,11 +3,11 @@
 import pytest
 
 from paxiom.impl.zab import Server, Zab
-from paxiom.model_check.analyses.rules import rules
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.protocols.zab.mutants import ONE_ELECTION, FollowsAnyLeader, bugs
+from paxiom.model_check.protocols.zab.mutants import FollowsAnyLeader
 from support.agreement import no_violation
 from support.fault_free import zab
+from support.mutants import killed, mutant_named, rules, survivors
 
 
 class AcceptsFromThePast(Zab):
@@ -31,8 +31,10 @@ def test_following_one_leader_or_checking_the_epoch_is_enough() -> None:
     A leader's messages arrive in order, so none of a lower epoch follows a promise.
     """
     neither = explore(zab(protocol=AcceptsFromAnyLeader)).violation
-    past = explore(zab(protocol=AcceptsFromThePast, **ONE_ELECTION))
-    correct = explore(zab(**ONE_ELECTION))
+    past = explore(
+        zab(protocol=AcceptsFromThePast, **mutant_named("zab.FollowsAnyLeader").arguments)
+    )
+    correct = explore(zab(**mutant_named("zab.FollowsAnyLeader").arguments))
 
     assert no_violation(past)
     assert no_violation(correct)
@@ -43,6 +45,6 @@ def test_following_one_leader_or_checking_the_epoch_is_enough() -> None:
 
 def test_every_rule_has_a_mutant() -> None:
     """Except the one that the test above removes."""
-    names = {rule.name for rule in rules(Zab)}
+    names = rules(Zab)
 
-    assert names == {bug.rule for bug in (*bugs.listed, *bugs.survivors)} | {"may_accept"}
+    assert names == {mutant.rule for mutant in (*killed("zab"), *survivors("zab"))} | {"may_accept"}

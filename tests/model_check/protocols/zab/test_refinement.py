@@ -7,11 +7,9 @@ import pytest
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.protocols.bug import Bug
-from paxiom.model_check.protocols.zab.mutants import bugs
-from paxiom.model_check.protocols.zoo import bug
 from support.agreement import no_violation
 from support.fault_free import zab
+from support.mutants import KnownMutant, killed, mutant_named, survivors
 from support.traces import explanation_of
 
 CRASH = Faults(crashes=1)
@@ -52,73 +50,79 @@ def test_both_explorers_agree() -> None:
 
 # Why the spec rejects a step of each mutant, at the bounds where the mutant is found.
 FALLS = {
-    "Z01": "commit(",
-    "Z02": "commit(",
-    "Z03": "start_view(",
-    "Z04": "start_view(",
-    "Z05": "commit(",
-    "Z09": "append(",
-    "Z10": "commit(",
-    "ZB01": "No action of ViewChange changes these tuples: acked(",
-    "ZB02": "No action of ViewChange changes these tuples: acked(",
-    "ZB03": "start_view(",
-    "ZB04": "start_view(",
-    "ZB05": "start_view(",
-    "ZB06": "start_view(",
-    "ZB07": "join(",
-    "ZB08": "append(",
-    "ZB11": "append(",
-    "ZB12": "commit(",
-    "ZB13": "commit(",
-    "ZB14": "commit(",
-    "ZB15": "start_view(",
-    "ZB16": "No action of ViewChange changes these tuples: entry(",
-    "ZB17": "No action of ViewChange changes these tuples: normal(",
-    "ZB18": "append(",
-    "ZB19": "start_view(",
+    "AcknowledgesBeforeWriting": "commit(",
+    "DeliversUncommitted": "commit(",
+    "WritesEpochFirst": "start_view(",
+    "RespondsBeforePersisting": "start_view(",
+    "DeliversOnJoining": "commit(",
+    "SkipsSyncingFollowers": "append(",
+    "CommitsFullHistory": "commit(",
+    "PicksPromisedEpoch": "No action of ViewChange changes these tuples: acked(",
+    "PromisesTwice": "No action of ViewChange changes these tuples: acked(",
+    "ReportsPromisedEpoch": "start_view(",
+    "CountsOldPromises": "start_view(",
+    "StartsWithOwnHistory": "start_view(",
+    "IgnoresHistoryLength": "start_view(",
+    "JoinsAnyEpoch": "join(",
+    "KeepsExtraTransactions": "append(",
+    "AcceptsBeforeJoining": "append(",
+    "CountsOldAcknowledgements": "commit(",
+    "CommitsAlone": "commit(",
+    "DeliversFullHistory": "commit(",
+    "ForgetsPromises": "start_view(",
+    "ForgetsHistory": "No action of ViewChange changes these tuples: entry(",
+    "RejoinsEmpty": "No action of ViewChange changes these tuples: normal(",
+    "ReorderingChannels": "append(",
+    "IgnoresCurrentEpoch": "start_view(",
 }
 # The spec lets a primary append before a quorum has joined, and its values have no zxids.
-UNSEEN = {"ZB09", "ZB10"}
-SLOW = {"Z03", "ZB01", "ZB02", "ZB03", "ZB07", "ZB08", "ZB19"}
+UNSEEN = {"BroadcastsBeforeQuorum", "CounterOverflows"}
+SLOW = {
+    "WritesEpochFirst",
+    "PicksPromisedEpoch",
+    "PromisesTwice",
+    "ReportsPromisedEpoch",
+    "JoinsAnyEpoch",
+    "KeepsExtraTransactions",
+    "IgnoresCurrentEpoch",
+}
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "number",
+    "name",
     [pytest.param(n, marks=[pytest.mark.slow] if n in SLOW else []) for n in FALLS],
 )
-def test_a_mutant_takes_a_step_that_the_spec_does_not_allow(number: str) -> None:
+def test_a_mutant_takes_a_step_that_the_spec_does_not_allow(name: str) -> None:
     """Either a guard of the closest action fails, or no action matches."""
-    found = bug(number)
-    model = found.model(
-        protocol=found.protocol, refinement=True, **found.misconfiguration, **found.found_at
-    )
+    found = mutant_named(f"zab.{name}")
+    model = found.model(protocol=found.protocol, refinement=True, **found.arguments)
     violation = explore(model).violation
 
     assert violation is not None
     assert violation.name == "refines ViewChange"
     explanation = explanation_of(model, violation)
-    assert explanation.startswith(FALLS[number])
+    assert explanation.startswith(FALLS[name])
 
 
 @pytest.mark.slow
 def test_the_spec_allows_to_broadcast_at_once() -> None:
-    found = bug("ZB09")
+    found = mutant_named("zab.BroadcastsBeforeQuorum")
 
-    model = found.model(protocol=found.protocol, refinement=True, **found.found_at)
+    model = found.model(protocol=found.protocol, refinement=True, **found.arguments)
 
     assert no_violation(explore(model))
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("survivor", bugs.survivors, ids=lambda survivor: survivor.number)
-def test_a_surviving_mutant_refines_the_spec(survivor: Bug) -> None:
+@pytest.mark.parametrize("survivor", survivors("zab"), ids=lambda survivor: survivor.name)
+def test_a_surviving_mutant_refines_the_spec(survivor: KnownMutant) -> None:
     result = explore(
-        survivor.model(protocol=survivor.protocol, refinement=True, **survivor.found_at)
+        survivor.model(protocol=survivor.protocol, refinement=True, **survivor.arguments)
     )
 
     assert no_violation(result)
 
 
 def test_every_mutant_is_covered() -> None:
-    assert {each.number for each in bugs.listed} == set(FALLS) | UNSEEN
+    assert {each.protocol.__name__ for each in killed("zab")} == set(FALLS) | UNSEEN

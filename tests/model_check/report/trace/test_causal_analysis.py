@@ -12,7 +12,6 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.trace.causal_analysis import CausalAnalysis, analyse_trace
 from paxiom.model_check.report.trace.files import TraceFileError, dumps, parse
 from paxiom.model_check.report.trace.format import InFlightRecord, StepRecord, TraceDocument
@@ -23,6 +22,7 @@ from paxiom.model_check.semantics.trace import Trace
 from support import counting
 from support.causal_cone import replay_causal_cone
 from support.fault_free import paxos
+from support.mutants import mutant_named
 from support.random.protocols import random_models
 from support.runs import runs
 from support.traces import as_json, read
@@ -106,7 +106,7 @@ def document_of(model: Model) -> TraceDocument:
 
 @pytest.fixture(scope="module")
 def p03() -> TraceDocument:
-    return document_of(zoo.bug("P03").mutant_model())
+    return document_of(mutant_named("paxos.VotesDespitePromise").mutant_model())
 
 
 @pytest.mark.thorough
@@ -124,7 +124,7 @@ def test_a_document_lists_what_each_state_violates_and_satisfies(p03: TraceDocum
 
 @pytest.mark.thorough
 def test_a_document_lists_what_is_violated_after_gst() -> None:
-    run = zoo_run("R16")
+    run = zoo_run("raft.StaysCandidate")
 
     assert run["gst"] == len(run["steps"]) - 1
     assert run["steps"][-1]["violates"] == ["no leader is disrupted"]
@@ -143,15 +143,11 @@ def test_a_document_lists_the_quorums_that_a_step_found(p03: TraceDocument) -> N
     assert all(len(each.members) == 2 for analysis in found.values() for each in analysis)
 
 
-def test_only_the_document_of_a_mutant_names_a_bug(p03: TraceDocument) -> None:
+def test_only_a_model_from_the_loader_has_an_origin(p03: TraceDocument) -> None:
     correct = paxos(nodes=2, ballots=1)
-    assert p03.origin is not None
-    bug = p03.origin.bug
 
-    assert bug is not None
-    assert (bug.number, bug.rule) == ("P03", "may_vote")
-    assert bug.rule_doc.startswith("Vote unless a higher ballot was promised (PMS")
-    assert re.fullmatch(r"impl/paxos\.py:\d+", bug.place)
+    assert p03.origin is not None
+    assert (p03.origin.target, p03.origin.options) == ("paxos", {"mutant": "VotesDespitePromise"})
     assert behaviour_document(correct, Trace(next(initial_states(correct)), ())).origin is None
 
 
@@ -179,8 +175,8 @@ def test_a_story_explains_which_quorums_decided_and_where_they_meet(p03: TraceDo
 
 @pytest.mark.thorough
 def test_quorums_that_do_not_meet_are_named() -> None:
-    """P13: two of three nodes vote for a value, and the third alone is the next quorum."""
-    document = document_of(zoo.bug("P13").mutant_model())
+    """Two of three nodes vote for a value, and the third alone is the next quorum."""
+    document = document_of(mutant_named("paxos.DisjointQuorums").mutant_model())
     found = {
         str(each.members).replace("'", "")
         for step in document.steps
@@ -196,7 +192,7 @@ def test_quorums_that_do_not_meet_are_named() -> None:
 
 @pytest.mark.thorough
 def test_a_voter_that_counts_itself_has_sent_nothing() -> None:
-    why = analyse_trace(document_of(zoo.bug("R07").mutant_model())).why
+    why = analyse_trace(document_of(mutant_named("raft.ForgetsVote").mutant_model())).why
 
     assert " both became leader in term 1." in why[0]
     assert all(each.endswith(" and counts itself.") for each in why[1:3])

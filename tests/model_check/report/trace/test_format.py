@@ -17,7 +17,7 @@ from paxiom.model_check.report.trace.recording import trace_document
 from support.checkout import SOURCE
 from support.random.protocols import random_models
 from support.traces import as_json, read
-from support.zoo_runs import EACH_BUG, zoo_run
+from support.zoo_runs import EACH_MUTANT, zoo_run
 
 TEXT = (SOURCE / "docs/reference/trace-format.md").read_text()
 SCHEMA: dict[str, Any] = msgspec.json.schema(TraceDocument)
@@ -41,10 +41,10 @@ FIELDS = {name for part in SCHEMA["$defs"].values() for name in part.get("proper
 
 
 @pytest.mark.thorough(after=3)
-@pytest.mark.parametrize("number", EACH_BUG)
-def test_the_trace_of_every_bug_is_valid_under_the_schema(number: str) -> None:
+@pytest.mark.parametrize("name", EACH_MUTANT)
+def test_the_trace_of_every_mutant_is_valid_under_the_schema(name: str) -> None:
     """And has no unknown fields."""
-    STRICT.validate(zoo_run(number))
+    STRICT.validate(zoo_run(name))
 
 
 @pytest.mark.thorough
@@ -81,7 +81,7 @@ def places(value: Any, path: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
     return found
 
 
-DOCUMENT = zoo_run("R07")
+DOCUMENT = zoo_run("raft.ForgetsVote")
 SCALARS = st.none() | st.booleans() | st.integers(-1, 3) | st.sampled_from(["", "up", "EXAMPLE"])
 ANYTHING = SCALARS | st.lists(SCALARS, max_size=2) | st.dictionaries(st.just("path"), SCALARS)
 
@@ -109,7 +109,7 @@ def test_what_the_schema_allows_is_read(path: tuple[Any, ...], value: Any) -> No
 
 @pytest.mark.parametrize("field", SCHEMA["$defs"]["TraceDocument"]["required"])
 def test_a_field_that_the_schema_requires_is_required_in_a_file(field: str) -> None:
-    document = zoo_run("R07")
+    document = zoo_run("raft.ForgetsVote")
     del document[field]
 
     assert not VALID.is_valid(document)

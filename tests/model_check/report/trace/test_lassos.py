@@ -18,7 +18,6 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.model_check.report.export.itf import to_itf
 from paxiom.model_check.report.trace.files import parse
@@ -30,6 +29,7 @@ from support.checkout import SOURCE
 from support.command import Run, write
 from support.fault_free import paxos
 from support.lassos import FOR_EVER
+from support.mutants import mutant_named
 from support.traces import as_json, read
 
 
@@ -90,7 +90,7 @@ def test_a_trace_that_leaves_the_bounds_names_the_bound(models: dict[str, Any]) 
     document = shown(models["counting"])
 
     assert (document.verdict, document.bound, document.cycle) == (
-        "INCONCLUSIVE",
+        "INCOMPLETE",
         "counts <= 2",
         None,
     )
@@ -268,11 +268,11 @@ def test_a_lasso_after_gst_is_replayed() -> None:
 @pytest.mark.thorough
 def test_messages_lost_at_gst_do_not_block_a_queue() -> None:
     """On a FIFO network, they would arrive before all others."""
-    bug = zoo.bug("V01")  # its trace begins with a message that is lost
+    mutant = mutant_named(
+        "raft-pre-vote.IgnoresOtherTerms"
+    )  # its trace begins with a message that is lost
     in_order = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
-    model = bug.model(
-        protocol=bug.protocol, **{**bug.misconfiguration, **bug.found_at, "network": in_order}
-    )
+    model = mutant.model(protocol=mutant.protocol, **{**mutant.arguments, "network": in_order})
     document = record_of(model, engine.explore(model)).trace
     assert document is not None
     again = replay(unbounded(model, len(document.steps)), document)

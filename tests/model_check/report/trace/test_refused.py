@@ -53,7 +53,7 @@ def written(document: object) -> bytes:
         (b'{"format": "paxiom trace", "version": 1}', "version 1"),
         (b'{"format": "paxiom trace", "version": "1"}', 'version "1"'),
         (b'{"format": "paxiom trace", "version": true}', "version true"),
-        (b'{"format": "paxiom trace", "version": 4}', "missing required field `paxiom`"),
+        (b'{"format": "paxiom trace", "version": 5}', "missing required field `paxiom`"),
         (b'{"format": "paxiom result", "version": 1, "verdict": "HOLDS", "trace": null}', "HOLDS"),
         (b"[" * 100_000, "nested too deeply"),
         (b"[" * 201 + b"]" * 201, "nested too deeply"),
@@ -80,7 +80,7 @@ def test_a_trace_of_the_previous_version_is_rejected_and_left_untouched(
     ran = paxiom(command, str(path))
 
     assert ran.code == 2
-    assert "version 2 of the trace format; this paxiom reads 4" in " ".join(ran.err.split())
+    assert "version 2 of the trace format; this paxiom reads 5" in " ".join(ran.err.split())
     assert path.read_bytes() == content
 
 
@@ -143,7 +143,7 @@ STRANGE: list[tuple[tuple[Any, ...], object, str]] = [
     (("property", "explanation"), 7, "got `int` - at `$.property.explanation`"),
     (("property", "parts"), "all", "Expected `array`, got `str` - at `$.property.parts`"),
     (("properties", 0, "kind"), None, "got `null` - at `$.properties[0].kind`"),
-    (("origin",), {"bug": {}}, "missing required field `number` - at `$.origin.bug`"),
+    (("origin",), {"target": 7}, "got `int` - at `$.origin.target`"),
     (("model", "network", "delivery"), "pigeon", "'pigeon' - at `$.model.network.delivery`"),
     (("initial", "violates"), "much", "Expected `array`, got `str` - at `$.initial.violates`"),
     (("initial", "nodes"), [], "length >= 1 - at `$.initial.nodes`"),

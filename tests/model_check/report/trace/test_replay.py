@@ -16,7 +16,6 @@ from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.trace.files import dumps, parse
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import trace_document
@@ -27,15 +26,26 @@ from paxiom.model_check.report.trace.replay import (
     rerun_recorded,
 )
 from support.command import Run, refused
+from support.mutants import mutant_named
 from support.random.protocols import random_models
 from support.traces import as_json, read
-from support.zoo_runs import EACH_BUG, zoo_run
+from support.zoo_runs import EACH_MUTANT, zoo_run
 
 pytestmark = pytest.mark.thorough
 
 # Crashes between steps and within them, lost disks, losses, queues; a bug in the configuration.
-SLOW = pytest.param("P07", marks=pytest.mark.slow)  # millions of states
-BUGS = ("P01", SLOW, "R05", "R07", "R09", "R13b", "R25", "R29", "R31b")
+SLOW = pytest.param("paxos.RejoinsEmpty", marks=pytest.mark.slow)  # millions of states
+SOME = (
+    "paxos.IgnoresReportedVotes",
+    SLOW,
+    "raft.VotesForAnyLog",
+    "raft.ForgetsVote",
+    "raft.WritesVoteThenTerm",
+    "raft.AcknowledgesBeforePersisting",
+    "raft.RejectionRewinds",
+    "raft.AppliesBeforePersisting",
+    "raft.RejoinsEmpty",
+)
 
 
 def saved(model: Model, result: Result) -> TraceDocument:
@@ -44,29 +54,29 @@ def saved(model: Model, result: Result) -> TraceDocument:
     return parse("saved", dumps(trace_document(model, result.violation)).encode())
 
 
-def of(number: str) -> TraceDocument:
-    return saved(zoo.bug(number).mutant_model(), explore(zoo.bug(number).mutant_model()))
+def of(name: str) -> TraceDocument:
+    return saved(mutant_named(name).mutant_model(), explore(mutant_named(name).mutant_model()))
 
 
 # --- the same trace ----------------------------------------------------------------------------
 
 
 @pytest.mark.thorough(after=2)
-@pytest.mark.parametrize("number", BUGS)
-def test_a_counterexample_of_a_search_is_violated_again(number: str) -> None:
+@pytest.mark.parametrize("name", SOME)
+def test_a_counterexample_of_a_search_is_violated_again(name: str) -> None:
     """In the same steps, within its bounds or without them."""
-    model = zoo.bug(number).mutant_model()
+    model = mutant_named(name).mutant_model()
     result = explore(model)
 
     assert replay(model, saved(model, result)) == result.violation
     free = replay(unbounded(model, 100), saved(model, result))
     assert free is not None
-    assert free.name == zoo.bug(number).violates
-    assert len(free.trace) == zoo.bug(number).length
+    assert free.name == mutant_named(name).violates
+    assert len(free.trace) == mutant_named(name).length
 
 
 def test_a_counterexample_of_a_random_walk_is_violated_again() -> None:
-    model = zoo.bug("R18").mutant_model()
+    model = mutant_named("raft.AlwaysTruncates").mutant_model()
     result = simulate(model, walks=20_000, depth=40, seed=1)
 
     assert replay(model, saved(model, result)) == result.violation
@@ -90,10 +100,12 @@ def test_a_counterexample_of_any_protocol_is_violated_again(model: Model) -> Non
 # --- a protocol that has changed ---------------------------------------------------------------
 
 
-@pytest.mark.parametrize("number", ["R21", "R22", "R23"])
-def test_the_repaired_protocol_passes(number: str) -> None:
+@pytest.mark.parametrize(
+    "name", ["raft.CommitDecreases", "raft.MatchDecreases", "raft.NextStaysBehind"]
+)
+def test_the_repaired_protocol_passes(name: str) -> None:
     """The last step is now harmless, or the node ignores its message."""
-    assert replay(zoo.bug(number).correct_model(), of(number)) is None
+    assert replay(mutant_named(name).correct_model(), of(name)) is None
 
 
 def test_a_mismatch_names_the_disabled_step() -> None:
@@ -101,46 +113,54 @@ def test_a_mismatch_names_the_disabled_step() -> None:
     with pytest.raises(
         TraceMismatchError, match=r"step \d of 8 is not enabled .*: receive \w+ at n\d"
     ):
-        replay(zoo.bug("R05").correct_model(), of("R05"))
+        replay(mutant_named("raft.VotesForAnyLog").correct_model(), of("raft.VotesForAnyLog"))
 
 
 def test_a_fault_that_the_model_does_not_allow_is_disabled() -> None:
-    model = replace(zoo.bug("R07").mutant_model(), faults=Faults())
+    model = replace(mutant_named("raft.ForgetsVote").mutant_model(), faults=Faults())
 
     with pytest.raises(TraceMismatchError, match=r"step \d of 7 is not enabled .*crash at n\d"):
-        replay(model, of("R07"))
+        replay(model, of("raft.ForgetsVote"))
 
 
 def test_a_step_outside_the_bounds_is_disabled() -> None:
     with pytest.raises(TraceMismatchError, match="fire election at n"):
-        replay(zoo.bug("R05").undersized_model(), of("R05"))
+        replay(mutant_named("raft.VotesForAnyLog").mutant_model(terms=1), of("raft.VotesForAnyLog"))
 
 
 def test_a_fault_after_other_effects_is_another_step() -> None:
     """The mutant responds before the crash; the correct protocol persists first."""
     with pytest.raises(TraceMismatchError, match=r"crash at n\d after 1 of its effects"):
-        replay(zoo.bug("R13b").correct_model(), of("R13b"))
+        replay(
+            mutant_named("raft.AcknowledgesBeforePersisting").correct_model(),
+            of("raft.AcknowledgesBeforePersisting"),
+        )
 
 
 def test_a_missing_node_or_property_is_named() -> None:
-    document = as_json(of("R31b"))
-    fewer = replace(zoo.bug("R31b").mutant_model(), properties=())
+    document = as_json(of("raft.RejoinsEmpty"))
+    fewer = replace(mutant_named("raft.RejoinsEmpty").mutant_model(), properties=())
     document["steps"][0]["node"] = "n9"
 
     with pytest.raises(TraceMismatchError, match="raft has no property 'election safety'"):
         replay(fewer, read(document))
     with pytest.raises(TraceMismatchError, match=r"step 1 of 7 is not enabled in raft: .* at n9"):
-        replay(zoo.bug("R31b").mutant_model(), read(document))
+        replay(mutant_named("raft.RejoinsEmpty").mutant_model(), read(document))
 
 
 def test_an_exception_in_a_handler_ends_the_trace() -> None:
     """The property is irrelevant, because there is no successor state."""
 
-    class Refuses(zoo.bug("R21").protocol):  # type: ignore[misc]
+    class Refuses(mutant_named("raft.CommitDecreases").protocol):  # type: ignore[misc]
         def follower_commit_index(self, server: Any, append: Any) -> int:
             raise LookupError(append.commit)
 
-    found = replay(zoo.bug("R21").model(protocol=Refuses, **zoo.bug("R21").found_at), of("R21"))
+    found = replay(
+        mutant_named("raft.CommitDecreases").model(
+            protocol=Refuses, **mutant_named("raft.CommitDecreases").arguments
+        ),
+        of("raft.CommitDecreases"),
+    )
 
     assert found is not None
     assert (found.name, found.description) == (RAISED, "LookupError: 0")
@@ -149,12 +169,14 @@ def test_an_exception_in_a_handler_ends_the_trace() -> None:
 # --- the command -------------------------------------------------------------------------------
 
 MINE = """
-from paxiom.model_check.protocols import zoo
-
-bug = zoo.bug("R21")
+from paxiom import Faults
+from paxiom.impl.raft import Raft
+from paxiom.model_check.protocols.raft.mutants.logs import CommitDecreases
+from paxiom.protocols import raft
 
 def model(correct: bool = False):
-    return bug.correct_model() if correct else bug.mutant_model()
+    protocol = Raft if correct else CommitDecreases
+    return raft(protocol=protocol, nodes=2, terms=1, max_log=1, requests=0, faults=Faults())
 """
 
 
@@ -224,12 +246,12 @@ def test_invalid_input_gets_a_clear_error(
 
 def test_an_error_in_a_users_file_names_its_line(paxiom: Run, mine: str) -> None:
     paxiom("check", mine, "--trace=found")
-    broken = "import dataclasses\n" + MINE.replace("bug.mutant_model()", "worse()")
-    broken += "\ndef worse():\n"
-    broken += "    return dataclasses.replace(bug.mutant_model(), observe=lambda server: 1 // 0)\n"
+    broken = "import dataclasses\n" + MINE.replace("def model", "def plain")
+    broken += "\ndef model():\n"
+    broken += "    return dataclasses.replace(plain(), observe=lambda server: 1 // 0)\n"
     Path("mine.py").write_text(broken)
 
-    assert "mine.py, line 11: " in refused(paxiom("replay", "found", mine))
+    assert "mine.py, line 13: " in refused(paxiom("replay", "found", mine))
 
 
 # --- where a trace departs -----------------------------------------------------------------------
@@ -240,16 +262,16 @@ def beside(model: Model, document: dict[str, Any]) -> ReplayComparison:
     return compare_with_recorded(free, read(document), rerun_recorded(free, read(document)))
 
 
-@pytest.mark.parametrize("number", EACH_BUG)
-def test_the_same_protocol_departs_nowhere(number: str) -> None:
-    assert beside(zoo.bug(number).mutant_model(), zoo_run(number)).diverges_at is None
+@pytest.mark.parametrize("name", EACH_MUTANT)
+def test_the_same_protocol_departs_nowhere(name: str) -> None:
+    assert beside(mutant_named(name).mutant_model(), zoo_run(name)).diverges_at is None
 
 
 def test_a_departure_has_the_step_that_is_taken_instead() -> None:
     """The vote is now persisted: the same messages, but a different disk after the crash."""
-    found = beside(zoo.bug("R07").correct_model(), zoo_run("R07"))
+    found = beside(mutant_named("raft.ForgetsVote").correct_model(), zoo_run("raft.ForgetsVote"))
     assert found.diverges_at is not None
-    old, new = zoo_run("R07")["steps"][found.diverges_at - 1], found.replacement
+    old, new = zoo_run("raft.ForgetsVote")["steps"][found.diverges_at - 1], found.replacement
     assert new is not None
     assert new.after is not None
 
@@ -260,8 +282,10 @@ def test_a_departure_has_the_step_that_is_taken_instead() -> None:
 
 
 def test_a_departure_is_described(paxiom: Run) -> None:
-    Path("found").write_text(json.dumps(zoo_run("R07")))
-    ran = paxiom("replay", "found", "raft", "--crashes=1", "--terms=1", "--requests=0")
+    Path("found").write_text(json.dumps(zoo_run("raft.ForgetsVote")))
+    ran = paxiom(
+        "replay", "found", "raft", "--mutant=none", "--crashes=1", "--terms=1", "--requests=0"
+    )
 
     assert ran.code == 2
     assert " ".join(ran.err.splitlines()[:2]) == (
@@ -271,17 +295,19 @@ def test_a_departure_is_described(paxiom: Run) -> None:
 
 
 def test_a_message_that_a_node_ignores_now_is_a_departure() -> None:
-    found = beside(zoo.bug("R22").correct_model(), zoo_run("R22"))
+    found = beside(
+        mutant_named("raft.MatchDecreases").correct_model(), zoo_run("raft.MatchDecreases")
+    )
 
     assert found.diverges_at
     assert found.replacement is None
 
 
 def test_a_departure_in_the_initial_state_is_found_first() -> None:
-    document = zoo_run("R07")
+    document = zoo_run("raft.ForgetsVote")
     document["initial"]["nodes"][0]["state"]["commit"] = 7
 
-    assert beside(zoo.bug("R07").mutant_model(), document).diverges_at == 0
+    assert beside(mutant_named("raft.ForgetsVote").mutant_model(), document).diverges_at == 0
 
 
 # --- the origin of a trace -----------------------------------------------------------------------
@@ -291,13 +317,13 @@ def test_a_trace_names_its_built_in_model_or_mutant(paxiom: Run) -> None:
     """The options alone break the model: its quorums need not intersect."""
     words = ["paxos", "--nodes=2", "--ballots=2", "--phase1=1", "--phase2=1", "--lossy"]
     assert paxiom("check", *words, "--trace=found").code == 1
-    Path("bug").write_text(json.dumps(zoo_run("R31b")))
+    Path("mutant").write_text(json.dumps(zoo_run("raft.RejoinsEmpty")))
 
     assert json.loads(Path("found").read_text())["origin"] == {
         "target": "paxos",
         "options": {"nodes": 2, "ballots": 2, "phase1": 1, "phase2": 1, "lossy": True},
     }
-    for name in ("found", "bug"):
+    for name in ("found", "mutant"):
         again = paxiom("replay", name)
         assert again.code == 1
         assert again.out.startswith("Counterexample to ")
@@ -315,7 +341,7 @@ def test_options_are_added_to_those_of_the_trace(paxiom: Run) -> None:
 def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
     """Not even if the name of a built-in model, or of a spec, is a part of it."""
     Path("evil.py").write_text("raise SystemExit('run')")
-    document = zoo_run("R31b")
+    document = zoo_run("raft.RejoinsEmpty")
     for target in ("evil.py", "evil.py:model", "./evil.py:paxos", "spec:evil.py", "spec:evil.py:x"):
         document["origin"] = {"target": target, "options": {}}
         Path("found").write_text(json.dumps(document))
@@ -328,25 +354,18 @@ def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:
     [
         (None, "the trace does not identify its model: specify one after the trace"),
         ("paxos", "got `str` - at `$.origin`"),
-        ({"bug": zoo.bug("P03").summary() | {"number": "R999"}}, "there is no bug 'R999'"),
-        ({"bug": 7}, "got `int` - at `$.origin.bug`"),
+        ({"target": "paxos", "options": {"mutant": "Nobody"}}, "paxos has no mutant 'Nobody'"),
+        ({"target": "paxos", "options": {"mutant": 7}}, "paxos has no mutant '7'"),
         ({"target": "paxos", "options": {"x": 1}}, "paxos has no option --x"),
         ({"target": "paxos", "options": {"nodes": [1]}}, "--nodes takes an integer"),
     ],
 )
 def test_an_invalid_origin_is_rejected(paxiom: Run, origin: object, reason: str) -> None:
-    document = zoo_run("P03")
+    document = zoo_run("paxos.VotesDespitePromise")
     document["origin"] = origin
     Path("found").write_text(json.dumps(document))
 
     assert reason in refused(paxiom("replay", "found"))
-
-
-def test_a_bug_takes_no_options(paxiom: Run) -> None:
-    Path("found").write_text(json.dumps(zoo_run("R31b")))
-
-    message = refused(paxiom("replay", "found", "--set", "nodes=3"))
-    assert "bug R31b has no options" in message
 
 
 SENDS_BEFORE_PERSISTING = """

@@ -2,8 +2,6 @@
 
 import pytest
 
-from paxiom.model_check.protocols import zoo
-from paxiom.model_check.protocols.bug import Bug
 from paxiom.model_check.report.layout import as_text
 from paxiom.model_check.report.trace.divergence import divergence_lines
 from paxiom.model_check.report.trace.format import TraceDocument
@@ -11,15 +9,16 @@ from paxiom.model_check.report.trace.replay import (
     ReplayComparison,
     compare_replay,
 )
+from support.mutants import KILLED, KnownMutant, mutant_named
 from support.traces import read
 from support.zoo_runs import SAMPLE, zoo_run
 
 pytestmark = pytest.mark.thorough
 
 SHORT = [
-    pytest.param(bug, marks=[] if bug.number in SAMPLE else pytest.mark.slow, id=bug.number)
-    for bug in zoo.BUGS
-    if bug.length <= 10 or bug.number in SAMPLE
+    pytest.param(mutant, marks=[] if mutant.name in SAMPLE else pytest.mark.slow, id=mutant.name)
+    for mutant in KILLED
+    if mutant.length <= 10 or mutant.name in SAMPLE
 ]
 
 
@@ -28,18 +27,18 @@ def described(recorded: TraceDocument, second: ReplayComparison) -> str:
     return " ".join(as_text(lines).split())
 
 
-@pytest.mark.parametrize("bug", SHORT)
-def test_the_rule_prevents_the_violation(bug: Bug) -> None:
+@pytest.mark.parametrize("mutant", SHORT)
+def test_the_rule_prevents_the_violation(mutant: KnownMutant) -> None:
     """The traces agree until they diverge, and the rest of the replay violates no property.
 
     If the bug is a wrong number of nodes, they diverge in the initial state.
     """
-    first = read(zoo_run(bug.number))
-    second = compare_replay(bug.correct_model(), first)
+    first = read(zoo_run(mutant.name))
+    second = compare_replay(mutant.correct_model(), first)
     diverges_at = second.diverges_at
 
     assert diverges_at is not None
-    assert ("nodes" not in bug.misconfiguration) <= diverges_at <= len(first.steps)
+    assert (mutant.rule != "nodes") <= diverges_at <= len(first.steps)
     same = max(diverges_at - 1, 0)
     assert second.taken[:same] == tuple(range(1, same + 1))
     for one, other in zip(second.document.steps[:same], first.steps, strict=False):
@@ -50,20 +49,29 @@ def test_the_rule_prevents_the_violation(bug: Bug) -> None:
 
 
 @pytest.mark.parametrize(
-    ("number", "description"),
+    ("name", "description"),
     [
-        ("P03", "n2 ignores Accept(Ballot(1, n1), a) from n1 at step "),
-        ("R11", " ignores RequestVoteResponse(term=1, granted=True) from "),
-        ("R18", " and state.stable.log has Entry(1, a); disk.log has Entry(1, a)."),
-        ("R13", ", and the order is Persist, Send, Send, not Send, Send, Persist."),
-        ("R21", ", and state.commit is 1, not 0."),
-        ("R23", ", and does not send AppendEntries(term=1, prev_index=0, "),
-        ("HS2", "n2 ignores Proposal(b1(a)) from n1 at step 3"),  # not what n1 sends at step 1
+        ("paxos.VotesDespitePromise", "n2 ignores Accept(Ballot(1, n1), a) from n1 at step "),
+        ("raft.CountsOldVotes", " ignores RequestVoteResponse(term=1, granted=True) from "),
+        (
+            "raft.AlwaysTruncates",
+            " and state.stable.log has Entry(1, a); disk.log has Entry(1, a).",
+        ),
+        (
+            "raft.RespondsBeforePersisting",
+            ", and the order is Persist, Send, Send, not Send, Send, Persist.",
+        ),
+        ("raft.CommitDecreases", ", and state.commit is 1, not 0."),
+        ("raft.NextStaysBehind", ", and does not send AppendEntries(term=1, prev_index=0, "),
+        (
+            "hotstuff.VotesAgain",
+            "n2 ignores Proposal(b1(a)) from n1 at step 3",
+        ),  # not what n1 sends at step 1
     ],
 )
-def test_what_the_rule_does_instead_is_described(number: str, description: str) -> None:
-    first = read(zoo_run(number))
-    second = compare_replay(zoo.bug(number).correct_model(), first)
+def test_what_the_rule_does_instead_is_described(name: str, description: str) -> None:
+    first = read(zoo_run(name))
+    second = compare_replay(mutant_named(name).correct_model(), first)
     text = described(first, second)
 
     assert text.startswith("With the rule in place, ")
@@ -72,8 +80,8 @@ def test_what_the_rule_does_instead_is_described(number: str, description: str) 
 
 
 def test_a_trace_never_diverges_from_itself() -> None:
-    first = read(zoo_run("R11"))
-    second = compare_replay(zoo.bug("R11").mutant_model(), first)
+    first = read(zoo_run("raft.CountsOldVotes"))
+    second = compare_replay(mutant_named("raft.CountsOldVotes").mutant_model(), first)
 
     assert second.diverges_at is None
     assert second.document.steps == first.steps

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { arrowsOf, changeText, route, ROW, rowIndicesOf, rowsOf } from "./diagram.js";
-import { ofBug, traces } from "./fixtures.js";
+import { ofMutant, traces } from "./fixtures.js";
 
 test("an arrow bends only to avoid a symbol on a lane that it crosses", () => {
   const at = (x, row) => [x, (row + 0.5) * ROW];
@@ -37,7 +37,7 @@ test("rows show or fold each step once, in order, and the last is shown", () => 
 });
 
 test("only relevant steps are shown, on request", () => {
-  const trace = ofBug("R01");
+  const trace = ofMutant("raft.CommitsOldTerms");
   const shown = rowsOf([trace], true).filter(({ hidden }) => !hidden);
   assert.deepEqual(
     shown.map(({ to }) => to),

@@ -8,4 +8,4 @@ export const { traces: records, shorts } = JSON.parse(
   readFileSync(new URL("fixtures.json", import.meta.url)),
 );
 export const traces = records.map((record) => new Trace(record));
-export const ofBug = (number) => traces.find(({ title }) => title === number);
+export const ofMutant = (name) => traces.find(({ title }) => title === name);

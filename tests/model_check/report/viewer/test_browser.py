@@ -9,15 +9,15 @@ import pytest
 from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.explore.check import check
 from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import compare_replay
-from paxiom.model_check.view.bug_page import page_of_bug
+from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data
 from paxiom.spec.property import Kind, Subject
 from support.adapted import ADAPTERS, election
 from support.browser import Reader, now, press, rows
 from support.journal import counterexample, journal
 from support.lassos import FOR_EVER
+from support.mutants import KILLED, mutant_named
 from support.raises import raises
 from support.random.systems import random_system
 from support.scripted import N2, NODES, Scripted, invariant, model_of
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.browser
 
 
 def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
-    tab = reader.show(zoo_run("P03"))
+    tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
 
     assert tab.title() == "Shortest counterexample to agreement: 18 steps of paxos"
     assert "No two decisions have different values." in tab.inner_text("#why")
@@ -53,7 +53,7 @@ def test_the_offending_message_is_named_and_marked(reader: Reader) -> None:
 
 
 def test_keys_move_between_steps(reader: Reader) -> None:
-    tab = reader.show(zoo_run("P03"))
+    tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
 
     press(tab, "Home", "ArrowRight", "j", "ArrowDown", "k")
     assert now(tab) == "2"
@@ -71,7 +71,7 @@ def test_keys_move_between_steps(reader: Reader) -> None:
 
 
 def test_steps_that_are_not_relevant_can_be_hidden(reader: Reader) -> None:
-    tab = reader.show(zoo_run("R01"), fragment="#step=20")
+    tab = reader.show(zoo_run("raft.CommitsOldTerms"), fragment="#step=20")
 
     press(tab, "m")
     assert tab.locator("#matters").is_checked()
@@ -103,7 +103,7 @@ def test_a_lasso_wraps_around_after_its_last_step(reader: Reader) -> None:
 
 
 def test_a_link_opens_at_its_step_and_follows_the_address(reader: Reader) -> None:
-    tab = reader.show(zoo_run("P03"), fragment="#step=7")
+    tab = reader.show(zoo_run("paxos.VotesDespitePromise"), fragment="#step=7")
 
     assert now(tab) == "7"
     tab.evaluate("location.hash = '#step=3'")
@@ -111,7 +111,7 @@ def test_a_link_opens_at_its_step_and_follows_the_address(reader: Reader) -> Non
 
 
 def test_two_traces_are_shown_side_by_side(reader: Reader) -> None:
-    broken = zoo_run("P03")
+    broken = zoo_run("paxos.VotesDespitePromise")
     other = json.loads(json.dumps(broken))
     other["steps"][12]["effects"] = []
     other["steps"] = other["steps"][:13]
@@ -127,22 +127,25 @@ def test_two_traces_are_shown_side_by_side(reader: Reader) -> None:
     assert "trace=2" in tab.url
 
 
-def beside_its_rule(number: str, folder: Path) -> str:
+def beside_its_rule(name: str, folder: Path) -> str:
     """Write a bug beside the same schedule with the rule as a page, and return its address."""
-    bug, trace = zoo.bug(number), read(zoo_run(number))
-    file = folder / f"{number}.html"
-    file.write_text(
-        page_of_bug(bug, compare_replay(bug.correct_model(), trace), trace), encoding="utf-8"
+    mutant, trace = mutant_named(name), read(zoo_run(name))
+    file = folder / f"{name}.html"
+    replayed = compare_replay(mutant.correct_model(), trace)
+    traces = (
+        TitledTrace(title="mutant", document=trace),
+        TitledTrace(title="original", document=replayed.document, taken=replayed.taken),
     )
+    file.write_text(page(page_data(traces, diverges_at=replayed.diverges_at)), encoding="utf-8")
     return file.as_uri()
 
 
 def test_a_mutant_is_shown_beside_the_same_schedule_with_the_rule(
     reader: Reader, tmp_path: Path
 ) -> None:
-    tab = reader.visit(beside_its_rule("P03", tmp_path))
+    tab = reader.visit(beside_its_rule("paxos.VotesDespitePromise", tmp_path))
 
-    assert "differ from step 8 on: may_vote: Vote unless a higher ballot" in tab.inner_text("#why")
+    assert "differ from step 8 on." in tab.inner_text("#why")
     tab.locator("#why").get_by_role("button", name="step 8").last.click()
     assert now(tab) == "8"
     absent = tab.locator("#steps-2 .absent[aria-selected=true]")
@@ -155,11 +158,11 @@ def test_a_mutant_is_shown_beside_the_same_schedule_with_the_rule(
 
 
 @pytest.mark.parametrize("width", [1280, 1600])
-@pytest.mark.parametrize("number", ["P03", "R01"])
+@pytest.mark.parametrize("name", ["paxos.VotesDespitePromise", "raft.CommitsOldTerms"])
 def test_headlines_stay_readable_beside_a_second_trace(
-    number: str, width: int, reader: Reader, tmp_path: Path
+    name: str, width: int, reader: Reader, tmp_path: Path
 ) -> None:
-    tab = reader.visit(beside_its_rule(number, tmp_path), width=width)
+    tab = reader.visit(beside_its_rule(name, tmp_path), width=width)
 
     cut = tab.evaluate(
         """() => [...document.querySelectorAll(".row")].filter((row) => {
@@ -180,7 +183,7 @@ def test_headlines_stay_readable_beside_a_second_trace(
 
 
 def test_a_violation_at_the_start_and_a_handler_that_raises_are_shown(reader: Reader) -> None:
-    empty: dict[str, Any] = zoo_run("P03") | {"steps": [], "evidence": []}
+    empty: dict[str, Any] = zoo_run("paxos.VotesDespitePromise") | {"steps": [], "evidence": []}
     empty["initial"]["violates"] = ["agreement"]
     tab = reader.show(empty)
     assert now(tab) == "0"
@@ -196,13 +199,13 @@ def test_a_violation_at_the_start_and_a_handler_that_raises_are_shown(reader: Re
 
 
 def test_logs_quorums_and_leaders_are_shown(reader: Reader) -> None:
-    tab = reader.show(zoo_run("R01"))
+    tab = reader.show(zoo_run("raft.CommitsOldTerms"))
 
     labels = [each.get_attribute("aria-label") for each in tab.locator(".logs .entry").all()]
     assert "entry 1: term 1, no-op, committed, applied" in labels
     assert tab.locator(".logs th", has_text="♛").count() == 1
     assert "leads" in tab.locator(".card.own h3").inner_text()
-    flexible = reader.show(zoo_run("P13"))
+    flexible = reader.show(zoo_run("paxos.DisjointQuorums"))
     assert "do not intersect" in flexible.locator(".section.quorum").inner_text()
 
 
@@ -219,13 +222,13 @@ def test_a_users_own_log_is_shown_as_changes_and_not_as_an_empty_table(reader: R
 
 @pytest.mark.slow
 def test_every_mutant_of_the_zoo_is_shown(reader: Reader) -> None:
-    for bug in zoo.BUGS:
-        document = zoo_run(bug.number)
+    for mutant in KILLED:
+        document = zoo_run(mutant.name)
         tab = reader.show(document)
         steps = len(document["steps"])
         assert now(tab) == str(steps)
         if not Kind(document["property"]["kind"]).is_temporal:  # else no step violates it
-            assert f"violates {bug.violates}" in tab.locator("#panel .step").inner_text()
+            assert f"violates {mutant.violates}" in tab.locator("#panel .step").inner_text()
         press(tab, "Home", "m", "ArrowRight", "End")
         assert now(tab) == str(steps)
         reader.contexts[-1].close()

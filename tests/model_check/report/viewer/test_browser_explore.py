@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from paxiom import Model, NodeId, Protocol, Step, node_ids
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.report.trace.files import parse
 from paxiom.model_check.report.viewer.server import Server
 from paxiom.model_check.report.viewer.session import Session
 from support.browser import Reader
 from support.fault_free import raft
+from support.mutants import mutant_named
 from support.raises import raises
 
 if TYPE_CHECKING:
@@ -184,7 +184,12 @@ def test_a_handler_that_raises_is_shown(tab: "Page") -> None:
     tab.locator(".section.next", has_text="none: the trace ends here").wait_for()
 
 
-@pytest.mark.parametrize("server", [zoo.bug("R12").mutant_model()], indirect=True, ids=["R12"])
+@pytest.mark.parametrize(
+    "server",
+    [mutant_named("raft.CountsVotesTwice").mutant_model()],
+    indirect=True,
+    ids=["raft.CountsVotesTwice"],
+)
 def test_a_search_finds_a_violation(tab: "Page") -> None:
     tab.get_by_label("property").select_option("election safety")
     tab.get_by_role("button", name="Find from here").click()

@@ -33,7 +33,7 @@ def poisoned(value: Json) -> Json:
 
 def hostile() -> dict[str, Any]:
     """A trace whose every name, value and sentence is an attack."""
-    document = zoo_run("P03")
+    document = zoo_run("paxos.VotesDespitePromise")
     names = {each: f"{each}{ATTACK}" for each in ("n1", "n2", "n3")}
     text = json.dumps(document)
     for name, bad in names.items():
@@ -48,13 +48,13 @@ def hostile() -> dict[str, Any]:
         step["history"] = {"constructor": ATTACK}
     found["property"] |= {"name": ATTACK, "description": ATTACK, "explanation": ATTACK}
     found["properties"] = [found["property"]]
-    found["origin"]["bug"] = dict.fromkeys(found["origin"]["bug"], ATTACK)
+    found["origin"]["options"]["mutant"] = ATTACK
     found["model"]["name"] = ATTACK
     return found
 
 
 def test_a_hostile_trace_is_shown_and_does_nothing(reader: Reader) -> None:
-    tab = reader.show(hostile(), more={"diverges_at": 2, "divergence_reason": ATTACK})
+    tab = reader.show(hostile(), more={"diverges_at": 2})
 
     for key in ("Home", *(["ArrowRight"] * 18), "m", "c"):
         press(tab, key)

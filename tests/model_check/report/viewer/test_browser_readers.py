@@ -10,7 +10,7 @@ pytestmark = pytest.mark.browser
 
 
 def test_every_control_is_reached_by_tab_and_shows_its_focus(reader: Reader) -> None:
-    tab = reader.show(zoo_run("R01"))
+    tab = reader.show(zoo_run("raft.CommitsOldTerms"))
     tab.evaluate("document.activeElement.blur()")
 
     reached = []
@@ -87,10 +87,10 @@ CONTRASTS = """() => {
 
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])
-@pytest.mark.parametrize("number", ["P13", "R01"])
-def test_text_has_enough_contrast(reader: Reader, number: str, scheme: Scheme) -> None:
+@pytest.mark.parametrize("name", ["paxos.DisjointQuorums", "raft.CommitsOldTerms"])
+def test_text_has_enough_contrast(reader: Reader, name: str, scheme: Scheme) -> None:
     """WCAG 2.2, 1.4.3: at least 4.5 to 1; of what is drawn, 1.4.11: at least 3 to 1."""
-    tab = reader.show(zoo_run(number), scheme=scheme, more={"diverges_at": 3})
+    tab = reader.show(zoo_run(name), scheme=scheme, more={"diverges_at": 3})
     tab.evaluate("document.querySelectorAll('details').forEach((each) => (each.open = true))")
 
     found = tab.evaluate(CONTRASTS)
@@ -103,7 +103,7 @@ def test_text_has_enough_contrast(reader: Reader, number: str, scheme: Scheme) -
 
 
 def test_showing_another_step_keeps_the_focus(reader: Reader) -> None:
-    tab = reader.show(zoo_run("P03"))
+    tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
 
     tab.locator("#panel .step .link").first.focus()
     press(tab, "Enter")
@@ -113,7 +113,7 @@ def test_showing_another_step_keeps_the_focus(reader: Reader) -> None:
 
 
 def test_symbols_differ_without_their_colours(reader: Reader) -> None:
-    tab = reader.show(zoo_run("P03"))
+    tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
     press(tab, "?")
 
     shapes = tab.evaluate(
@@ -131,7 +131,7 @@ def test_symbols_differ_without_their_colours(reader: Reader) -> None:
 
 
 def test_a_narrow_screen_scrolls_down_only(reader: Reader) -> None:
-    tab = reader.show(zoo_run("R01"), width=400)
+    tab = reader.show(zoo_run("raft.CommitsOldTerms"), width=400)
 
     assert tab.evaluate("document.documentElement.scrollWidth") <= 400
     assert tab.locator("#steps-1").bounding_box()
@@ -139,7 +139,7 @@ def test_a_narrow_screen_scrolls_down_only(reader: Reader) -> None:
 
 
 def test_nothing_is_animated(reader: Reader) -> None:
-    tab = reader.show(zoo_run("P03"))
+    tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
     press(tab, "Home", "ArrowRight", "?")
 
     assert tab.evaluate("document.getAnimations().length") == 0

@@ -15,13 +15,13 @@ from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols import zoo
 from paxiom.model_check.report.viewer.find import GoalError, find
 from paxiom.model_check.report.viewer.server import Server
 from paxiom.model_check.report.viewer.session import PATH_MAX, PathError, Session
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from support.command import COMMAND, Run, refused
 from support.fault_free import raft
+from support.mutants import mutant_named
 from support.raises import raises
 from support.traces import read
 
@@ -100,7 +100,7 @@ def test_an_example_is_found_from_the_start_and_from_anywhere() -> None:
 
 
 def test_a_violation_is_found_where_the_reference_finds_it() -> None:
-    model = zoo.bug("Q6").mutant_model()
+    model = mutant_named("raft.WinsWithHalfTheVotes").mutant_model()
     expected = explore(model).violation
     assert expected is not None
 

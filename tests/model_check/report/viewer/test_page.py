@@ -45,7 +45,7 @@ class Parts(HTMLParser):
 
 
 def test_a_page_needs_no_other_file_and_is_small() -> None:
-    text = page_of(read(zoo_run("P03")))
+    text = page_of(read(zoo_run("paxos.VotesDespitePromise")))
     parts = Parts(text)
 
     addresses = [
@@ -60,7 +60,7 @@ def test_a_page_needs_no_other_file_and_is_small() -> None:
 
 
 def test_the_policy_of_a_page_allows_its_own_scripts_and_styles_alone() -> None:
-    parts = Parts(page_of(read(zoo_run("P03"))))
+    parts = Parts(page_of(read(zoo_run("paxos.VotesDespitePromise"))))
     (policy,) = [each["content"] for tag, each in parts.found if "http-equiv" in each]
 
     def of(text: str) -> str:
@@ -78,8 +78,8 @@ def test_the_policy_of_a_page_allows_its_own_scripts_and_styles_alone() -> None:
 
 
 def test_embedded_data_is_read_back_unchanged() -> None:
-    document = zoo_run("R01")
-    document["origin"]["bug"]["title"] = "</script><!--<script>\u2028\u2029 & {{js}} \\1 \x00"
+    document = zoo_run("raft.CommitsOldTerms")
+    document["origin"]["options"]["mutant"] = "</script><!--<script>\u2028\u2029 & {{js}} \\1 \x00"
     data = page_data([TitledTrace(title="{{css}}", document=read(document))])
     parts = Parts(page(data))
 
@@ -90,7 +90,7 @@ def test_embedded_data_is_read_back_unchanged() -> None:
 
 
 def test_a_trace_becomes_a_page(paxiom: Run, tmp_path: Path) -> None:
-    (tmp_path / "run.json").write_text(dumps(zoo_run("P03")))
+    (tmp_path / "run.json").write_text(dumps(zoo_run("paxos.VotesDespitePromise")))
 
     ran = paxiom("show", "run.json", "-o", "run.html")
 
@@ -98,15 +98,15 @@ def test_a_trace_becomes_a_page(paxiom: Run, tmp_path: Path) -> None:
     (trace,) = json.loads(Parts((tmp_path / "run.html").read_text()).text("script", id="data"))[
         "traces"
     ]
-    assert trace["document"] == zoo_run("P03")
+    assert trace["document"] == zoo_run("paxos.VotesDespitePromise")
     assert trace["title"] == "paxos"
 
 
 def test_two_traces_are_shown_side_by_side(paxiom: Run, tmp_path: Path) -> None:
-    (tmp_path / "other.json").write_text(dumps(zoo_run("P01")))
+    (tmp_path / "other.json").write_text(dumps(zoo_run("paxos.IgnoresReportedVotes")))
 
     words = ("show", "-", "--diff", "other.json", "--format", "html")
-    ran = paxiom(*words, stdin=dumps(zoo_run("P03")).encode())
+    ran = paxiom(*words, stdin=dumps(zoo_run("paxos.VotesDespitePromise")).encode())
 
     assert (ran.code, ran.err) == (0, "")
     traces = json.loads(Parts(ran.out).text("script", id="data"))["traces"]
@@ -114,9 +114,9 @@ def test_two_traces_are_shown_side_by_side(paxiom: Run, tmp_path: Path) -> None:
 
 
 def test_a_page_that_cannot_be_made_is_rejected(paxiom: Run, tmp_path: Path) -> None:
-    (tmp_path / "run.json").write_text(dumps(zoo_run("P03")))
+    (tmp_path / "run.json").write_text(dumps(zoo_run("paxos.VotesDespitePromise")))
 
-    strange = zoo_run("P03")
+    strange = zoo_run("paxos.VotesDespitePromise")
     strange["history"] = float("nan")
     (tmp_path / "nan.json").write_text(dumps(strange))
 
@@ -131,35 +131,14 @@ def test_a_page_that_cannot_be_made_is_rejected(paxiom: Run, tmp_path: Path) -> 
 def test_a_search_writes_its_counterexample_as_a_page(
     paxiom: Run, tmp_path: Path, command: str
 ) -> None:
-    (tmp_path / "broken.py").write_text(
-        "from paxiom.model_check.protocols import zoo\nmodel = zoo.bug('Q6').mutant_model()\n"
-    )
-
-    ran = paxiom(command, "broken.py:model", "-q", "--html", "it.html")
+    ran = paxiom(command, "raft", "--mutant", "WinsWithHalfTheVotes", "-q", "--html", "it.html")
 
     assert ran.code == 1
     (trace,) = json.loads(Parts((tmp_path / "it.html").read_text()).text("script", id="data"))[
         "traces"
     ]
     assert trace["document"]["property"]["name"] == "election safety"
-    assert trace["document"]["origin"]["bug"]["number"] == "Q6"
-
-
-def test_a_mutant_is_written_beside_the_same_schedule_with_the_rule(
-    paxiom: Run, tmp_path: Path
-) -> None:
-    found = paxiom("bugs", "Q6", "-q", "--html", "it.html")
-    data = json.loads(Parts((tmp_path / "it.html").read_text()).text("script", id="data"))
-    one, other = data["traces"]
-
-    assert found.code == 0
-    assert one["document"]["steps"] == zoo_run("Q6")["steps"]
-    assert (one["title"], other["title"]) == ("Q6", "with wins")
-    assert other["document"]["model"]["protocol"] == "Raft"
-    assert other["document"]["verdict"] == "EXAMPLE"
-    assert data["diverges_at"] == 1
-    assert data["divergence_reason"].startswith("wins: ")
-    assert len(other["taken"]) == len(other["document"]["steps"])
+    assert trace["document"]["origin"]["options"] == {"mutant": "WinsWithHalfTheVotes"}
 
 
 def test_no_page_is_written_if_all_properties_hold(paxiom: Run, tmp_path: Path) -> None:

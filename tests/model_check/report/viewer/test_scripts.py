@@ -27,7 +27,12 @@ from support.tools import missing
 from support.traces import read
 from support.zoo_runs import SAMPLE_THEN_ALL, zoo_run
 
-NAMED_IN_SCRIPTS = ("P03", "P13", "R01", "R12")
+NAMED_IN_SCRIPTS = (
+    "paxos.VotesDespitePromise",
+    "paxos.DisjointQuorums",
+    "raft.CommitsOldTerms",
+    "raft.CountsVotesTwice",
+)
 HERE = Path(__file__).parent
 ODD = [
     {"$text": "not a record"},
@@ -68,7 +73,7 @@ def walk(model: Model, seed: int, steps: int = 60) -> TraceDocument:
     return behaviour_document(model, Trace(initial, tuple(taken)))
 
 
-def runs(numbers: list[str]) -> list[TitledTrace]:
+def runs(names: list[str]) -> list[TitledTrace]:
     faults = Faults(crashes=2, crash_stops=1)
     models = [
         model(nodes=3, network=Network(delivery=delivery, lossy=True), faults=faults)
@@ -77,16 +82,16 @@ def runs(numbers: list[str]) -> list[TitledTrace]:
     ]
     walks = [walk(model, seed) for model in models for seed in range(2)]
     return [
-        *(TitledTrace(title=number, document=read(zoo_run(number))) for number in numbers),
+        *(TitledTrace(title=name, document=read(zoo_run(name))) for name in names),
         *(TitledTrace(title="random", document=document) for document in walks),
     ]
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("numbers", SAMPLE_THEN_ALL)
-def test_scripts(numbers: list[str], tmp_path: Path) -> None:
+@pytest.mark.parametrize("names", SAMPLE_THEN_ALL)
+def test_scripts(names: list[str], tmp_path: Path) -> None:
     node = shutil.which("node") or missing("node is not installed")
-    traces = [each.data() for each in runs(sorted({*numbers, *NAMED_IN_SCRIPTS}))]
+    traces = [each.data() for each in runs(sorted({*names, *NAMED_IN_SCRIPTS}))]
     values = [
         value
         for trace in traces

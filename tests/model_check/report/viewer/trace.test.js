@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { ofBug, records, traces } from "./fixtures.js";
+import { ofMutant, records, traces } from "./fixtures.js";
 import { Trace, disjoint, leads } from "./trace.js";
 import { same } from "./values.js";
 
-const recordOf = (number) => structuredClone(records.find(({ title }) => title === number));
+const recordOf = (name) => structuredClone(records.find(({ title }) => title === name));
 
 test("a node keeps the state that its latest step left", () => {
   for (const trace of traces) {
@@ -21,7 +21,7 @@ test("a node keeps the state that its latest step left", () => {
 });
 
 test("a property lists the steps that violate or reach it", () => {
-  const trace = ofBug("P03");
+  const trace = ofMutant("paxos.VotesDespitePromise");
   const steps = (number, name) => trace.properties(number).find((each) => each.name === name).steps;
   assert.deepEqual(steps(17, "agreement"), []);
   assert.deepEqual(steps(18, "agreement"), [18]);
@@ -30,13 +30,13 @@ test("a property lists the steps that violate or reach it", () => {
 });
 
 test("a leader is a node that is up and shows the progress of its peers", () => {
-  const trace = ofBug("R12");
+  const trace = ofMutant("raft.CountsVotesTwice");
   const leaders = trace.nodes.filter((node) => leads(trace.at(trace.last).locals.get(node)));
   assert.equal(leaders.length, 2);
 });
 
 test("a partial replay keeps the step numbers of the original schedule", () => {
-  const record = recordOf("R01");
+  const record = recordOf("raft.CommitsOldTerms");
   record.document.steps = record.document.steps.slice(0, 4);
   record.taken = [1, 2, 5, 6];
   record.analysis.messages = [{ sent: [0, 2], ends: [{ step: 3, outcome: "lost" }] }];
@@ -54,7 +54,7 @@ test("a partial replay keeps the step numbers of the original schedule", () => {
 });
 
 test("quorums are those found up to a step, each once", () => {
-  const trace = ofBug("P13");
+  const trace = ofMutant("paxos.DisjointQuorums");
   assert.equal(trace.quorums(0).length, 0);
   const found = trace.quorums(trace.last);
   assert.deepEqual([...new Set(found.map(({ field }) => field))].sort(), ["phase1", "phase2"]);

@@ -17,8 +17,10 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.services.kv import KeyValueStore
-from paxiom.model_check.protocols.raft.mutants.full import SnapshotWithoutMembers
-from paxiom.model_check.protocols.raft.mutants.membership import UsesAppliedConfiguration
+from paxiom.model_check.protocols.raft.mutants.membership import (
+    SnapshotWithoutMembers,
+    UsesAppliedConfiguration,
+)
 from paxiom.model_check.testing.cluster.cluster import Simulation
 from paxiom.model_check.testing.cluster.schedules import FaultEvent, SimulationResult, run, schedule
 
@@ -97,5 +99,5 @@ def test_300_schedules() -> None:
     ("protocol", "seed"), [(UsesAppliedConfiguration, 3), (SnapshotWithoutMembers, 3)]
 )
 def test_a_missing_rule_is_detected(protocol: type[Membership], seed: int) -> None:
-    """J06 and S11."""
+    """UsesAppliedConfiguration and SnapshotWithoutMembers."""
     assert reconfiguring(seed, protocol).has_failed

@@ -95,7 +95,7 @@ def test_the_command_reports_the_runs_that_passed(paxiom: Run) -> None:
 
 @pytest.mark.thorough
 def test_a_failure_is_repeated_by_its_seed(paxiom: Run) -> None:
-    command = "cluster", "simulate", "kv", "--mutant", "X01"
+    command = "cluster", "simulate", "kv", "--mutant", "ExecutesDuplicates"
     ran = paxiom(*command, "--seed", "2", "--runs", "50")
     title, _, options = ran.out.splitlines()[0].partition("; repeat it with ")
 
@@ -155,7 +155,7 @@ def test_a_seed_gives_the_same_run_in_every_process() -> None:
 class SavesItsSnapshotLater(SnapshotRaft):
     """A server discards entries on disk, and saves the snapshot with the next change.
 
-    The bug S14 of the zoo does both in one step, of which a driver writes only the end.
+    The mutant TruncatesBeforeSnapshot does both in one step, of which a driver writes only the end.
     """
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
@@ -166,10 +166,10 @@ class SavesItsSnapshotLater(SnapshotRaft):
 
 
 WITHOUT_A_RULE: dict[str, tuple[Cluster, type[Server]]] = {
-    "R13": (kv(protocol=RespondsBeforePersisting), Server),
-    "R29": (kv(nodes=1, protocol=AppliesBeforePersisting), Server),
-    "S14": (kv(protocol=SavesItsSnapshotLater), Server),
-    "X01": (replace(kv(), sessions=ExecutesDuplicates), Server),
+    "RespondsBeforePersisting": (kv(protocol=RespondsBeforePersisting), Server),
+    "AppliesBeforePersisting": (kv(nodes=1, protocol=AppliesBeforePersisting), Server),
+    "TruncatesBeforeSnapshot": (kv(protocol=SavesItsSnapshotLater), Server),
+    "ExecutesDuplicates": (replace(kv(), sessions=ExecutesDuplicates), Server),
     "reads": (kv(), ReadsItsOwnState),
 }
 

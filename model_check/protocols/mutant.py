@@ -1,0 +1,68 @@
+"""Mutants: protocols with one rule broken, and the bounds at which a search shows the effect."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from importlib import import_module
+from pathlib import Path
+from typing import Any, ParamSpec, TypeVar
+
+from paxiom.model_check import protocols
+from paxiom.model_check.model.model import Model
+
+Arguments = ParamSpec("Arguments")
+Class = TypeVar("Class", bound=type[Any])
+
+
+@dataclass(frozen=True)
+class Mutant:
+    """A class, and what :func:`mutant` declares about it."""
+
+    protocol: type[Any]
+    model: Callable[..., Model]
+    violates: str | None
+    arguments: Mapping[str, Any]
+
+    @property
+    def model_name(self) -> str:
+        """The name of its model on the command line, if that is built in."""
+        return self.model.__name__.replace("_", "-")
+
+
+MUTANTS: dict[type[Any], Mutant] = {}
+
+
+def mutant(
+    model: Callable[Arguments, Model],
+    violates: str | None,
+    /,
+    *positional: Arguments.args,
+    **arguments: Arguments.kwargs,
+) -> Callable[[Class], Class]:
+    """Declare a subclass of a protocol as a mutant, for ``paxiom check MODEL --mutant CLASS``.
+
+    A class that overrides nothing is a misconfiguration: the fault is in ``arguments``.
+
+    Args:
+        model: The model function. It receives the class as its parameter ``protocol``.
+        violates: The name of the property that the mutant violates, or None if it survives.
+        *positional: Must be empty.
+        **arguments: The arguments of ``model`` at which it does. They replace the defaults.
+    """
+    if positional:
+        raise TypeError("give the arguments of a mutant's model by keyword")
+
+    def register(protocol: Class) -> Class:
+        MUTANTS[protocol] = Mutant(protocol, model, violates, arguments)
+        return protocol
+
+    return register
+
+
+def all_mutants() -> list[Mutant]:
+    """Import the built-in mutants, and return every mutant that has been declared."""
+    for root in protocols.__path__:
+        for file in sorted(Path(root).glob("*/**/[!_]*.py")):
+            module = ".".join(file.relative_to(root).with_suffix("").parts)
+            if "mutants" in module:
+                import_module(f"{protocols.__name__}.{module}")
+    return list(MUTANTS.values())

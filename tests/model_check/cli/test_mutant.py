@@ -1,0 +1,196 @@
+"""The option ``--mutant``."""
+
+import json
+import runpy
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from paxiom import Faults, mutant
+from paxiom.model_check.protocols.paxos.mutants import ForgetsPromises
+from paxiom.model_check.targets.models import find
+from paxiom.protocols import paxos
+from support.command import Run, refused
+
+MINE = """
+from paxiom import mutant
+from paxiom.impl.paxos import Paxos
+from paxiom.protocols import paxos
+
+open("imported", "w").close()
+
+class Hasty(Paxos):
+    def is_chosen(self, votes, vote):
+        return True
+
+@mutant(paxos, "agreement", nodes=2, acceptors=1)
+class Declared(Hasty):
+    pass
+
+class Unrelated:
+    pass
+
+def model(protocol: type[Paxos] = Paxos):
+    return paxos(protocol=protocol)
+
+@mutant(model, None)
+class Harmless(Paxos):
+    pass
+
+fixed = paxos()
+"""
+HASTY = ("paxos", "--mutant", "mine.py:Hasty", "--nodes=2", "--acceptors=1")
+
+
+@pytest.fixture(autouse=True)
+def mine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "mine.py").write_text(MINE)
+
+
+@pytest.mark.parametrize(
+    "command", ["check", "simulate", pytest.param("verify", marks=pytest.mark.slow)]
+)
+def test_a_command_finds_a_mutant_at_its_own_bounds(paxiom: Run, command: str) -> None:
+    ran = paxiom(command, "paxos", "--mutant", "CountsNonAcceptors")
+
+    assert ran.code == 1
+    assert "agreement" in ran.out
+
+
+def test_an_option_changes_only_what_it_names() -> None:
+    model = find("paxos").model(["--disk-losses=1", "--mutant=ForgetsPromises", "--nodes=2"])
+
+    assert type(model.protocol) is ForgetsPromises
+    assert (len(model.nodes), model.faults) == (2, Faults(crashes=1, disk_losses=1))
+
+
+def test_a_surviving_mutant_is_checked_like_any_other(paxiom: Run) -> None:
+    assert paxiom("check", "raft", "--mutant=EmptyHeartbeats", "--nodes=1", "--terms=1").code == 0
+
+
+def test_a_user_can_declare_mutants() -> None:
+    assert len(find("paxos").model(["--mutant=mine.py:Declared"]).nodes) == 2
+    assert len(find("paxos").model(["--mutant=mine.py:Hasty"]).nodes) == 3
+    assert list(find("mine.py").mutants()) == ["Harmless"]
+    with pytest.raises(TypeError, match="by keyword"):
+        mutant(paxos, None, 3)  # type: ignore[call-arg, arg-type]
+
+
+OWN = """
+from paxiom.impl.paxos import Paxos
+from paxiom.protocols import paxos
+
+class Own(Paxos):
+    pass
+
+class Beside(Own):
+    pass
+
+def model(protocol=Own):
+    return paxos(protocol=protocol)
+"""
+
+
+@pytest.mark.parametrize("name", ["own_paxos.py:Beside", "other.py:Apart"])
+def test_a_mutant_may_derive_from_a_class_in_the_file_of_the_model(name: str) -> None:
+    Path("own_paxos.py").write_text(OWN)
+    Path("other.py").write_text("from own_paxos import Own\nclass Apart(Own): pass")
+    model = find("own_paxos.py").model(["--mutant", name])
+
+    assert type(model.protocol).__name__ == name.partition(":")[2]
+
+
+@pytest.mark.parametrize(
+    ("args", "reason"),
+    [
+        ("paxos --mutant ForgetsPromise", "ForgetsPromises?); its mutants are IgnoresReported"),
+        ("paxos --mutant ForgetsTerm", "it is a mutant of raft"),
+        ("paxos --mutant", "--mutant needs a value"),
+        ("paxos --mutant --nodes 2", "--mutant needs a value"),
+        ("paxos --mutant mine.py", "write --mutant mine.py:CLASS; it has Hasty, Declared"),
+        ("paxos --mutant mine.py:Unrelated", "no subclass of Paxos named 'Unrelated'"),
+        ("raft --mutant mine.py:Hasty", "no subclass of Raft named 'Hasty'"),
+        ("mine.py:fixed --mutant Hasty", "takes no --mutant"),
+        ("spec:paxos --mutant Hasty", "takes no --mutant"),
+    ],
+)
+def test_a_wrong_mutant_is_rejected(paxiom: Run, args: str, reason: str) -> None:
+    assert reason in refused(paxiom("check", *args.split()))
+
+
+@pytest.mark.parametrize("args", ["models paxos", "check paxos -h"])
+def test_the_help_of_a_model_lists_its_mutants(paxiom: Run, args: str) -> None:
+    shown = " ".join(paxiom(*args.split()).out.split())
+
+    assert "VotesDespitePromise: violates agreement An acceptor votes without checking" in shown
+
+
+@pytest.mark.thorough
+def test_mutants_are_imported_only_if_needed() -> None:
+    code = (
+        "import sys; from paxiom.model_check.cli.app import run;"
+        "sys.exit(run(['check', 'paxos', '--nodes=1', '--reference'])"
+        " or any('mutants' in name for name in sys.modules))"
+    )
+
+    subprocess.run([sys.executable, "-P", "-c", code], capture_output=True, check=True)  # noqa: S603 - ours
+
+
+def test_a_sweep_varies_the_bounds_of_a_mutant_and_spells_them_out() -> None:
+    """The mutant has one crash, the model has none by default, and the sweep starts with none."""
+    target = find("raft-snapshots")
+    space = target.space(["--mutant=RestartsWithoutSnapshot"])
+    text = space.flags(space.origin)
+    swept, rebuilt = space.valid_model(space.origin), target.model(shlex.split(text))
+
+    assert {"nodes", "crashes"} <= {axis.name for axis in space.axes}
+    assert (rebuilt.protocol, rebuilt.faults) == (swept.protocol, Faults())
+    assert space.point(text) == space.origin
+
+
+def test_a_sweep_keeps_a_misconfiguration() -> None:
+    space = find("paxos").space(["--mutant=DisjointQuorums"])
+
+    assert "phase1" not in {axis.name for axis in space.axes}
+
+
+@pytest.mark.thorough
+def test_the_command_that_a_sweep_prints_reproduces_the_violation(paxiom: Run) -> None:
+    ran = paxiom("check", *HASTY, "--sweep", "--workers=1")
+    (command,) = (line for line in ran.out.splitlines() if line.startswith("  paxiom "))
+
+    assert ran.code == paxiom(*shlex.split(command)[1:]).code == 1
+
+
+@pytest.mark.parametrize(
+    "options", [{"mutant": "mine.py:Hasty"}, {"mutant=./mine.py/../a": "/../mine.py:Hasty"}]
+)
+def test_a_file_that_only_a_trace_names_is_never_run(paxiom: Run, options: dict[str, str]) -> None:
+    paxiom("check", *HASTY, "--trace=found.json")
+    document = json.loads(Path("found.json").read_text())
+    document["origin"]["options"] |= options
+    Path("found.json").write_text(json.dumps(document))
+    Path("imported").unlink()
+
+    for args in ((), ("paxos",)):
+        assert "never runs a file" in refused(paxiom("replay", "found.json", *args))
+    paxiom("replay", "found.json", "--mutant=CountsNonAcceptors")
+    assert not Path("imported").exists()
+    assert paxiom("replay", "found.json", "--mutant=mine.py:Hasty").code == 1
+
+
+@pytest.mark.parametrize("args", [HASTY, ("paxos", "--mutant", "CountsNonAcceptors")])
+def test_an_exported_test_runs_the_mutant(
+    paxiom: Run, args: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    Path("saved").mkdir()
+    paxiom("check", *args, "--trace=found.json")
+    paxiom("show", "found.json", "-o", "saved/test_it.py")
+    monkeypatch.chdir("saved")
+
+    with pytest.raises(AssertionError, match="agreement"):
+        runpy.run_path("test_it.py")["test_agreement"]()

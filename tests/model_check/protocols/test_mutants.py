@@ -1,0 +1,130 @@
+"""Every mutant is found at its bounds, and its rule prevents the violation."""
+
+import tomllib
+from inspect import signature
+from pathlib import Path
+
+import pytest
+
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
+from paxiom.model_check.protocols.paxos.model import paxos
+from paxiom.model_check.protocols.pbft.model import pbft
+from paxiom.model_check.protocols.raft.model import raft
+from paxiom.model_check.report.trace.replay import compare_with_recorded, rerun_recorded
+from support.agreement import no_violation
+from support.causal_cone import replay_causal_cone
+from support.kill_table import RAFT
+from support.mutants import KILLED, SURVIVORS, KnownMutant, each, explore
+from support.traces import read
+from support.zoo_runs import counterexample, schedules, zoo_run
+
+TIERS = tomllib.loads(Path(__file__).with_name("tiers.toml").read_text())
+
+
+def tier(search: str, *values: str) -> set[str]:
+    """Return the mutants whose ``search`` has one of these values in tiers.toml."""
+    return {
+        f"{model}.{name}"
+        for model, rows in TIERS.items()
+        for name, row in rows.items()
+        if row.get(search) in values
+    }
+
+
+def with_distinct_bounds() -> list[KnownMutant]:
+    """Return one mutant for each search of a correct protocol."""
+    searches = [(mutant.model, mutant.original, mutant.arguments) for mutant in KILLED]
+    first = [mutant for at, mutant in enumerate(KILLED) if searches.index(searches[at]) == at]
+    return [
+        mutant for mutant in first if mutant.name not in tier("original", "too large", "elsewhere")
+    ]
+
+
+def assert_holds_nonvacuously(mutant: KnownMutant, result: Result) -> None:
+    """The search is exhaustive, and reaches what the bounds of this model's mutants allow."""
+    assert no_violation(result)
+    if mutant.model is raft:
+        assert result.examples["some leader"]
+    elif mutant.model is multi_paxos_lease and mutant not in SURVIVORS:
+        assert result.actions["request"]
+    elif not mutant.model.__name__.startswith(("raft_", "register")):
+        assert all(result.examples.values())
+
+
+def test_names_are_unique_within_a_model() -> None:
+    names = [mutant.name for mutant in (*KILLED, *SURVIVORS)]
+
+    assert len(set(names)) == len(names)
+
+
+def test_every_tier_belongs_to_a_mutant() -> None:
+    listed = {f"{model}.{name}" for model, rows in TIERS.items() for name in rows}
+
+    assert listed <= {mutant.name for mutant in KILLED}
+
+
+def test_every_recorded_schedule_belongs_to_a_mutant() -> None:
+    assert set(schedules()) <= {mutant.name for mutant in KILLED}
+
+
+def test_a_mutant_derives_from_the_protocol_of_its_model_or_a_known_variant() -> None:
+    variants = {
+        mutant.original.__name__
+        for mutant in KILLED
+        if mutant.original is not signature(mutant.model).parameters["protocol"].default
+    }
+
+    assert variants == {
+        *("EmptyHeartbeats", "FollowerReadRaft", "LeaseTransferRaft"),
+        *("Replicated", "TwoPhaseHotStuff"),
+    }
+
+
+@pytest.mark.parametrize(
+    "mutant", each(KILLED, tier("mutant", "slow"), quick=tier("mutant", "quick"))
+)
+def test_a_mutant_is_found_with_a_shortest_counterexample(mutant: KnownMutant) -> None:
+    violation = counterexample(mutant.name)
+
+    assert (violation.name, len(violation.trace)) == (mutant.violates, mutant.length)
+    if mutant.model is paxos or mutant in RAFT.mutants:
+        assert replay_causal_cone(mutant.mutant_model(), violation), (
+            "its causal slice violates it too"
+        )
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("mutant", each(KILLED))
+def test_a_recorded_counterexample_replays_only_without_the_rule(mutant: KnownMutant) -> None:
+    """Replay also detects the mutants whose search is too slow for CI."""
+    recorded, correct = zoo_run(mutant.name), mutant.correct_model()
+    document = read(recorded)
+    again = rerun_recorded(correct, document)
+
+    assert (recorded["property"]["name"], len(recorded["steps"])) == (
+        mutant.violates,
+        mutant.length,
+    )
+    second = compare_with_recorded(correct, document, again)
+    assert second.diverges_at is not None or second.changed or again.mismatch
+    assert again.violation is None
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("mutant", each(with_distinct_bounds(), tier("original", "slow")))
+def test_the_correct_protocol_holds_at_the_bounds_of_a_mutant(mutant: KnownMutant) -> None:
+    assert_holds_nonvacuously(mutant, explore(mutant.correct_model()))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("mutant", each(mutant for mutant in SURVIVORS if mutant.model is not pbft))
+def test_a_surviving_mutant_holds_with_another_state_graph(mutant: KnownMutant) -> None:
+    """Those of PBFT are searched with reduction, in pbft/test_mutants.py."""
+    broken, correct = (
+        explore(model, reduce=False) for model in (mutant.mutant_model(), mutant.correct_model())
+    )
+
+    assert_holds_nonvacuously(mutant, broken)
+    assert broken.verdict is correct.verdict
+    assert (broken.states, broken.transitions) != (correct.states, correct.transitions)
