@@ -32,7 +32,7 @@ install = $(pip) || { echo 'once more:'; $(pip); }
 
 .DELETE_ON_ERROR:
 .PHONY: help dev check check-deep test test-thorough test-slow lint types layers docs wheel tools constraints \
-        diagrams bench kill-table claims mutants libraries pysyncobj clean
+        mutants libraries pysyncobj clean
 
 help:  ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' Makefile
@@ -81,9 +81,6 @@ layers: $(INSTALLED)  ## which package may import which
 docs: $(INSTALLED)  ## the site, in build/docs; warnings are errors
 	$(BIN)/sphinx-build --quiet --fail-on-warning --fresh-env docs build/docs
 
-diagrams: $(INSTALLED)  ## update docs/images; the screenshot needs Chromium
-	$(BIN)/python docs/diagrams.py
-
 WHEEL_PYTHON ?= $(BIN)/python
 # Packaging, an example, and the tests that detect false verdicts.
 WHEEL_TESTS := tests/test_packaging.py tests/docs/test_example.py tests/soundness \
@@ -123,16 +120,6 @@ build/node_modules/mermaid:
 constraints:  ## pin new dependencies in .ci/constraints.txt; ARGS=--upgrade updates all; needs uv
 	$(UV) pip compile pyproject.toml --quiet --all-extras --universal --python-version 3.11 --no-annotate \
 	    --custom-compile-command 'make constraints' --output-file .ci/constraints.txt $(ARGS)
-
-bench: $(INSTALLED)  ## the benchmarks
-	$(BIN)/python benchmarks/run.py
-
-# From inside tests/, where support/ and claims/ are.
-kill-table: $(INSTALLED)  ## update the tables in docs/reference/zoo.md of which property kills which mutant: some minutes
-	cd tests && ../$(BIN)/python -m support.kill_table
-
-claims: $(INSTALLED)  ## update the tables in docs/explanation/claims.md
-	cd tests && ../$(BIN)/python -m claims.page
 
 # In a copy: mutants are written over the source.
 mutants: $(INSTALLED)  ## list mutants of impl/raft that the tests miss: half an hour

@@ -21,14 +21,16 @@ from typing import NamedTuple
 
 from held_out import HELD_OUT
 
-from paxiom import Model, ModelError, Violation, check, protocols
+from paxiom import Model, ModelError, protocols
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.clock import counting_cpu
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
 from paxiom.model_check.explore.rerun import rerun, steps_of
+from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.protocols.mutant import all_mutants
-from paxiom.model_check.targets.models import Target
+from paxiom.model_check.target import Target
 from paxiom.model_check.testing import stateful
 
 # The faulty argument of each mutant that overrides nothing. It stays fixed.
@@ -76,13 +78,13 @@ Finding = tuple[Violation, str] | None  # a violation, and the options of its co
 def by_default(function: Function, seconds: float) -> Finding:
     """Check the model at its default bounds."""
     with counting_cpu():  # as the other methods do
-        violation = check(function(), workers=1, max_seconds=seconds).violation
+        violation = search(function(), workers=1, max_seconds=seconds).violation
     return (violation, "") if violation else None
 
 
 def by_sweep(function: Function, seconds: float) -> Finding:
     """Sweep the model's ranges, without shrinking."""
-    sweep = Sweep(Space(function), check, max_seconds=seconds)
+    sweep = Sweep(Space(function), search, max_seconds=seconds)
     sweep.find(workers=1)
     return (sweep.violating[1], sweep.space.flags(sweep.violating[0])) if sweep.violating else None
 
@@ -115,7 +117,7 @@ def function_of(name: str, *, is_correct: bool = False) -> Function:
 def is_false_alarm(name: str, violation: Violation, configuration: str) -> bool:
     """Whether the steps of a counterexample also violate its property without the mutation."""
     correct = function_of(name, is_correct=True)
-    model = Target(name, correct).model(shlex.split(configuration))
+    model = Target(name, correct).model(*shlex.split(configuration))
     return rerun(model, steps_of(violation.trace), violation.name).violation is not None
 
 

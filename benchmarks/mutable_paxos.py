@@ -17,9 +17,10 @@ def measure(make: Callable[[], Model], *, reduce: bool) -> tuple[tuple[int, int]
     times, counts = [], (0, 0)
     for _ in range(3):
         start = time.process_time()
-        result = check(make(), workers=1, reduce=reduce)
+        found = check(make(), workers=1, reduce=reduce).counts
         times.append(time.process_time() - start)
-        counts = result.states, result.transitions
+        assert found is not None
+        counts = found.states, found.transitions
     return counts, min(times)
 
 

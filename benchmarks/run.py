@@ -1,6 +1,6 @@
 """Speed and memory of the engine, compared with Spin and Rumur.
 
-    make bench                           about eight minutes; comparisons need spin, rumur and gcc
+    python benchmarks/run.py             about eight minutes; comparisons need spin, rumur and gcc
     python benchmarks/run.py --large     and 148 million states: five minutes more, 6 GB
 
 The main model is single-decree Paxos with three acceptors. P proposers with one ballot each and V
@@ -22,6 +22,7 @@ from spin import CHANNELS, FASTEST, PACKED, PLAIN, REDUCED, Build, SpinError, ru
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Result, Verdict
+from paxiom.model_check.load import import_file
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
@@ -29,7 +30,6 @@ from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.vr.model import vr
 from paxiom.model_check.protocols.zab.model import zab
-from paxiom.model_check.targets.models import import_file
 from paxiom.spec.property import Subject, always_eventually
 
 CONSOLE = Console()

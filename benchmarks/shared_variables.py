@@ -57,7 +57,9 @@ def main() -> None:
     for name, (example, invariant) in models.items():
         model = replace(example, properties=(invariant,))
         states = bare_loop(model)
-        assert check(model).states == states
+        counts = check(model).counts
+        assert counts is not None
+        assert counts.states == states
         bare, checked = (seconds(partial(search, model)) for search in (bare_loop, check))
         print(f"| {name} | {states:,} | {bare:.2f} | {checked:.2f} | {checked / bare:.1f} |")
 

@@ -4,7 +4,8 @@ import sys
 from importlib.metadata import version as installed_version
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).parent))
+DOCS = Path(__file__).resolve().parent
+sys.path += [str(DOCS), str(DOCS.parent / "tests")]  # for paxiom_sphinx and claims
 
 project = "paxiom"
 author = "paxiom authors"

@@ -26,6 +26,7 @@ from sphinx.util import logging
 from sphinx.util.docutils import SphinxDirective
 
 import paxiom
+from claims.page import tables
 from paxiom import ByzantineProtocol, LogProtocol, Model, Protocol, impl
 from paxiom.impl.service import Service, Sessions
 from paxiom.model_check.cli.app import run
@@ -57,6 +58,14 @@ class BuiltInModels(SphinxDirective):
             names = f"`{function}()`, `{name.title().replace('-', '')}Model`"
             sections.append(f"## {name}\n\n{names}\n\n```text\n{output.getvalue()}```\n")
         return self.parse_text_to_nodes("\n".join(sections), allow_section_headings=True)
+
+
+class Claims(SphinxDirective):
+    """The claims in ``tests/claims``, as one table for each topic."""
+
+    def run(self) -> list[Node]:
+        """Return the sections."""
+        return self.parse_text_to_nodes("".join(tables()), allow_section_headings=True)
 
 
 class PublicNames(SphinxDirective):
@@ -193,6 +202,7 @@ def setup(app: Sphinx) -> None:
     """Register the extension."""
     app.add_directive("built-in-models", BuiltInModels)
     app.add_directive("built-in-protocols", BuiltInProtocols)
+    app.add_directive("claims", Claims)
     app.add_directive("public-names", PublicNames)
     app.connect("autodoc-process-signature", simplify_signature)
     app.connect("source-read", redirect_links)

@@ -389,7 +389,7 @@ reachable = PropertyDecorator(
     _plain,
     """Declare that some reachable state satisfies the predicate, as a guard against vacuity.
 
-    If no state does, the verdict is UNREACHED.
+    If no state does, the verdict is VACUOUS.
     """,
 )
 eventually = PropertyDecorator(

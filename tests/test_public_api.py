@@ -43,7 +43,7 @@ def test_equal_names_in_two_modules_stay_distinct() -> None:
 def test_a_limit_must_be_a_number(limit: str) -> None:
     options: dict[str, Any] = {limit: "10M"}
 
-    with pytest.raises(paxiom.UserError, match=f"{limit} must be a number"):
+    with pytest.raises(paxiom.UserError, match=limit.replace("_", "-") + " must be a number"):
         paxiom.check(paxiom.protocols.paxos(), **options)
 
 

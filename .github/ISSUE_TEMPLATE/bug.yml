@@ -5,7 +5,7 @@ body:
     id: command
     attributes:
       label: Command and output
-      description: The whole command line and all that it printed.
+      description: The whole command line and all that it printed, if possible with `--verbose`.
       render: shell
     validations:
       required: true

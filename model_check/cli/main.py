@@ -8,7 +8,7 @@ import traceback
 from pathlib import Path
 from typing import Any
 
-from paxiom.model_check.cli import exit_codes
+from paxiom.model_check.report import exit_codes
 
 STDOUT = 1
 

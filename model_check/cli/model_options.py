@@ -1,7 +1,9 @@
 """Render the help text of a model and its options."""
 
 import re
+import sys
 from collections.abc import Iterable, Iterator
+from contextlib import redirect_stdout
 from inspect import getdoc
 
 from rich.text import Text
@@ -11,10 +13,9 @@ from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import plain
 from paxiom.model_check.model.options import metadata, type_hints
 from paxiom.model_check.model.ranges import Space
-from paxiom.model_check.report.layout import HEAD, hang
-from paxiom.model_check.targets.models import Target
-from paxiom.model_check.targets.search import find
-from paxiom.model_check.view.text.sweep import range_lines
+from paxiom.model_check.report.layout import HEAD, hang, rows
+from paxiom.model_check.report.sweep import range_rows
+from paxiom.model_check.target import Target, find
 
 PARAMETER = re.compile(r"``(.+?)``")  # a parameter's name in the prose of a docstring
 SECTION = re.compile(r"^(?:Args|Returns|Raises|Example):$", re.MULTILINE)
@@ -35,7 +36,8 @@ MUTANT_HELP = (
 
 def show_model(name: str) -> None:
     """Describe a model, its options, their ranges and its mutants."""
-    target = find(name)
+    with redirect_stdout(sys.stderr):
+        target = find(name)
     show(lambda width: model_lines(target, width))
     if any(option.field for option in target.options()):
         show(lambda width: (Text(), *hang("  ", ENVIRONMENT, width)))
@@ -45,7 +47,7 @@ def show_model(name: str) -> None:
         ranges = {axis.name: axis.labels for axis in Space(target.source).axes}
     except UserError:  # the model cannot be swept, and --sweep explains why
         return
-    show(lambda width: (Text(), Text("Ranges for --sweep", HEAD), *range_lines(ranges, width)))
+    show(lambda width: (Text(), Text("Ranges for --sweep", HEAD), *rows(range_rows(ranges), width)))
 
 
 def model_lines(target: Target, width: int) -> Iterator[Text]:

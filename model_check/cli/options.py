@@ -1,16 +1,36 @@
-"""Options that several commands share."""
+"""Options that several commands share.
+
+Each dataclass field becomes a flag, and the field's docstring becomes the flag's help text.
+"""
 
 import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
-from cyclopts import Parameter
+from cyclopts import Group, Parameter
+from cyclopts.validators import Number
 
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.quantity import quantity
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.report.trace.text import Detail
-from paxiom.model_check.targets.search import OUTPUT
+from paxiom.model_check.target import Target, find
+
+# The headings under which --help lists the options, in order.
+SEARCH, LIMITS, REDUCTIONS, CHECKPOINTS, OUTPUT, CI = (
+    Parameter(group=Group(name, sort_key=rank))
+    for rank, name in enumerate(("Search", "Limits", "Reductions", "Checkpoints", "Output", "CI"))
+)
+
+
+def within(minimum: int, maximum: int) -> Parameter:
+    """Return an annotation that restricts an option to the range ``minimum`` to ``maximum``."""
+    return Parameter(validator=Number(gte=minimum, lte=maximum))
 
 
 def require_writable(_: object, path: Path | None) -> None:
@@ -37,24 +57,66 @@ ModelArgs = Annotated[
 DetailOption = Annotated[
     Detail, OUTPUT, Parameter(help="Show the relevant steps, all steps, or every effect and state.")
 ]
-AsJson = Annotated[bool, OUTPUT, Parameter(name="--json", help="Print the result as JSON.")]
-Quiet = Annotated[bool, OUTPUT, Parameter(alias="-q", help="Show no progress.")]
+Quantity = Annotated[int, Parameter(converter=lambda _, tokens: quantity(tokens[0].value))]
+Workers = Annotated[
+    int,
+    within(1, 1_000),
+    Parameter(help="Number of threads, or processes of a sweep; default: one per core."),
+]
 
 
 @Parameter(name="*")
 @dataclass(frozen=True, slots=True, kw_only=True)
-class TraceOptions:
-    """How to show a trace, and where to save it."""
+class Selection:
+    """Which properties to check."""
 
-    detail: DetailOption = Detail.LANES
-    trace: Annotated[OutputFile | None, OUTPUT] = None
-    """Save the trace to this file as JSON."""
-    html: Annotated[OutputFile | None, OUTPUT] = None
-    """Save the trace to this file as an interactive HTML page."""
+    properties: Annotated[tuple[str, ...], Parameter(name="--property"), SEARCH] = ()
+    """Check only the property with this name; may be repeated."""
+    without: Annotated[tuple[str, ...], SEARCH] = ()
+    """Leave out the property with this name; may be repeated."""
 
 
-def require_model(args: tuple[str, ...]) -> tuple[str, tuple[str, ...]]:
-    """Split a command's arguments into the name of the model and its options."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Limits:
+    """Options common to exhaustive searches and simulations."""
+
+    workers: Annotated[Workers | None, SEARCH] = None
+    max_seconds: Annotated[float | None, LIMITS] = None
+    """Stop after this many seconds."""
+
+
+@Parameter(name="*")
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SearchOptions(Limits):
+    """Options of an exhaustive search."""
+
+    max_states: Annotated[Quantity | None, LIMITS] = None
+    """Stop after this many states, such as 10M."""
+    max_memory: Annotated[Quantity | None, LIMITS] = None
+    """Memory limit, such as 4GB. At the limit, spill to disk; stop if spilling is not enough."""
+    symmetry: Annotated[bool, Parameter(negative="--no-symmetry"), REDUCTIONS] = True
+    """Use symmetry reduction."""
+    reduce: Annotated[
+        bool, Parameter(name="--reduction", negative="--no-reduction"), REDUCTIONS
+    ] = True
+    """Use state-space reduction. To count every state, give --no-reduction --no-symmetry."""
+    shortest: Annotated[bool, REDUCTIONS] = False
+    """Guarantee a shortest counterexample, by not using the covering search on large models."""
+    reference: Annotated[bool, SEARCH] = False
+    """Use the slow, simple reference explorer instead of the engine."""
+
+
+def require_model(args: tuple[str, ...]) -> Target:
+    """Find the model that a command's arguments name, with the options that follow the name."""
     if not args:
         raise UserError(f"no model given: specify one of {', '.join(MODELS)}, or your own file")
-    return args[0], args[1:]
+    return find(args[0]).given(args[1:])
+
+
+@contextmanager
+def loaded(args: tuple[str, ...]) -> Iterator[Model]:
+    """Build a model. In the block, errors name the user's line, and prints go to standard error."""
+    with redirect_stdout(sys.stderr):
+        target = require_model(args)
+        with target.locating_errors():
+            yield target.model()

@@ -1,37 +1,95 @@
-"""Write results to the terminal and to files."""
+"""Write reports to the terminal and to files."""
 
+import os
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, redirect_stdout
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Annotated
 
-from msgspec import to_builtins
+from cyclopts import Parameter
 from rich.console import Console
 from rich.text import Text
 
-from paxiom.model_check.cli.options import TraceOptions
-from paxiom.model_check.explore.result import Result
+from paxiom.model_check.cli.options import CI, OUTPUT, DetailOption, OutputFile
+from paxiom.model_check.explore.progress import ProgressCallback
 from paxiom.model_check.model.json_values import plain
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.report import github
+from paxiom.model_check.report.junit import junit
 from paxiom.model_check.report.layout import width_of, write
 from paxiom.model_check.report.progress import progress
+from paxiom.model_check.report.report import Report, lines
 from paxiom.model_check.report.trace.files import dumps
-from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.lanes import ASCII, UNICODE
 from paxiom.model_check.report.trace.text import Detail, View
-from paxiom.model_check.targets import search as searches
-from paxiom.model_check.targets.models import Target
+from paxiom.model_check.report.viewer.page import page_of
 
 
-def search(
-    model: Model,
-    options: searches.SearchOptions | searches.SimulationOptions,
-    *,
-    quiet: bool,
-    target: Target | None = None,
-) -> Result:
-    """Search a model and show progress."""
-    with progress(quiet=quiet) as watch:
-        return searches.search(model, options, watch, target)
+@Parameter(name="*")
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Output:
+    """How a command shows its report, and where it saves it."""
+
+    verbose: Annotated[bool, Parameter(alias="-v"), OUTPUT] = False
+    """Also list every property or proof, the action coverage and the statistics."""
+    detail: DetailOption = Detail.LANES
+    trace: Annotated[OutputFile | None, OUTPUT] = None
+    """Save the trace to this file as JSON."""
+    html: Annotated[OutputFile | None, OUTPUT] = None
+    """Save the trace to this file as an interactive HTML page."""
+    json: Annotated[bool, OUTPUT] = False
+    """Print the report as JSON."""
+    quiet: Annotated[bool, Parameter(alias="-q"), OUTPUT] = False
+    """Show no progress."""
+    junit: Annotated[OutputFile | None, CI] = None
+    """Write a JUnit report to this file, with one test case per property or proof."""
+    github: Annotated[bool, CI] = False
+    """In GitHub Actions, annotate the source code and add the report to the job summary."""
+    strict: Annotated[bool, CI] = False
+    """Exit with 1 if there are warnings."""
+
+    @contextmanager
+    def working(self) -> Iterator[ProgressCallback]:
+        """Show progress. Whatever the user's code prints meanwhile goes to standard error."""
+        with progress(quiet=self.quiet) as watch, redirect_stdout(sys.stderr):
+            yield watch
+
+    def publish(self, report: Report, title: str = "") -> int:
+        """Write the files, print the report, and return the exit code.
+
+        Printing comes last, since it ends the command if the reader of a pipe exits early, as
+        ``head`` does. In CI systems, ``title`` tells several checks of one model apart.
+        """
+        report = report.strict() if self.strict else report
+        trace = next((each.trace for each in report.walk() if each.trace), None)
+        for path, content in ((self.trace, dumps), (self.html, page_of)):
+            if path and trace:
+                save(path, content(trace))
+            elif path:
+                notify(f"no counterexample: {path} was not written")
+        titled = report.replace(name=title or report.name)
+        if self.junit:
+            save(self.junit, junit(titled))
+        if self.github:
+            sys.stderr.writelines(f"{line}\n" for line in github.annotations(titled))
+            if summary := os.environ.get("GITHUB_STEP_SUMMARY"):
+                _append_summary(titled, Path(summary))
+        if self.json:
+            sys.stdout.write(report.json())
+        else:
+            show(lambda width: lines(report, width, view_of(self.detail), verbose=self.verbose))
+        return report.exit_code
+
+
+def _append_summary(report: Report, path: Path) -> None:
+    """Append to the job summary, whose size limit is shared with earlier commands."""
+    try:
+        remaining = github.SUMMARY_MAX - (path.stat().st_size if path.exists() else 0)
+        with path.open("a", encoding="utf-8") as file:
+            file.write(github.summary(report, remaining))
+    except OSError as error:
+        notify(f"error: cannot write {path}: {error.strerror}")
 
 
 def notify(message: str) -> None:
@@ -39,40 +97,16 @@ def notify(message: str) -> None:
     sys.stderr.write("".join(f"{plain(line)}\n" for line in message.splitlines()))
 
 
-def show(lines: Callable[[int], Iterable[Text]]) -> None:
-    """Print the lines that ``lines`` renders for the terminal's width."""
+def show(render: Callable[[int], Iterable[Text]]) -> None:
+    """Print the lines that ``render`` returns for the terminal's width."""
     console = Console(highlight=False, markup=False, emoji=False)
-    write(console, lines(width_of(console)))
-
-
-def show_result(result: object, lines: Callable[[int], Iterable[Text]], *, as_json: bool) -> None:
-    """Print a result, as JSON or as text."""
-    if as_json:
-        sys.stdout.write(dumps(to_builtins(result)))
-    else:
-        show(lines)
+    write(console, render(width_of(console)))
 
 
 def view_of(detail: Detail) -> View:
     """Return the settings for showing a trace; use ASCII unless standard output is Unicode."""
     unicode = (sys.stdout.encoding or "").lower().replace("-", "").startswith("utf")
     return View(detail, glyphs=UNICODE if unicode else ASCII)
-
-
-def save_trace(
-    options: TraceOptions, trace: TraceDocument | None, page: Callable[[TraceDocument], str]
-) -> None:
-    """Save a counterexample to the files given by --trace and --html.
-
-    Call this before printing the result. If the reader of a pipe exits early, as ``head`` does,
-    printing ends the command and the files would never be written.
-    """
-    formats = {options.trace: dumps, options.html: page}
-    for path, content in formats.items():
-        if path and trace is None:
-            notify(f"no counterexample: {path} was not written")
-        elif path and trace:
-            save(path, content(trace))
 
 
 def write_out(content: bytes, path: Path | None) -> None:

@@ -10,11 +10,11 @@ from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import PROTOCOLS, cluster
 from paxiom.impl.service import Service, Sessions
+from paxiom.model_check.cli.options import within
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.options import suggestion
 from paxiom.model_check.model.source import overridden
 from paxiom.model_check.protocols.mutant import all_mutants
-from paxiom.model_check.targets.search import within
 
 ProtocolName = Literal["raft", "raft-leases", "multi-paxos", "vr"]
 

@@ -6,9 +6,9 @@ from typing import Any
 from paxiom.impl.service import Service
 from paxiom.impl.services.kv import KeyValueStore
 from paxiom.impl.services.lock import LockService
+from paxiom.model_check.load import describe_value, explain, import_file, split_target
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.options import suggestion
-from paxiom.model_check.targets.models import describe_value, explain, import_file, split_target
 
 SERVICES: dict[str, Callable[[], Service]] = {"kv": KeyValueStore, "lock": LockService}
 

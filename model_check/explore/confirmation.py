@@ -18,10 +18,10 @@ from paxiom.impl.protocol import Effect, Persist, Send, Step
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.liveness.lasso import verdict_on
 from paxiom.model_check.explore.rerun import violation_at_end
-from paxiom.model_check.explore.result import RAISED, Result, Verdict, Violation
+from paxiom.model_check.explore.result import Result, Verdict, Violation
 from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics.adapter import (
     Adapter,
     AdapterError,

@@ -96,9 +96,7 @@ def with_coverage(
             others = [*coverage.unchecked(result), *coverage.unused(result)]
             gaps += timers + others
             warnings += _open(timers)
-            is_partial = result.verdict is Verdict.INCOMPLETE and (
-                result.liveness is None or result.states_after_gst
-            )
+            is_partial = result.stopped and (result.liveness is None or result.states_after_gst)
             warnings += (
                 growth_warnings(model, result, coverage.latest) if is_partial else _open(others)
             )

@@ -27,7 +27,7 @@ from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.liveness.check import Labels, check_labels, combine_results
 from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, fair_sccs
-from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import DIRECT, LivenessResult, Result, Violation
 from paxiom.model_check.model.environment import Bound, Status
 from paxiom.model_check.model.errors import ModelError
@@ -284,7 +284,7 @@ class DirectSearch(BreadthFirstSearch):
         if self.on_progress:
             states, frontier = len(self.parents), len(self.frontier)
             memory = psutil.Process().memory_info().rss
-            self.on_progress(SearchProgress(phase, states, self.depth, frontier, memory=memory))
+            self.on_progress(Progress(phase, states, self.depth, frontier, memory=memory))
 
     def trace_to(self, state: Any, last: Any = None) -> Trace:
         """Return a shortest trace to a state, followed by the move ``last`` if given."""

@@ -10,7 +10,7 @@ from typing import get_args
 from paxiom.impl.protocol import Protocol, Send
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.coverage import declared
-from paxiom.model_check.explore.result import Result, Verdict
+from paxiom.model_check.explore.result import Result, verdict_of
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.model.options import type_hints
@@ -23,13 +23,6 @@ from paxiom.model_check.semantics.partial_synchrony import periodic_events
 from paxiom.model_check.semantics.trace import Trace, replay_steps
 
 LOOKAHEAD = 20_000  # how many states beyond a violation are searched for a timer or a heartbeat
-WORST_FIRST = (
-    Verdict.VIOLATED,
-    Verdict.INCOMPLETE,
-    Verdict.INCONCLUSIVE,
-    Verdict.UNREACHED,
-    Verdict.HOLDS,
-)
 
 
 def search_after_gst(
@@ -87,13 +80,14 @@ def search_after_gst(
             exit=before.liveness.exit or liveness.exit,
             timers=before.liveness.timers | liveness.timers,
         )
+    liveness, examples = liveness or before.liveness, before.examples | after.examples
     return replace(
         before,
-        verdict=min(before.verdict, after.verdict, key=WORST_FIRST.index),
+        verdict=verdict_of(violation, after.stopped, examples, liveness),
         violation=violation,
-        liveness=liveness or before.liveness,
+        liveness=liveness,
         stopped=after.stopped,
-        examples=before.examples | after.examples,
+        examples=examples,
         max_multiplicity=(after if after.stopped else before).max_multiplicity,
         states_after_gst=after.states,
         seconds=after.seconds,

@@ -5,10 +5,10 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
-class SearchProgress:
+class Progress:
     """A progress report. A search counts states; a simulation counts walks and steps."""
 
-    phase: str  # such as "compiling", "exploring", "walking" or "sweeping"
+    phase: str  # such as "compiling", "exploring", "walking", or the proof that is under way
     states: int = 0
     depth: int = 0
     frontier: int = 0  # the number of states on the level being explored
@@ -19,7 +19,4 @@ class SearchProgress:
     sampled: int = 0  # the configurations that a sweep has only sampled
 
 
-ProgressCallback = Callable[[SearchProgress], None]
-# Given the name of a spec and a description of what is counted, returns a function to which the
-# count is reported.
-CounterFactory = Callable[[str, str], Callable[[int], None]]
+ProgressCallback = Callable[[Progress], None]

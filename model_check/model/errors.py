@@ -13,6 +13,10 @@ class ModelError(UserError):
     """The model is invalid, or its protocol breaks a rule of the checker, such as purity."""
 
 
+class ModelCheckWarning(UserWarning):
+    """A model or a test passes, but the result is weaker than it appears."""
+
+
 class NoInstanceError(ModelError):
     """The model violates an axiom of the spec, such as quorum intersection."""
 

@@ -1,7 +1,7 @@
 """A model consists of a protocol, its bounded environment and the properties to check."""
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Mapping
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
 from dataclasses import dataclass, field, fields, replace
 from enum import Enum
 from functools import cached_property
@@ -32,6 +32,7 @@ from paxiom.model_check.model.validation import validate
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.property import Property, Subject
 
+RAISED = "no handler raises"  # the implicit property of every model
 INTERFACES = (Protocol, LogProtocol, ByzantineProtocol)
 Observe = Callable[[Any], Hashable]
 Name = str | Enum | type  # of a kind of timer or message: see kind_name
@@ -287,6 +288,14 @@ class Model:
     def backlog(self) -> int | None:
         """After GST, the limit on retransmissions in flight."""
         return self.synchrony.backlog if self.synchrony else None
+
+    def without(self, names: Collection[str]) -> "Model":
+        """Return the model without these properties, and without GST if none of its is left."""
+        after = self.after_gst and self.after_gst.without(names)
+        if self.after_gst and self.after_gst.properties and not (after and after.properties):
+            after = None
+        kept = tuple(each for each in self.properties if each.name not in names)
+        return replace(self, properties=kept, after_gst=after)
 
     def unrefined(self) -> "Model":
         """Return the model with its own monitor and properties instead of a refinement's."""

@@ -187,6 +187,8 @@ class Space:
                 )
             if option.default is REQUIRED and option not in self.setting(self.origin):
                 raise UserError(f"{option.parameter} has no default and no range. {HOW_TO_DECLARE}")
+        # Applied to each model. A configuration for which it returns None is excluded.
+        self.adjust: Callable[[Model], Model | None] = _unchanged
         self.rejected: dict[Point, str] = {}  # why each invalid configuration was rejected
         self.excluded: set[Point] = set()  # those among them that a constraint rejected
         self.false_axioms: set[Point] = set()  # those among them that violate an axiom of a spec
@@ -275,7 +277,10 @@ class Space:
                 self.rejected[point] = f"the constraint on {axis.name} is false"
                 self.excluded.add(point)
                 return None
-        return model
+        if (adjusted := self.adjust(model)) is None:
+            self.rejected[point] = "it has none of the chosen properties"
+            self.excluded.add(point)
+        return adjusted
 
     def valid_model(self, point: Point) -> Model:
         """Build the model of a configuration that is known to be valid."""
@@ -305,6 +310,10 @@ class Space:
 def with_index(point: Point, position: int, index: int) -> Point:
     """Return ``point`` with the value number ``index`` on the axis at ``position``."""
     return (*point[:position], index, *point[position + 1 :])
+
+
+def _unchanged(model: Model) -> Model:
+    return model
 
 
 def _is_set(value: object) -> bool:

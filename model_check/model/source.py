@@ -24,8 +24,11 @@ FUNCTION_ATTRIBUTES = {property: "fget", staticmethod: "__func__", classmethod: 
 class SourceLocation(NamedTuple):
     """A source location. The path is relative if the file is under the given root directory."""
 
-    file: Path
+    file: str
     line: int
+
+    def __str__(self) -> str:
+        return f"{self.file}:{self.line}"
 
 
 def location_of(source: Any, root: Path) -> SourceLocation | None:
@@ -36,7 +39,7 @@ def location_of(source: Any, root: Path) -> SourceLocation | None:
     except (OSError, TypeError):
         return None
     root = root.resolve()
-    return SourceLocation(file.relative_to(root) if file.is_relative_to(root) else file, line)
+    return SourceLocation(str(file.relative_to(root) if file.is_relative_to(root) else file), line)
 
 
 class Override(NamedTuple):

@@ -1,8 +1,9 @@
 """Mutants: protocols with one rule broken, and the bounds at which a search shows the effect."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, is_dataclass
 from importlib import import_module
+from inspect import isabstract
 from pathlib import Path
 from typing import Any, ParamSpec, TypeVar
 
@@ -56,6 +57,17 @@ def mutant(
         return protocol
 
     return register
+
+
+def built_in_base(kind: type) -> type | None:
+    """Return the protocol that a mutant, or a user's subclass of a built-in protocol, changes."""
+
+    def is_original(each: type) -> bool:
+        is_built_in = each.__module__.startswith(("paxiom.impl.", protocols.__name__))
+        return each not in MUTANTS and (is_built_in or kind in MUTANTS)
+
+    base = next(filter(is_original, kind.__mro__), kind)
+    return base if base is not kind and is_dataclass(base) and not isabstract(base) else None
 
 
 def all_mutants() -> list[Mutant]:

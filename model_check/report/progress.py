@@ -3,27 +3,24 @@
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
-from typing import TYPE_CHECKING
+from contextlib import contextmanager
 
 from rich.console import Console
 from rich.live import Live
 from rich.spinner import Spinner
 from rich.text import Text
 
-from paxiom.model_check.explore.progress import CounterFactory, ProgressCallback, SearchProgress
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.report.layout import count, duration, rate, size
-
-if TYPE_CHECKING:
-    from paxiom.proofs.inference.result import InferenceProgress
 
 PLAIN_SECONDS = 10.0  # the interval between progress lines if standard error is not a terminal
 RATE_SNAPSHOTS = 20  # the rate is averaged over this many snapshots, about three seconds
 
+COUNTING = ("exploring", "scouting", "walking", "sweeping")  # other phases have no counts
 PHASES = {
-    "starting": "starting the engine",
     "reference": "exploring with the reference explorer, which reports its counts at the end",
     "compiling": "compiling the parts of the search kernel that are needed and not yet cached",
+    "after GST": "all states before GST visited; searching after GST",
     "liveness": "all states visited; checking temporal properties",
     "shortening": "found a violation; searching for a shortest counterexample",
     "shrinking": "found a violation; shrinking its configuration",
@@ -37,22 +34,23 @@ class ProgressLine:
     def __init__(self, clock: Callable[[], float]) -> None:
         self.clock = clock
         self.started_at = clock()
-        self.last = SearchProgress("starting")
-        self.recent = deque([(self.started_at, 0)], RATE_SNAPSHOTS)  # (time, state or step count)
+        self.last = Progress("starting")
+        self.recent = deque[tuple[float, int]](maxlen=RATE_SNAPSHOTS)  # (time, states or steps)
 
-    def update(self, progress: SearchProgress) -> None:
+    def update(self, progress: Progress) -> None:
         """Record a snapshot."""
         now, self.last = self.clock(), progress
         total = progress.steps or progress.states
-        if total < self.recent[-1][1]:
-            self.recent.clear()  # the next search has begun
-        self.recent.append((now, total))
+        if progress.phase not in COUNTING or (self.recent and total < self.recent[-1][1]):
+            self.recent.clear()  # a rate covers one search, without its compilation
+        if progress.phase in COUNTING:
+            self.recent.append((now, total))
 
     def text(self) -> str:
         """Return the progress line for the latest snapshot."""
         last, elapsed = self.last, duration(self.clock() - self.started_at)
-        if last.phase in PHASES:
-            return f"{PHASES[last.phase]}  {elapsed}"
+        if last.phase not in COUNTING:
+            return f"{PHASES.get(last.phase, last.phase)}  {elapsed}"
         if last.phase == "sweeping":
             counts = [f"{last.exhausted:,} exhausted", f"{last.sampled:,} sampled"]
             parts = [elapsed, f"configurations: {', '.join(counts)}", count(last.states, "state")]
@@ -107,51 +105,15 @@ def _plain(console: Console, line: ProgressLine) -> ProgressCallback:
     printed_at = line.started_at
     announced = False
 
-    def report(snapshot: SearchProgress) -> None:
+    def report(snapshot: Progress) -> None:
         nonlocal printed_at, announced
+        was_compiling = line.last.phase == "compiling"
         line.update(snapshot)
         now = line.clock()
+        printed_at = now if was_compiling else printed_at
         compiling = snapshot.phase == "compiling" and not announced
         if compiling or now - printed_at >= PLAIN_SECONDS:
             printed_at, announced = now, announced or compiling
             console.print(Text(line.text()), soft_wrap=True)
 
     return report
-
-
-@contextmanager
-def inferring(
-    *, quiet: bool, clock: Callable[[], float] = time.monotonic
-) -> "Iterator[Callable[[InferenceProgress], None]]":
-    """Yield a callback for the progress of inference, and display it while the block runs."""
-    console = Console(stderr=True, highlight=False)
-    started_at = printed_at = clock()
-    parts = ["starting"]
-
-    def text() -> str:
-        return "  ".join([duration(clock() - started_at), *parts])
-
-    def report(last: "InferenceProgress") -> None:
-        nonlocal printed_at
-        counts = {"state": last.states, "CTI": last.ctis, "candidate lemma": last.lemmas}
-        parts[:] = [*(count(number, noun) for noun, number in counts.items()), last.activity]
-        if not (quiet or console.is_terminal) and clock() - printed_at >= PLAIN_SECONDS:
-            printed_at = clock()
-            console.print(Text(text()), soft_wrap=True)
-
-    with _live(console, text) if console.is_terminal and not quiet else nullcontext():
-        yield report
-
-
-@contextmanager
-def counting(*, quiet: bool) -> Iterator[CounterFactory]:
-    """While the block runs, show the number of finished proofs if standard error is a terminal."""
-    terminal = Console(stderr=True)
-    with terminal.status("", spinner="line") as status:
-        if quiet or not terminal.is_terminal:
-            status.stop()
-
-        def report(name: str, noun: str) -> Callable[[int], None]:
-            return lambda number: status.update(f"{name}: {number} {noun}")
-
-        yield report

@@ -889,7 +889,7 @@ def _state_after_fault(fault: Fault, disk: Hashable, role: int) -> LocalState:
 
 
 # --- connections -------------------------------------------------------------------------------
-# docs/reference/connections.md defines resets, and explains why this encoding is exact.
+# docs/how-to/modelling.md defines resets, and explains why this encoding is exact.
 
 
 def bypasses_handler(local: LocalState, envelope: Envelope) -> bool:

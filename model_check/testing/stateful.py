@@ -28,6 +28,7 @@ from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.walks.schedule import Schedule
+from paxiom.model_check.load import describe_value, recorded_name
 from paxiom.model_check.model.errors import ModelError, UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import option_values
@@ -40,7 +41,7 @@ from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
-from paxiom.model_check.targets.models import describe_value, find, recorded_name
+from paxiom.model_check.target import find
 
 RUNS_PER_EXAMPLE = 20  # these runs share a model, and therefore its handler cache
 MAX_SHRINKS = 50  # maximum number of configurations to test after the first failure

@@ -91,9 +91,15 @@ from .model_check.adapters.clock import FakeClock as FakeClock
 from .model_check.adapters.processes import Processes as Processes
 
 # Checking
-from .model_check.view.display import check as check, simulate as simulate
-from .model_check.explore.result import Result as Result, Verdict as Verdict, Violation as Violation
-from .model_check.explore.sweep.result import SweepResult as SweepResult
+from .model_check.api import (
+    check as check,
+    simulate as simulate,
+    replay as replay,
+    prove as prove,
+    verify as verify,
+)
+from .model_check.report.report import Report as Report, Counts as Counts
+from .model_check.explore.result import Verdict as Verdict
 
 # Replicated services
 from .model_check.protocols.raft.service import replicated as replicated

@@ -33,8 +33,3 @@ from .spec.logic.system import (
 # Refinement
 from .model_check.refinement.facts import Fact as Fact
 from .model_check.refinement.refinement import Refinement as Refinement, refined as refined
-
-# Proofs
-from .proofs.obligations import obligations as obligations
-from .proofs.prove import prove as prove
-from .model_check.view.inference import infer as infer

@@ -53,7 +53,7 @@ class Claim(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     @property
     def scope(self) -> str:
         """The cases that the evidence covers."""
-        if self.shows.startswith(("HOLDS", "UNREACHED")):
+        if self.shows.startswith(("HOLDS", "VACUOUS")):
             return EXHAUSTIVE
         return SCOPES.get(self.run.removeprefix("python ").split()[0], "one behaviour")
 

@@ -1,15 +1,11 @@
-"""The tables in docs/explanation/claims.md, one per topic. ``make claims`` regenerates them."""
+"""The tables in docs/explanation/claims.md, one per topic. ``make docs`` generates them."""
 
 import re
 from collections import Counter
 from collections.abc import Iterator
 
 from claims.loader import Claim, ClaimVerdict, topics
-from support.checkout import SOURCE
 
-PAGE = SOURCE / "docs/explanation/claims.md"
-BEGIN = "<!-- claims, from tests/claims/ -->\n"
-END = "<!-- end of claims -->\n"
 HEAD = "| | claim | verdict | shown by | more |\n|---:|---|---|---|---|\n"
 
 
@@ -32,18 +28,3 @@ def _row(claim: Claim) -> str:
     more = "; ".join(filter(None, (claim.tutorial, claim.source)))
     more = re.sub(r"docs/([\w-]+)/([\w-]+\.md)", r"[\2](../\1/\2)", more)
     return f"| {claim.number} | {claim.statement} | {answer} | {evidence} | {more} |\n"
-
-
-def written() -> str:
-    """Return the text that is currently between the markers."""
-    return PAGE.read_text().split(BEGIN)[1].split(END)[0]
-
-
-def write() -> None:
-    """Regenerate the tables."""
-    before, rest = PAGE.read_text().split(BEGIN)
-    PAGE.write_text(f"{before}{BEGIN}{''.join(tables())}{END}{rest.split(END)[1]}")
-
-
-if __name__ == "__main__":
-    write()

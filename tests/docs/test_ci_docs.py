@@ -15,6 +15,7 @@ from support.checkout import SOURCE
 from support.command import Run
 from support.counter import COUNTER
 from support.junit_schema import read
+from support.shown import require_shown
 
 PAGE = (SOURCE / "docs/how-to/ci.md").read_text()
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -135,15 +136,10 @@ def test_the_example_of_a_difference_is_real(paxiom: Run, tmp_path: Path) -> Non
     args = ("check", "my_protocol.py:model", "--reference", "--baseline", "counts.json")
     paxiom(*args, "--update-baseline")
     place.write_text(COUNTER.replace("if count < 3", "if count < 2"))
-    output = paxiom(*args).err.splitlines()
-    shown = re.search(r"^ {4}counts\.json: .*?(?=\n\n)", PAGE, re.MULTILINE | re.DOTALL)
+    shown = re.search(r"^ {4}VIOLATED.*?(?=\n\n)", PAGE, re.MULTILINE | re.DOTALL)
 
     assert shown is not None
-    lines = [line[4:] for line in shown[0].splitlines()]
-    assert lines.index("  ...") == 3
-    assert output[0] == lines[0]
-    assert {*lines[1:3]} <= {*output}
-    assert output[-2:] == lines[-2:]
+    require_shown(shown[0], paxiom(*args).out)
 
 
 @pytest.mark.parametrize(

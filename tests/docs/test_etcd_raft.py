@@ -77,7 +77,7 @@ def test_a_seeded_bug_is_found_and_confirmed(
     ran = paxiom("check", model, "--bug", *options.split())
 
     assert ran.out.startswith(f"VIOLATED  etcd-raft: {violated},"), ran.err
-    assert "Confirmed on fresh live nodes." in ran.out
+    assert "confirmed     on fresh live nodes" in ran.out
 
 
 @pytest.mark.parametrize(

@@ -55,7 +55,7 @@ def check(release: str, command: str, directory: Path) -> CommandResult:
 def assert_violates(ran: CommandResult, release: str, name: str) -> None:
     assert ran.code == 1, ran.err
     assert ran.out.startswith(f"VIOLATED  PySyncObj {release}: {name}, after")
-    assert "Confirmed on fresh live nodes." in ran.out
+    assert "confirmed     on fresh live nodes" in ran.out
 
 
 @pytest.mark.parametrize(("release", "name", "bounds"), PUBLISHED)

@@ -7,13 +7,9 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
 
 import pytest
 
-from paxiom.proofs.inference.infer import DEFAULT_SECONDS, infer
-from paxiom.proofs.inference.result import Inference
-from paxiom.spec.logic.system import System
 from support.checkout import SOURCE
 from support.command import Run, script
 from support.shown import require_shown
@@ -24,16 +20,14 @@ WALKTHROUGHS = (
     "docs/tutorial/first-model.md",
     "docs/tutorial/counterexample.md",
     "docs/tutorial/first-proof.md",
-    "docs/tutorial/inference.md",
+    "docs/how-to/inference.md",
     "docs/how-to/linearizability.md",
-    "docs/tutorial/bookkeeper.md",
+    "docs/explanation/bookkeeper.md",
     "docs/how-to/refinement.md",
-    "docs/how-to/choice.md",
+    "docs/how-to/modelling.md",
     "docs/reference/node-protocol.md",
     "docs/how-to/existing-code.md",
-    "docs/how-to/roles.md",
     "docs/how-to/rules.md",
-    "docs/how-to/shared-variables.md",
     "docs/how-to/sweep.md",
 )
 TESTED_ELSEWHERE = ("docs/tutorial/cluster.md", "docs/how-to/members.md")
@@ -72,7 +66,6 @@ def readers_files(tmp_path: Path) -> Iterator[None]:
     """Write the files that the pages ask the reader to create."""
     shutil.copytree(SOURCE / "examples", tmp_path / "examples")
     shutil.copy(SOURCE / "examples" / "two_phase_commit.py", tmp_path / "my_protocol.py")
-    (tmp_path / "hasty.py").write_text(python("docs/how-to/byzantine.md")[1])
     for page in dict.fromkeys((*WALKTHROUGHS, *PAGES)):
         for block in python(page) if page not in TESTED_ELSEWHERE else ():
             if name := FILE_NAME.match(block):
@@ -86,12 +79,7 @@ def readers_files(tmp_path: Path) -> Iterator[None]:
 
 @pytest.fixture
 def inference_without_a_clock(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Make a page's own time limit expire at once, as on the slowest machine, and no other ever."""
-
-    def timeless(system: System, *, seconds: float, **options: Any) -> Inference:
-        return infer(system, seconds=None if seconds == DEFAULT_SECONDS else 1e-9, **options)
-
-    monkeypatch.setattr("paxiom.model_check.analyses.chain.inference.infer", timeless)
+    """Let no time limit expire, however slow the machine."""
     monkeypatch.setattr("paxiom.proofs.inference.infer.time", SimpleNamespace(monotonic=lambda: 0))
 
 
@@ -172,7 +160,7 @@ def test_byzantine_protocols_hold(paxiom: Run, command: str) -> None:
 
 @pytest.mark.parametrize(
     ("page", "example"),
-    [("how-to/byzantine", "reliable_broadcast"), ("tutorial/liveness", "corridor")],
+    [("how-to/byzantine", "reliable_broadcast"), ("how-to/liveness", "corridor")],
 )
 def test_quoted_code_is_in_the_example(page: str, example: str) -> None:
     assert python(f"docs/{page}.md")[0] in (SOURCE / "examples" / f"{example}.py").read_text()
@@ -195,7 +183,12 @@ def test_a_protocol_has_about_the_stated_size(path: str, lines: str) -> None:
 @pytest.mark.thorough(after=1)
 @pytest.mark.usefixtures("readers_files")
 @pytest.mark.parametrize(
-    "block", python("docs/reference/protocols.md") + python("docs/how-to/random-testing.md")
+    "block",
+    [
+        block
+        for page in ("reference/command", "reference/protocols", "how-to/random-testing")
+        for block in python(f"docs/{page}.md")
+    ],
 )
 def test_a_python_block_runs(paxiom: Run, block: str, monkeypatch: pytest.MonkeyPatch) -> None:
     assert paxiom("--version").code == 0  # changes to the reader's directory

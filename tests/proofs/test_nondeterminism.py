@@ -19,8 +19,6 @@ from paxiom.logic import (
     if_else,
     implies,
     invariant,
-    obligations,
-    prove,
     reachable,
     safety,
     when,
@@ -29,6 +27,8 @@ from paxiom.proofs.abstraction import abstraction_obligations
 from paxiom.proofs.audit import audit
 from paxiom.proofs.counterexample import rows_of
 from paxiom.proofs.epr import cycle
+from paxiom.proofs.obligations import obligations
+from paxiom.proofs.prove import prove
 from paxiom.proofs.solving import SatResult
 from paxiom.proofs.vacuity import reach
 from paxiom.spec.logic.abstraction import Abstraction

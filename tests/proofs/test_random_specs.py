@@ -131,10 +131,11 @@ def test_a_spec_as_a_model(seed: int) -> None:
             spec_model(scope)
         return
 
-    result = check(spec_model(scope), reference=True)
+    report = check(spec_model(scope), reference=True)
 
-    assert (result.violation is None) == all(spec.is_safe(scope, each) for each in states)
-    assert result.violation or result.states == len(states)
+    assert (report.violated is None) == all(spec.is_safe(scope, each) for each in states)
+    assert report.counts
+    assert report.violated or report.counts.states == len(states)
 
 
 @pytest.mark.thorough(after=2)

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from paxiom import Model, ModelError, TransitionSystem, action, check
+from paxiom import Model, ModelError, TransitionSystem, action
+from paxiom.model_check.explore.check import search
 
 Move = Callable[..., Iterator[int]]
 
@@ -34,7 +35,7 @@ def opaque(method: Move) -> Move:
 
 
 def taken(system: type[Start]) -> dict[str, int]:
-    return dict(check(Model(protocol=system(), properties=())).actions)
+    return dict(search(Model(protocol=system(), properties=())).actions)
 
 
 def test_actions_from_factories_decorators_and_aliases_are_all_checked() -> None:

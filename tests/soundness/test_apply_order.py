@@ -12,13 +12,13 @@ from paxiom.impl.protocol import Apply, Effect, Protocol, Restore, Step
 from paxiom.impl.services.kv import KeyValueStore, Put
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.load import built_in
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.protocols.raft.service import replicated
-from paxiom.model_check.targets.models import built_in
 from paxiom.spec.properties.replicated_log import LogHistory, applied_in_order
 
 A, B, C = (Apply(index, None, 1) for index in (1, 2, 3))

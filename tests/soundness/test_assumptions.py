@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import check
+from paxiom import Verdict, check, prove
 from paxiom.logic import (
     Formula,
     Ordered,
@@ -23,7 +23,6 @@ from paxiom.logic import (
     forall,
     iff,
     implies,
-    infer,
     safety,
     when,
 )
@@ -101,13 +100,13 @@ def test_the_vacuity_checks_assume_the_guards(
 
 @pytest.mark.thorough
 def test_inference_does_not_prove_a_spec_from_the_guards() -> None:
-    result = infer(starting(only_seat))
+    result = prove(starting(only_seat), infer=True)
     out = " ".join(str(result).split())
 
-    assert result.verdict == "vacuous"
+    assert result.verdict is Verdict.VACUOUS
     assert "do not allow two elements of Seat" in out
-    assert "Assumed: the axioms; the guard of initial() ∀ t: Seat. t = s;" in out
-    assert "sit" in out.partition("Actions of")[2]
+    assert "assumed the axioms; the guard of initial() ∀ t: Seat. t = s;" in out
+    assert dict(result.rows)["actions"] == "sit"
 
 
 @pytest.mark.parametrize(
@@ -186,11 +185,11 @@ def test_link_3_covers_more_nodes_and_the_guards(
     name, *args = command.split()
     target = f"{write('sizes.py', MODELS)}:{name}"
     ran = paxiom("verify", target, *args, "--no-cross-check", "--reference", "--json")
-    first, second, third, *_ = json.loads(ran.out)["links"]
+    first, second, third, *_ = json.loads(ran.out)["parts"]
 
-    assert (ran.code, first["verdict"], second["verdict"]) == (code, "HOLDS", "HOLDS")
+    assert (ran.code, first["verdict"], second["verdict"]) == (code, "HOLDS", "PROVED")
     assert text in json.dumps(third)
-    assert "any number" not in third["scope"]
+    assert "any number" not in dict(third["rows"])["scope"]
 
 
 # --- constants ---------------------------------------------------------------------------------
@@ -246,7 +245,7 @@ def test_constants_differ_as_far_as_they_can(
 
     assert elements_of(scope)[Stage] == names
     assert f"last: stage{names.index('last')}" in model.assumptions
-    assert (check(model, reference=True).violation is not None) is is_violated
+    assert (check(model, reference=True).violated is not None) is is_violated
 
 
 def test_too_few_elements_for_the_constants_are_refused() -> None:

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.targets.models import built_in
+from paxiom.model_check.load import built_in
 from paxiom.model_check.testing.saved_run import check_saved_run
 from paxiom.proofs.abstraction import abstraction_obligations
 from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
@@ -183,7 +183,7 @@ def test_grid_quorums_leave_a_theorem_about_sizes_assumed(paxiom: Run) -> None:
 
     assert ran.code == 3
     assert ran.out.startswith("INCOMPLETE")
-    assert "the axioms of the spec hold  ASSUMED" in ran.out
+    assert "INCOMPLETE  link 3, the axioms of the spec hold" in ran.out
 
 
 @pytest.mark.thorough
@@ -220,12 +220,12 @@ def test_a_violated_property_of_the_model_breaks_the_chain(paxiom: Run) -> None:
     ran = paxiom(
         "verify", write("swaps.py", SWAPS), "--no-cross-check", "--json", "--trace", "t.json"
     )
-    *others, own = json.loads(ran.out)["links"]
+    *others, own = json.loads(ran.out)["parts"]
     replayed = paxiom("replay", "t.json", "swaps.py")
 
     assert ran.code == 1
-    assert {link["verdict"] for link in others} == {"HOLDS"}
-    assert own["search"]["trace"]["property"]["name"] == "validity"
+    assert {link["verdict"] for link in others} == {"HOLDS", "PROVED"}
+    assert own["trace"]["property"]["name"] == "validity"
     assert replayed.code == 1
     assert "validity" in replayed.out
     with pytest.raises(AssertionError, match="validity"):

@@ -8,7 +8,8 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from paxiom import Model, NodeId, Protocol, Step, Subject, always, check
+from paxiom import Model, NodeId, Protocol, Step, Subject, always
+from paxiom.model_check.explore.check import search
 from support.agreement import exhausted
 from support.random.protocols import TableProtocol, random_models
 
@@ -62,7 +63,7 @@ def outcome(model: Model) -> tuple[object, set[object]]:
             seen.add(tuple(nodes))
         return True
 
-    result = check(replace(model, properties=(spy,)), max_states=3_000, workers=1)
+    result = search(replace(model, properties=(spy,)), max_states=3_000, workers=1)
     assume(exhausted(result))
     return result.verdict, seen if result else set()
 

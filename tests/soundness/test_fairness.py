@@ -18,7 +18,6 @@ from paxiom import (
     Round,
     Send,
     Step,
-    SweepResult,
     UnboundedRounds,
     Vary,
     after_gst,
@@ -26,12 +25,11 @@ from paxiom import (
 )
 from paxiom.impl.raft import Raft, Timer
 from paxiom.impl.service import Replicated
-from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.report.baseline import OTHER_CLAIM, Baseline
+from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace.replay import replay
-from paxiom.model_check.view.reports import baseline
-from paxiom.model_check.view.text.result import result_lines
 from paxiom.protocols import raft
 from paxiom.spec.property import Kind
 from support.automata import temporal, verdict
@@ -123,7 +121,7 @@ def test_replay_rejects_a_lasso_that_starves_a_postponed_timer() -> None:
     table: Table = {"free": {"beat": "busy", "finish": "done"}, "busy": {"echo": "free"}}
     cancelled = with_gst(machine(table, WEAK))
     stays_set = with_gst(machine({**table, "busy": {"echo": "free", "finish": "done"}}, WEAK))
-    trace = record_of(cancelled, reference.explore(cancelled)).trace
+    trace = check(cancelled, reference=True).trace
 
     assert trace
     with pytest.raises(TraceMismatchError, match="not fair: 'fire finish' at n1"):
@@ -152,21 +150,22 @@ def test_a_result_states_the_fairness_of_the_timers(
     explore: Any, strength: Fairness, assumption: str, reason: str | None
 ) -> None:
     model = machine(LOCK, strength)
-    record = record_of(model, explore(model))
-    lines = [line.plain for line in result_lines(record, 300)]
+    report = search_report(model, explore(model))
 
-    assert assumption in record.model.assumptions["fairness"]
-    assert any(assumption in line for line in lines)
+    assert assumption in dict(report.rows)["fairness"]
     if reason:
-        assert record.trace
-        assert assumption in record.trace.model.assumptions["fairness"]
-        assert any(reason in line and "finish" in line for line in lines)
+        assert report.trace
+        assert assumption in report.trace.model.assumptions["fairness"]
+        assert any(
+            reason in each and "finish" in each
+            for each in " ".join(str(report).split()).split(". ")
+        )
 
 
 def test_timers_of_one_action_are_listed_separately_if_their_fairness_differs() -> None:
     table: Table = {"free": {("go", 1): "done", ("go", 2): "done", ("run", 1): "done"}}
     model = model_of(Machine(table, lambda timer: STRONG if timer[1] == 1 else WEAK), DONE)
-    assumed = record_of(model, reference.explore(model)).model.assumptions["fairness"]
+    assumed = dict(check(model).rows)["fairness"]
 
     assert "strong fairness for the timers ('go', 1), run;" in assumed
 
@@ -175,7 +174,7 @@ def test_each_role_declares_the_fairness_of_its_own_timers() -> None:
     strong, weak = machine(LOCK, STRONG).protocol, Machine(LOCK, lambda _: WEAK, (N2,))
     roles = Roles(strong=strong, weak=weak)
     models = [model_of(roles, replace(DONE, role=(each,))) for each in ("strong", "weak")]
-    assumed = record_of(models[0], engine.explore(models[0])).model.assumptions["fairness"]
+    assumed = dict(check(models[0]).rows)["fairness"]
 
     assert [verdict(each) for each in models] == ["HOLDS", "VIOLATED"]
     assert "strong fairness for the timer 'finish' at n1;" in assumed
@@ -279,13 +278,11 @@ def test_a_baseline_notices_a_stronger_assumption(tmp_path: Path) -> None:
     """The counts and the verdict stay the same."""
     weak, strong = (machine({"free": {"finish": "done"}}, each) for each in (WEAK, STRONG))
     path = tmp_path / "baseline.json"
-    baseline.compare(path, "lock", record_of(weak, reference.explore(weak)), update=True)
-    case = baseline.compare(
-        path, "lock", record_of(strong, reference.explore(strong)), update=False
-    )
+    Baseline(path, "lock", update=True).applied_to(check(weak, reference=True))
+    case = Baseline(path, "lock").applied_to(check(strong, reference=True))
 
-    assert "strong fairness for the timer finish" in case.detail
-    assert baseline.OTHER_CLAIM in case.detail
+    assert any("strong fairness for the timer finish" in text for _, text in case.rows)
+    assert ("", OTHER_CLAIM) in case.rows
 
 
 @pytest.mark.thorough
@@ -295,7 +292,7 @@ def test_the_digest_of_a_swept_configuration_includes_fairness() -> None:
             return machine({"free": {"finish": "done", ("skip", size): "done"}}, strength)
 
         result = check(model, sweep=True, workers=1)
-        assert isinstance(result, SweepResult)
+        assert result.sweep
         return [each.claim for each in result.sweep.exhausted]
 
     weak = digests(WEAK)

@@ -18,8 +18,8 @@ from paxiom import (
     Step,
     Subject,
     after_gst,
+    check,
 )
-from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import engine
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import MonitorEvent, Received
@@ -50,7 +50,7 @@ def test_dropping_messages_at_gst_is_a_printed_assumption(delivery: Delivery) ->
     model = after_gst(model_of(ECHO, network=Network(delivery=delivery)), DONE, empty_at_gst=True)
 
     assert verdict(model) == "VIOLATED"
-    assert "are lost" in record_of(model, engine.explore(model)).model.assumptions["GST"]
+    assert "are lost" in dict(check(model).rows)["GST"]
 
 
 @pytest.mark.parametrize("delivery", Delivery)
@@ -69,7 +69,7 @@ def test_draining_before_gst_is_a_printed_assumption() -> None:
     busy = Automata((to("a", n1="m"),), {}, {("a", "m"): to("a", n1="m")})
 
     assert verdict(model) == "HOLDS"
-    assert "only in states" in record_of(model, engine.explore(model)).model.assumptions["GST"]
+    assert "only in states" in dict(check(model).rows)["GST"]
     with pytest.raises(ModelError, match="GST never occurs"):
         engine.explore(after_gst(model_of(busy, network=fifo), DONE, empty_at_gst=True))
 
@@ -117,10 +117,10 @@ def endless() -> Model:
 
 def test_the_state_limit_applies_after_gst() -> None:
     model = endless()
-    record = record_of(model, engine.explore(model, max_states=50))
+    always = check(model, max_states=50)["always"]
 
     assert verdict(model, max_states=50) == "INCOMPLETE"
-    assert {each.name: each.verdict for each in record.properties}["always"] == "holds so far"
+    assert (always.verdict.name, always.summary) == ("INCOMPLETE", "not violated so far")
 
 
 def test_a_pile_of_messages_after_gst_is_reported_and_can_be_bounded() -> None:
@@ -132,7 +132,7 @@ def test_a_pile_of_messages_after_gst_is_reported_and_can_be_bounded() -> None:
         engine.explore(after_gst(model, DONE), max_states=50).warnings
     )
     room_for_two = replace(ROOM_FOR_ONE, capacity=2)
-    assert verdict(after_gst(model, DONE, network=room_for_two)) == "INCONCLUSIVE"
+    assert verdict(after_gst(model, DONE, network=room_for_two)) == "undecided"
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Properties of messages in flight see what docs/reference/in-flight.md says, in every explorer."""
+"""Properties of messages in flight see what docs/how-to/modelling.md says, in every explorer."""
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
@@ -36,10 +36,11 @@ from paxiom import (
     check,
     eventually,
     reachable,
-    simulate,
 )
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.schedule import Schedule
+from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import replay
@@ -114,8 +115,8 @@ def a_one(_sender: None, _receiver: None, message: int) -> bool:
 
 Explorer = Callable[[Model], Result]
 EXPLORERS: dict[str, Explorer] = {
-    "reference": lambda model: check(model, reference=True, max_states=MAX_STATES),
-    "engine": lambda model: check(model, workers=1),
+    "reference": lambda model: search(model, reference=True, max_states=MAX_STATES),
+    "engine": lambda model: search(model, workers=1),
     "walks": lambda model: simulate(model, walks=200, depth=8, fault_one_in=1, workers=1),
 }
 explorers = pytest.mark.parametrize("explore", EXPLORERS.values(), ids=EXPLORERS)
@@ -280,7 +281,7 @@ def test_the_nearest_example_ends_with_the_message() -> None:
 
 
 def test_the_result_says_which_reduction_is_disabled() -> None:
-    one, whole = check(chatter(a_one)), check(chatter(no_ones))
+    one, whole = search(chatter(a_one)), search(chatter(no_ones))
 
     assert (one.reduced, whole.reduced) == (True, False)
     assert "dead messages are kept, because 'a one'" in one.unreduced_reason
@@ -288,13 +289,13 @@ def test_the_result_says_which_reduction_is_disabled() -> None:
 
 
 def test_a_property_without_messages_is_reported() -> None:
-    warnings = check(chatter(only_zeros, network=Network(partitioned=((N1, N2),)))).warnings
+    warnings = search(chatter(only_zeros, network=Network(partitioned=((N1, N2),)))).warnings
 
     assert "'only zeros' was never evaluated: no state has a message in flight" in warnings[0]
 
 
 def why(model: Model) -> tuple[str, ...]:
-    violation = check(model).violation
+    violation = search(model).violation
     assert violation
     return analyse_trace(trace_document(model, violation)).why
 
@@ -323,7 +324,7 @@ def test_the_step_that_sent_the_message_is_relevant() -> None:
     """The sender's observation never changes, and the last step is the receiver's."""
     prop = invariant(lambda *read: read != (None, 1, 0), Subject.MESSAGE)
     model = model_of(Chatter(), prop, observe=lambda state: state[1] if state[0] == N2 else None)
-    violation = check(model, reference=True).violation
+    violation = search(model, reference=True).violation
     assert violation
     steps = analyse_trace(trace_document(model, violation)).causal_steps
 
@@ -336,7 +337,7 @@ def test_the_models_own_properties_are_not_checked_after_gst() -> None:
     never = replace(eventually(Subject.NODES)(lambda nodes: nodes[1] == 2), name="never")
     before = model_of(Mail(("a", "junk")), kept, network=Network(keeps_ignored=True))
     model = after_gst(before, never, network=Network())
-    violation = check(model).violation
+    violation = search(model).violation
     assert violation
     steps = trace_document(model, violation).steps
 
@@ -364,15 +365,15 @@ def test_an_asymmetric_property_is_rejected() -> None:
     model = replace(chatter(prop), protocol=Chatter(NODES), symmetry=(NODES,))
 
     with pytest.raises(ModelError, match="changes the property"):
-        check(model)
+        search(model)
 
 
 def test_a_checkpoint_without_dead_messages_is_rejected(tmp_path: Path) -> None:
     model = model_of(Mail(("a", "b", "junk")))
-    check(model, checkpoint=tmp_path, max_states=1)
+    search(model, checkpoint=tmp_path, max_states=1)
 
     with pytest.raises(ModelError, match="other subjects of messages in flight"):
-        check(replace(model, properties=(a_one,)), resume=tmp_path)
+        search(replace(model, properties=(a_one,)), resume=tmp_path)
 
 
 # --- random models -----------------------------------------------------------------------------
@@ -386,9 +387,9 @@ fewer_examples = settings(max_examples=max(settings().max_examples // 3, 20))
 def test_all_searches_agree(model: Model) -> None:
     oracle = EXPLORERS["reference"](model)
     assume(exhausted(oracle))
-    result = check(model, workers=1)
+    result = search(model, workers=1)
 
-    assert summary(check(model, symmetry=False, reduce=False, workers=1)) == summary(oracle)
+    assert summary(search(model, symmetry=False, reduce=False, workers=1)) == summary(oracle)
     assert preserved(result) == preserved(oracle)
     if result.violation:
         assert replay(model, trace_document(model, result.violation))
@@ -426,7 +427,7 @@ def test_a_duplicating_network_equals_a_monitor_of_all_sends(model: Model) -> No
     model = replace(model, network=Network(delivery=Delivery.DUPLICATING), monitor=Sent())
 
     def explore(model: Model) -> Result:
-        return check(model, workers=1, reduce=False, max_states=MAX_STATES)
+        return search(model, workers=1, reduce=False, max_states=MAX_STATES)
 
     expected = seen(model, Subject.ALL, explore)
     assume("unknown" not in expected)

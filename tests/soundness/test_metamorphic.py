@@ -17,9 +17,11 @@ from typing import Any
 
 import pytest
 
-from paxiom import Delivery, Faults, Model, ModelError, Network, Requests, Result, Verdict, check
+from paxiom import Delivery, Faults, Model, ModelError, Network, Requests, Verdict
+from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.options import flags, spelling
-from paxiom.model_check.targets.models import Target
+from paxiom.model_check.target import Target
 from paxiom.spec.property import Kind, Subject
 from support.command import Run, refused, write
 from support.covering import check_covering_first
@@ -30,7 +32,7 @@ from support.random.renderings import Style, model_functions, render
 MAX_STATES = 2_000  # a third of that for the searches that run in plain Python
 Verdicts = dict[str, Verdict]  # of the model, and of each property that the search decided
 Seeded = tuple[int, Description]
-description, check_alone = cache(describe), partial(check, workers=1)
+description, check_alone = cache(describe), partial(search, workers=1)
 
 
 def batches(*, quick: int, thorough: int, size: int = 10) -> pytest.MarkDecorator:
@@ -49,10 +51,12 @@ def drawn_for(batch: range, applies: Callable[[Description], object] = bool) -> 
     return islice(found, batch.start, batch.stop)
 
 
-def verdicts(model: Model, search: Callable[..., Result] = check_alone, **options: Any) -> Verdicts:
+def verdicts(
+    model: Model, explore: Callable[..., Result] = check_alone, **options: Any
+) -> Verdicts:
     """Return nothing unless the search completes. Reaching a goal violates its negation."""
     limit = MAX_STATES // 3 if model.after_gst or model.rounds else MAX_STATES
-    result = search(model, max_states=limit, **options)
+    result = explore(model, max_states=limit, **options)
     if result.stopped:
         return {}
     temporal = result.liveness.properties if result.liveness else {}
@@ -249,7 +253,7 @@ def test_options_give_the_environment_that_is_written_out(batch: range) -> None:
     for seed, drawn in drawn_for(batch, is_protocol):
         for variant, options in changed_by_options(seed, drawn):
             for function in model_functions(drawn)[:2]:
-                given, written = Target("random", function).model(options), render(variant)
+                given, written = Target("random", function).model(*options), render(variant)
                 assert (given.network, given.faults) == (written.network, written.faults), seed
 
 
@@ -278,7 +282,8 @@ def test_the_command_checks_the_model_that_is_written_out(batch: range, paxiom: 
         given = json.loads(ran.out)
         written = check_alone(render(variant), symmetry=False, max_states=MAX_STATES)
         if not (written.stopped or given["stopped"]):
-            assert (given["verdict"], given["states"]) == (written.verdict.value, written.states)
+            assert given["verdict"] == written.verdict.value
+            assert given["counts"]["states"] == written.states
 
 
 # --- the generator -----------------------------------------------------------------------------

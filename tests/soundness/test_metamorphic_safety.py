@@ -17,8 +17,9 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from paxiom import Delivery, Model, Subject, check
+from paxiom import Delivery, Model, Subject
 from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.check import search
 from support.agreement import exhausted, summary
 from support.random.protocols import random_models
 from support.reduction import preserved
@@ -50,7 +51,7 @@ def observable(model: Model) -> set[object]:
 
     spy = invariant(record, Subject.NODES if model.monitor.initial() is None else Subject.ALL)
     spying = replace(model, properties=(spy,), observe=lambda state: state.phase)
-    assume(check(spying, symmetry=False, max_states=MAX_STATES))
+    assume(search(spying, symmetry=False, max_states=MAX_STATES))
     return seen
 
 
@@ -81,7 +82,7 @@ def test_more_faults_or_a_weaker_network_hide_no_violation(
 @fewer_examples
 @given(small_models(), st.integers(1, 8))
 def test_stopping_and_resuming_changes_nothing(model: Model, rounds: int) -> None:
-    expected = check(model, max_states=MAX_STATES // 10)
+    expected = search(model, max_states=MAX_STATES // 10)
     assume(exhausted(expected))
     with TemporaryDirectory() as directory:
         result, _ = explore_in_stages(model, Path(directory), rounds)
@@ -109,7 +110,7 @@ from paxiom.model_check.explore.rerun import steps_of
 from support.scripted import invariant, model_of
 for protocol, parts in pickle.load(sys.stdin.buffer):
     model = model_of(protocol, invariant(lambda s: len(s.known) < 2), **parts)
-    found = check(model, max_states=500)
+    found = search(model, max_states=500)
     print(found.verdict, found.states, found.violation and steps_of(found.violation.trace))
 """
 

@@ -17,8 +17,8 @@ import pytest
 from paxiom import Model, Subject, Verdict, step
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.walks.simulate import simulate
+from paxiom.model_check.load import import_file
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.targets.models import import_file
 from paxiom.model_check.testing.stateful import machine
 from support.command import Run
 from support.explorers import Explore

@@ -18,9 +18,9 @@ from paxiom import (
     Send,
     Step,
     Subject,
-    check,
     step,
 )
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine.search import INITIAL_CAPACITY
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from support.agreement import summary
@@ -105,7 +105,7 @@ def test_resuming_across_restarts(model: Model, rounds: int, tmp_path: Path) -> 
     result, stages = explore_in_stages(model, tmp_path, rounds)
 
     assert stages > 1
-    assert preserved(result) == preserved(check(model, reduce=False))
+    assert preserved(result) == preserved(search(model, reduce=False))
 
 
 @pytest.mark.thorough
@@ -124,4 +124,4 @@ def test_a_superstep_that_only_grows_the_buffers_is_not_lost(tmp_path: Path) -> 
     result, _ = explore_in_stages(model, tmp_path, 1)
 
     assert result.states == 2 * INITIAL_CAPACITY
-    assert summary(result) == summary(check(model))
+    assert summary(result) == summary(search(model))

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from paxiom import Step, Subject, Verdict, check
+from paxiom.model_check.explore.check import search
 from support.scripted import N1, N2, Scripted, invariant, model_of
 
 
@@ -68,7 +69,7 @@ class Switching(Scripted):
     ids=["identity", "deepcopy", "descriptor", "astuple"],
 )
 def test_a_handler_runs_in_every_local_state(votes_for: Callable[..., bool]) -> None:
-    violation = check(model_of(Switching(votes_for, Voter(VOTES["a"])))).violation
+    violation = search(model_of(Switching(votes_for, Voter(VOTES["a"])))).violation
 
     assert violation
     assert len(violation.trace) == 2

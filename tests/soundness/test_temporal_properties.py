@@ -11,12 +11,10 @@ from paxiom import (
     Network,
     Subject,
     always_eventually,
+    check,
     eventually,
     eventually_always,
 )
-from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.explore import engine, reference
-from paxiom.model_check.view.text.result import result_lines
 from paxiom.spec.property import Kind, Property
 from support.automata import Automata, temporal, to, verdict
 from support.scripted import model_of
@@ -47,7 +45,7 @@ def test_operators(steps: dict[str, str], expected: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "expected"), [(Kind.EVENTUALLY, "HOLDS"), (Kind.EVENTUALLY_ALWAYS, "INCONCLUSIVE")]
+    ("kind", "expected"), [(Kind.EVENTUALLY, "HOLDS"), (Kind.EVENTUALLY_ALWAYS, "undecided")]
 )
 def test_a_bound_reached_while_the_predicate_holds(kind: Kind, expected: str) -> None:
     protocol = Automata((to("a"),), {"a": to("b")})
@@ -59,7 +57,7 @@ def test_a_bound_reached_while_the_predicate_holds(kind: Kind, expected: str) ->
 def test_evidence_names_the_node_that_never_satisfied_the_predicate() -> None:
     protocol = Automata((to("done"), to("stuck")), {"done": to("later")})
     model = model_of(protocol, temporal(Kind.EVENTUALLY))
-    trace = record_of(model, engine.explore(model)).trace
+    trace = check(model).trace
 
     assert trace
     assert [each.of for each in trace.evidence] == ["n2"]
@@ -133,12 +131,12 @@ def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -
     model = model_of(
         Automata((to("done"),)), prop, faults=Faults(crashes=1), fair_restarts=restarts
     )
-    record = record_of(model, reference.explore(model))
-    headline, *lines = (line.plain for line in result_lines(record, 300))
+    report = check(model, reference=True)
+    fairness = dict(report.rows)["fairness"]
 
-    assert "fair behaviour" in headline
-    assert phrase in record.model.assumptions["fairness"]
-    assert any(phrase in line and "weak fairness for each timer" in line for line in lines)
+    assert "fair behaviour" in report.headline
+    assert phrase in fairness
+    assert "weak fairness for each timer" in fairness
 
 
 @pytest.mark.parametrize("bounds", [(), (Bound("not done", lambda state: state != "done"),)])
@@ -148,4 +146,4 @@ def test_reachability_does_not_rely_on_a_duplicate(bounds: tuple[Bound, ...]) ->
     model = model_of(protocol, temporal(Kind.STAYS_REACHABLE), network=network, bounds=bounds)
 
     assert verdict(model) == "VIOLATED"
-    assert "merge" in record_of(model, engine.explore(model)).model.assumptions["duplicates"]
+    assert "merge" in dict(check(model).rows)["duplicates"]

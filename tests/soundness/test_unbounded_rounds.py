@@ -16,8 +16,8 @@ from paxiom import (
     Send,
     Step,
     UnboundedRounds,
+    check,
 )
-from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import reference
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.rounds import rounds_in
@@ -75,7 +75,7 @@ def test_rounds_in_named_tuples_and_mappings() -> None:
     model = unbounded(Campaigning())
 
     assert verdict(model, max_states=20) == "HOLDS"
-    assert "not proved" in record_of(model, reference.explore(model)).model.assumptions["rounds"]
+    assert "not proved" in dict(check(model).rows)["rounds"]
 
 
 @pytest.mark.parametrize(

@@ -28,12 +28,12 @@ def summary(result: Result) -> dict[str, Any]:
 
 def exhausted(result: Result) -> bool:
     """Whether the search finished without reaching a limit."""
-    return result.verdict is not Verdict.INCOMPLETE
+    return not result.stopped
 
 
 def no_violation(result: Result) -> bool:
     """Whether the search finished without a violation; examples may be out of bounds."""
-    return result.verdict in (Verdict.HOLDS, Verdict.UNREACHED)
+    return result.verdict in (Verdict.HOLDS, Verdict.VACUOUS)
 
 
 def both_hold(model: Model, max_states: int | None = None) -> None:

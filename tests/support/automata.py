@@ -6,10 +6,9 @@ from typing import Any
 
 from paxiom import Model, NodeId, Send, Step, Subject, node_ids
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
-from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace.replay import replay
-from paxiom.model_check.view.text.result import result_lines
 from paxiom.spec.property import Kind, Property
 
 
@@ -61,15 +60,18 @@ def temporal(
 
 
 def verdict(model: Model, **limits: Any) -> str:
-    """Return the verdict of both explorers, whose counterexamples must print and replay."""
+    """Return the verdict of both explorers, whose counterexamples must print and replay.
+
+    It is "undecided" in place of "INCOMPLETE" if no limit stopped the search.
+    """
     verdicts = set()
     for explorer in (reference,) if model.rounds else (reference, engine):
         result = explorer.explore(model, **limits)
-        record = record_of(model, result)
-        assert result_lines(record, 100)
+        report = search_report(model, result)
+        assert report.text(verbose=True)
         if result.violation and not result.violation.name.startswith(Kind.STAYS_REACHABLE.value):
-            assert record.trace
-            assert replay(model, record.trace)
-        verdicts.add(record.verdict.value)
+            assert report.trace
+            assert replay(model, report.trace)
+        verdicts.add("undecided" if result.is_undecided else report.verdict.value)
     (agreed,) = verdicts
     return agreed

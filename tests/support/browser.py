@@ -74,13 +74,13 @@ class Reader:
         width: int = 1280,
         scheme: Scheme = "light",
     ) -> "Page":
-        """Open trace documents as a page from a file; ``more`` is for ``page_data``."""
+        """Open trace documents as a page from a file; ``more`` overrides its data."""
         shown = [
             TitledTrace(title=f"run {n}", document=read(each))
             for n, each in enumerate(documents, 1)
         ]
         file = self.folder / f"page-{len(self.contexts)}.html"
-        file.write_text(page(page_data(shown, **more or {})), encoding="utf-8")
+        file.write_text(page(page_data(shown) | (more or {})), encoding="utf-8")
         return self.visit(file.as_uri() + fragment, width=width, scheme=scheme)
 
     def visit(self, address: str, *, width: int = 1280, scheme: Scheme = "light") -> "Page":

@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.explore.check import check
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.engine.covering.search import _Search
-from paxiom.model_check.explore.result import RAISED, Result, Violation, verdict_of
+from paxiom.model_check.explore.result import Result, Violation, verdict_of
 from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics import global_state
 from paxiom.spec.property import Kind
 from support.random.covering import Explored
@@ -23,7 +23,7 @@ def check_covering_first(model: Model, **options: Any) -> Result:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(handover, "COVERING_BUDGET", 0)
         patch.setattr(handover, "SHORTEST_BUDGET", 0)
-        return check(model, workers=1, **options)
+        return search(model, workers=1, **options)
 
 
 def assert_replays(model: Model, violation: Violation) -> None:

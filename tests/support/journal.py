@@ -6,7 +6,6 @@ from typing import Any
 
 from paxiom import Model, NodeId, Protocol, Step, Subject, always, check, node_ids
 from paxiom.model_check.report.trace.format import TraceDocument
-from paxiom.model_check.report.trace.recording import trace_document
 
 
 @dataclass(frozen=True)
@@ -44,6 +43,6 @@ def journal(observe: Callable[[Writer], Hashable], holds: Callable[[Any, Any], b
 
 def counterexample(model: Model) -> TraceDocument:
     """Return the trace of the model's violation."""
-    violation = check(model, reference=True).violation
-    assert violation is not None
-    return trace_document(model, violation)
+    trace = check(model, reference=True).trace
+    assert trace is not None
+    return trace

@@ -1,6 +1,6 @@
 """The kill tables in docs/reference/zoo.md: which property kills which mutant.
 
-``make kill-table`` regenerates them.
+In tests/, ``python -m support.kill_table`` regenerates them.
 """
 
 from collections.abc import Iterable

@@ -14,12 +14,12 @@ from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.service import Service
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import INTERFACES, Model
 from paxiom.model_check.model.source import overridden
 from paxiom.model_check.protocols.mutant import Mutant, all_mutants
-from paxiom.model_check.targets.models import find
-from paxiom.model_check.targets.search import SearchOptions
+from paxiom.model_check.target import find
 from support.agreement import no_violation
 
 PINNED = tomllib.loads(
@@ -83,7 +83,7 @@ class KnownMutant(Mutant):
         """Build the model as ``--mutant`` does, or with ``changes`` to its arguments."""
         if changes:
             return self.model(protocol=self.protocol, **{**self.arguments, **changes})
-        return find(self.model_name).model(["--mutant", self.protocol.__name__])
+        return find(self.model_name).given(["--mutant", self.protocol.__name__]).model()
 
     def correct_model(self) -> Model:
         """Build the correct protocol at the same bounds."""
@@ -144,7 +144,7 @@ def each(
 
 def explore(model: Model, *, reduce: bool = True, shortest: bool = False) -> Result:
     """Check a model as ``paxiom check`` does, choosing the explorer that supports it."""
-    return SearchOptions(reduce=reduce, shortest=shortest).explore(model, lambda _: None)
+    return search(model, reduce=reduce, shortest=shortest)
 
 
 def assert_caught(mutant: KnownMutant) -> None:

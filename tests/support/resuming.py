@@ -5,8 +5,10 @@ from itertools import cycle
 from pathlib import Path
 from unittest.mock import patch
 
-from paxiom import Model, Verdict, check
-from paxiom.model_check.explore.engine import checkpoint, search
+from paxiom import Model
+from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.engine import checkpoint
+from paxiom.model_check.explore.engine import search as engine_search
 from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.result import MANIFEST, Result
 
@@ -24,12 +26,14 @@ def explore_in_stages(model: Model, directory: Path, rounds: int) -> tuple[Resul
     seen = set[str]()
     with (
         patch.object(Watchdog, "__call__", lambda _: next(reasons)),
-        patch.object(search, "RESTART_THRESHOLD", 4),  # restart as early as a large search would
+        patch.object(
+            engine_search, "RESTART_THRESHOLD", 4
+        ),  # restart as early as a large search would
         patch.object(checkpoint, "_flush", lambda file: file.flush()),
     ):
         for stage in range(1, 10_000):
-            result = check(model, checkpoint=directory, resume=directory if stage > 1 else None)
-            if result.verdict is not Verdict.INCOMPLETE:
+            result = search(model, checkpoint=directory, resume=directory if stage > 1 else None)
+            if not result.stopped:
                 return result, stage
             saved = _saved_search(directory)
             assert saved not in seen, f"the search makes no progress in stage {stage}"

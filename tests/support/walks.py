@@ -7,14 +7,14 @@ from math import sqrt
 import numpy as np
 
 from paxiom.model_check.explore.engine.kernel import walkers as kernel
-from paxiom.model_check.explore.result import RAISED, Violation
+from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.walks.walkers import (
     WalkBatch,
     WalkCoverage,
     WalkTables,
     global_state_of,
 )
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,

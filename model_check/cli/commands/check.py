@@ -1,140 +1,119 @@
 """The command ``paxiom check``."""
 
-import os
 import shlex
-import textwrap
-from dataclasses import replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Annotated
 
-from msgspec import structs, to_builtins
+from cyclopts import Parameter
+from cyclopts.types import Directory, ExistingDirectory
+from cyclopts.validators import Number
 
-from paxiom.model_check.analyses.record import ResultRecord, record_of
+from paxiom.model_check import api
 from paxiom.model_check.cli.app import app
-from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED, exit_code
 from paxiom.model_check.cli.options import (
-    AsJson,
+    CHECKPOINTS,
+    CI,
+    SEARCH,
     ModelArgs,
-    Quiet,
-    TraceOptions,
+    SearchOptions,
+    Selection,
     require_model,
     require_writable,
 )
-from paxiom.model_check.cli.output import notify, save_trace, search, show_result, view_of
-from paxiom.model_check.cli.reports import ReportOptions, Strict
-from paxiom.model_check.explore.result import MANIFEST, Result, Verdict
-from paxiom.model_check.explore.sweep.result import SweepResult
-from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.source import location_of_rules, overriding_layer
-from paxiom.model_check.report.progress import progress
-from paxiom.model_check.report.viewer.page import page_of
-from paxiom.model_check.targets.models import Target, shortest_name, split_mutant
-from paxiom.model_check.targets.search import CI, CheckOptions, find, make, sweep
-from paxiom.model_check.view.reports import baseline as baselines
-from paxiom.model_check.view.reports.suites import Case, CaseOutcome, ReportError, suite_of
-from paxiom.model_check.view.text.result import result_lines
+from paxiom.model_check.cli.output import Output, notify
+from paxiom.model_check.explore.result import MANIFEST
+from paxiom.model_check.load import shortest_name
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.report.baseline import Baseline
+from paxiom.model_check.report.report import Report
+from paxiom.model_check.target import split_mutant
 
 SWEEP_TRACE = Path("sweep-trace.json")  # unless --trace names another file
 
 
+@Parameter(name="*")
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CheckOptions(SearchOptions):
+    """Options of a search that can be saved and resumed."""
+
+    sweep: Annotated[bool, SEARCH] = False
+    """Spend --max-seconds (default: 60) of CPU time per worker on many configurations of MODEL,
+    within its declared ranges. Options that you give stay fixed."""
+    deadlock: Annotated[bool, SEARCH] = False
+    """Show a shortest trace to a deadlock: a state with no enabled step."""
+    checkpoint: Annotated[Directory | None, CHECKPOINTS] = None
+    """Write periodic checkpoints to this directory."""
+    checkpoint_seconds: Annotated[float, Parameter(validator=Number(gte=0)), CHECKPOINTS] = 60.0
+    """Seconds between checkpoints."""
+    resume: Annotated[ExistingDirectory | None, CHECKPOINTS] = None
+    """Resume the search saved in this directory and keep checkpointing there."""
+    ray: Annotated[str | None, Parameter(name="--ray"), SEARCH] = None
+    """Distribute the search over the Ray cluster at this address, or locally if none is given."""
+
+
 def check(
     *model: ModelArgs,
+    selection: Selection = Selection(),
     options: CheckOptions = CheckOptions(),
-    output: TraceOptions = TraceOptions(),
-    reports: ReportOptions = ReportOptions(),
+    output: Output = Output(),
     baseline: Annotated[Path | None, CI] = None,
     update_baseline: Annotated[bool, CI] = False,
-    strict: Strict = False,
-    as_json: AsJson = False,
-    quiet: Quiet = False,
 ) -> int:
     """Check the properties of MODEL in every reachable state.
 
-    MODEL takes its own options, such as --nodes 3; run "paxiom models MODEL" to list them. MODEL
-    can also be a spec, such as spec:paxos. If you do not know which bounds to check, use --sweep.
+    MODEL takes its own options, such as --nodes 3 or --mutant CLASS; run "paxiom models MODEL" to
+    list them. MODEL can also be a spec, such as spec:paxos. If you do not know which bounds to
+    check, use --sweep.
 
-    Exit codes: 0 HOLDS or PASSED; 1 VIOLATED, UNREACHED, a changed or missing baseline, or (with
-    --strict) a warning; 2 invalid command or model; 3 INCOMPLETE or INCONCLUSIVE; 130 interrupted.
+    Exit codes: 0 HOLDS or PASSED; 1 VIOLATED or VACUOUS; 2 invalid command or model; 3 INCOMPLETE;
+    130 interrupted.
 
     :param baseline: Exit with 1 if a count, such as the number of states, differs from the one
         recorded in this file. With --sweep, repeat exactly the recorded configurations.
     :param update_baseline: Record the counts in the baseline.
     """
-    model_name, args = require_model(model)
-    name = shlex.join([shortest_name(model_name), *args, *["--sweep"] * options.sweep])
     if update_baseline and not baseline:
-        raise ReportError("--update-baseline needs --baseline FILE")
-    if baseline:
-        if update_baseline:
-            require_writable(None, baseline)
-        baselines.require_usable(baseline)
-    target = find(model_name)
-    result: Result
-    if options.sweep:
-        repeat = (
-            baselines.configurations(baseline, name) if baseline and not update_baseline else None
+        raise UserError("--update-baseline needs --baseline FILE")
+    require_writable(None, baseline if update_baseline else None)
+    with output.working() as watch:
+        target = require_model(model)
+        title = shlex.join([shortest_name(model[0]), *model[1:], *_scope(selection, options)])
+        recorded = baseline and Baseline(baseline, title, update_baseline)
+        report = api.check(
+            target,
+            **asdict(selection),
+            **asdict(options),
+            configurations=recorded.configurations() if recorded and options.sweep else None,
+            on_progress=watch,
         )
-        with progress(quiet=quiet) as watch:
-            result = sweep(target, args, options, watch, repeat)
-        instance, result, output = _with_reproduction(model_name, target, result, output)
-    else:
-        instance = make(target, args)
-        result = search(instance, options, quiet=quiet, target=target)
-    record = record_of(instance, result)
-    save_trace(output, record.trace, page_of)
-    suite = suite_of(
-        name, record, location_of_rules(type(overriding_layer(instance.protocol)), _workspace())
-    )
-    suite = suite.strict() if strict else suite
-    if baseline and (case := _baseline_case(baseline, name, record, update=update_baseline)):
-        suite = replace(suite, cases=(*suite.cases, case))
-    reports.publish([suite])
-    show_result(
-        to_builtins(record),
-        lambda width: result_lines(record, width, view_of(output.detail)),
-        as_json=as_json,
-    )
-    code = exit_code(result.verdict.value, result.stopped)
-    checkpoints = (
-        each for each in (options.checkpoint, options.resume) if each and (each / MANIFEST).exists()
-    )
-    if result.verdict is Verdict.INCOMPLETE and (directory := next(checkpoints, None)):
+    if report.sweep and report.violated:
+        if not report.sweep.is_reproduced:  # too large to search, so the trace is replayed
+            output = replace(output, trace=output.trace or SWEEP_TRACE)
+        report = report.replace(snippet=_reproduction(model[0], report, selection, output))
+    code = output.publish(recorded.applied_to(report) if recorded else report, title)
+    saved = (x for x in (options.checkpoint, options.resume) if x and (x / MANIFEST).exists())
+    if report.stopped and not report.violated and (directory := next(saved, None)):
         notify(f"the search is saved: resume it with --resume {directory}")
-    return VIOLATED if code == SUCCESS and suite.with_outcome(CaseOutcome.FAILED) else code
+    return code
 
 
-def _with_reproduction(
-    name: str, target: Target, result: SweepResult, output: TraceOptions
-) -> tuple[Model, SweepResult, TraceOptions]:
-    """Add the command that reproduces a sweep's violation; return the model that traces record.
+def _scope(selection: Selection, options: CheckOptions) -> list[str]:
+    """Return the command's own options that change what is claimed."""
+    words = [word for name in selection.properties for word in ("--property", name)]
+    words += [word for name in selection.without for word in ("--without", name)]
+    return words + ["--sweep"] * options.sweep
 
-    If the configuration is too large to search, the command replays the trace, so it is saved.
-    """
-    if result.sweep.violating is None:
-        return result.instance, result, output
-    args = shlex.split(result.sweep.violating)
+
+def _reproduction(name: str, report: Report, selection: Selection, output: Output) -> str:
+    """Return the command that shows the violation that a sweep found."""
+    assert report.sweep
+    args = shlex.split(report.sweep.violating or "")
     own = {flag for each in app["check"].assemble_argument_collection() for flag in each.names}
     is_ambiguous = any(arg.partition("=")[0] in own for arg in args)  # as with a model's --workers
-    words = ["check", name, *["--"] * is_ambiguous, *args]
-    if not result.sweep.is_reproduced:
-        output = replace(output, trace=output.trace or SWEEP_TRACE)
+    only = ["--property", str(report.violated)] if selection != Selection() else []
+    words = ["check", name, *only, *["--"] * is_ambiguous, *args]
+    if not report.sweep.is_reproduced:
         mutant, _ = split_mutant(args)
         words = ["replay", str(output.trace), name, *(["--mutant", mutant] if mutant else [])]
-    summary = structs.replace(result.sweep, command=shlex.join(["paxiom", *words]))
-    return make(target, args), replace(result, sweep=summary), output
-
-
-def _workspace() -> Path:
-    """Return the base directory for paths in reports. In GitHub Actions, it is the checkout."""
-    return Path(os.environ.get("GITHUB_WORKSPACE") or Path.cwd())
-
-
-def _baseline_case(path: Path, name: str, record: ResultRecord, *, update: bool) -> Case | None:
-    """Compare the counts with the baseline, or record them there."""
-    if record.verdict in (Verdict.VIOLATED, Verdict.INCOMPLETE):
-        notify(f"{path}: not compared: the search was incomplete")
-        return None
-    case = baselines.compare(path, name, record, update=update)
-    notify(f"{path}: {name}: {case.verdict}")
-    notify(textwrap.indent(case.detail, "  "))
-    return case
+    return f"To reproduce it:\n  {shlex.join(['paxiom', *words])}"

@@ -7,12 +7,11 @@ from typing import Annotated
 from cyclopts import Parameter
 from rich.text import Text
 
-from paxiom.model_check.cli.options import ModelArgs, require_model
+from paxiom.model_check.cli.options import ModelArgs, loaded, within
 from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.viewer.server import HOST, Server
 from paxiom.model_check.report.viewer.session import Session
-from paxiom.model_check.targets.search import load_model, within
 
 
 def explore(
@@ -29,7 +28,7 @@ def explore(
     :param port: Port to listen on; default: any free one.
     :param browse: Open the URL in the browser.
     """
-    with load_model(*require_model(model)) as instance:
+    with loaded(model) as instance:
         session = Session(instance)
     with _listen(session, port) as server:
         notify("press Ctrl-C to stop")

@@ -4,10 +4,9 @@ from typing import Annotated
 
 from cyclopts import Parameter
 
-from paxiom.model_check.cli.options import ModelArgs, OutputFile, require_model
+from paxiom.model_check.cli.options import ModelArgs, OutputFile, Quantity, loaded
 from paxiom.model_check.cli.output import write_out
 from paxiom.model_check.report.export import formats, state_graph
-from paxiom.model_check.targets.search import Quantity, load_model
 
 
 def graph(
@@ -29,6 +28,6 @@ def graph(
     """
     form = form or (None if out else "dot")
     form = formats.choose(form, out, {name: f".{name}" for name in state_graph.FORMATS})
-    with load_model(*require_model(model)) as instance:
+    with loaded(model) as instance:
         digraph = state_graph.state_graph(instance, max_states)
     write_out(state_graph.FORMATS[form](digraph), out)

@@ -1,6 +1,5 @@
 """The command ``paxiom show``."""
 
-import sys
 from pathlib import Path
 from typing import Annotated
 
@@ -21,7 +20,7 @@ TraceFile = Annotated[
     Parameter(
         name="FILE",
         allow_leading_hyphen=True,
-        help='A saved trace or result, or "-" for standard input.',
+        help='A saved trace or report, or "-" for standard input.',
     ),
 ]
 
@@ -66,4 +65,4 @@ def show(
 
 def read_trace(file: Path) -> TraceDocument:
     """Read a trace from a file, or from standard input if its name is ``-``."""
-    return load(None if str(file) == "-" else file, sys.stdin.buffer)
+    return load(None if str(file) == "-" else file)

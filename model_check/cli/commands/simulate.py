@@ -1,20 +1,44 @@
 """The command ``paxiom simulate``."""
 
-from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.cli.exit_codes import exit_code
-from paxiom.model_check.cli.options import AsJson, ModelArgs, Quiet, TraceOptions, require_model
-from paxiom.model_check.cli.output import save_trace, search, show_result, view_of
-from paxiom.model_check.report.viewer.page import page_of
-from paxiom.model_check.targets.search import SimulationOptions, find, make
-from paxiom.model_check.view.text.result import result_lines
+from dataclasses import asdict, dataclass
+from typing import Annotated
+
+from cyclopts import Parameter
+
+from paxiom.model_check import api
+from paxiom.model_check.cli.options import (
+    SEARCH,
+    Limits,
+    ModelArgs,
+    Quantity,
+    Selection,
+    require_model,
+    within,
+)
+from paxiom.model_check.cli.output import Output
+from paxiom.model_check.model.errors import MAX_COUNT
+
+
+@Parameter(name="*")
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SimulationOptions(Limits):
+    """Options of a simulation."""
+
+    walks: Annotated[Quantity, SEARCH] = 10_000
+    """Number of random walks, such as 10000 or 10M."""
+    depth: Annotated[int, within(1, MAX_COUNT), SEARCH] = 100
+    """Maximum number of steps of a walk."""
+    seed: Annotated[int, within(0, 2**64 - 1), SEARCH] = 0
+    """Seed of the random choices: the same seed gives the same walks."""
+    fault_one_in: Annotated[int, within(1, 1_000), Parameter(name="--fault-one-in"), SEARCH] = 20
+    """Make faults, message losses and stuttering this many times less likely than other steps."""
 
 
 def simulate(
     *model: ModelArgs,
+    selection: Selection = Selection(),
     options: SimulationOptions = SimulationOptions(),
-    output: TraceOptions = TraceOptions(),
-    as_json: AsJson = False,
-    quiet: Quiet = False,
+    output: Output = Output(),
 ) -> int:
     """Run random walks on a MODEL that is too large to check exhaustively.
 
@@ -24,13 +48,7 @@ def simulate(
     Exit codes: 0 all walks passed; 1 a property is violated; 2 invalid command or model; 3 a limit
     ended the walks early, or some @reachable property was never reached; 130 interrupted.
     """
-    name, args = require_model(model)
-    target = find(name)
-    instance = make(target, args)
-    result = search(instance, options, quiet=quiet, target=target)
-    record = record_of(instance, result)
-    save_trace(output, record.trace, page_of)
-    show_result(
-        record, lambda width: result_lines(record, width, view_of(output.detail)), as_json=as_json
-    )
-    return exit_code(result.verdict.value, result.stopped)
+    with output.working() as watch:
+        target = require_model(model)
+        report = api.simulate(target, **asdict(selection), **asdict(options), on_progress=watch)
+    return output.publish(report)

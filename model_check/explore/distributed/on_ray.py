@@ -29,7 +29,7 @@ from paxiom.model_check.explore.engine import explore as explore_partition
 from paxiom.model_check.explore.engine.checkpoint import ENGINE
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.explorer import interruptible
-from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import ScheduledStep, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import MANIFEST, Result
 from paxiom.model_check.model.errors import ModelError, UserError
@@ -90,7 +90,7 @@ class Partition:
     def __init__(self, rank: int, count: int, exchange: Any) -> None:
         self.communicator, self.latest = (
             RayCommunicator(rank, count, exchange),
-            SearchProgress("starting"),
+            Progress("starting"),
         )
 
     def explore(self, model: bytes, options: dict[str, Any]) -> tuple[Result, Start]:
@@ -101,7 +101,7 @@ class Partition:
         if len(set(self.communicator.all_gather(ENGINE))) > 1:
             raise UserError("the machines have different versions of paxiom: install the same one")
 
-        def on_progress(progress: SearchProgress) -> None:
+        def on_progress(progress: Progress) -> None:
             self.latest = progress
 
         loaded = pickle.loads(model)  # noqa: S301 - our own
@@ -111,7 +111,7 @@ class Partition:
         trace = result.violation.trace if result.violation else result.deadlock
         return result, [] if trace is None else start_of(loaded, trace)
 
-    def progress(self) -> SearchProgress:
+    def progress(self) -> Progress:
         """Return the latest progress report."""
         return self.latest
 
@@ -217,7 +217,7 @@ def explore(
                 return _rerun_here(model, *partitions.explore(content, per_rank, on_progress))
             except RayActorError:
                 if on_progress:
-                    on_progress(SearchProgress("a machine was lost: rolling back"))
+                    on_progress(Progress("a machine was lost: rolling back"))
             except RayTaskError as error:
                 raise error.cause from None
             finally:

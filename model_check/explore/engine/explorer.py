@@ -28,7 +28,7 @@ from paxiom.model_check.explore.engine.state_graph import graph_size
 from paxiom.model_check.explore.engine.tables.images import is_small
 from paxiom.model_check.explore.engine.tracing import states_at_gst, trace_of
 from paxiom.model_check.explore.gst import search_after_gst
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation, verdict_of
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.errors import ModelError
@@ -47,7 +47,7 @@ def explore(
     max_states: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
-    on_progress: Callable[[SearchProgress], None] | None = None,
+    on_progress: Callable[[Progress], None] | None = None,
     checkpoint: Path | None = None,
     checkpoint_seconds: float = 60.0,
     resume: Path | None = None,
@@ -88,7 +88,7 @@ def explore(
         needed = {LARGE_GROUPS: not is_small(group), TEMPORAL: model.temporal_properties}
         features = [feature for feature, is_needed in needed.items() if is_needed]
         prepare(
-            lambda: on_progress(SearchProgress("compiling")) if on_progress else None,
+            lambda: on_progress(Progress("compiling")) if on_progress else None,
             features=features,
         )
         compile_seconds = now() - start_time
@@ -141,13 +141,20 @@ def explore(
             result = handover.result(replace(result, deadlocks=count, deadlock=trace))
             if not model.after_gst or result.violation or result.stopped:
                 return result
-            return _check_after_gst(search, result, limits, reduce=reduce)
+            return _check_after_gst(search, result, limits, on_progress, reduce=reduce)
 
 
 def _check_after_gst(
-    search: Search, result: Result, limits: SearchLimits, *, reduce: bool
+    search: Search,
+    result: Result,
+    limits: SearchLimits,
+    on_progress: Callable[[Progress], None] | None,
+    *,
+    reduce: bool,
 ) -> Result:
     """Check the properties that must hold after GST. GST may occur in any reachable state."""
+    if on_progress:
+        on_progress(Progress("after GST"))
     state_numbers: dict[GlobalState, int] = {}
 
     def starts() -> Iterator[GlobalState]:

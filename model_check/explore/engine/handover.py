@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.engine.search import Search
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Result, verdict_of
 from paxiom.model_check.model.errors import ModelError
@@ -118,7 +118,7 @@ class Handover:
         elif covering.stopped != DECIDED:
             self._covering = covering
         if covering.violation:
-            shrinking = partial(watchdog, SearchProgress("tracing"))
+            shrinking = partial(watchdog, Progress("tracing"))
             shrunk = shrink_violation(search.model, covering.violation, shrinking)
             self._covering = replace(covering, violation=shrunk)
             self.watchdog.phase = "shortening"

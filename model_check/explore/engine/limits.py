@@ -7,7 +7,7 @@ import psutil
 
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.engine.search import Search
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED
 
 POLL_SECONDS = 0.15
@@ -29,7 +29,7 @@ class Watchdog:
         self,
         search: Search,
         limits: SearchLimits,
-        on_progress: Callable[[SearchProgress], None] | None,
+        on_progress: Callable[[Progress], None] | None,
     ) -> None:
         """Start the clock."""
         self.search, self.limits, self.on_progress = search, limits, on_progress
@@ -43,7 +43,7 @@ class Watchdog:
         """The elapsed time."""
         return now() - self.start_time
 
-    def __call__(self, covering: SearchProgress | None = None) -> str | None:
+    def __call__(self, covering: Progress | None = None) -> str | None:
         """Report progress if it is due, and return the reason to stop, if there is one.
 
         While the covering search runs, it passes its own progress.
@@ -81,10 +81,10 @@ class Watchdog:
         self.search.store.release()
         return int(self._process.memory_info().rss)
 
-    def progress(self, phase: str) -> SearchProgress:
+    def progress(self, phase: str) -> Progress:
         """Return the current progress."""
         search = self.search
-        return SearchProgress(
+        return Progress(
             phase=phase,
             states=search.store.count,
             depth=search.deepest,

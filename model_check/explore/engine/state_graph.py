@@ -358,12 +358,12 @@ def leads_to(graph: StateGraph, labels: StateLabels) -> GraphResult:
     if (violating := sccs.marked(FAIR) & (labels & EXEMPT == 0)).any():
         return GraphResult(Verdict.VIOLATED, sccs.pending, _lasso(graph, labels, sccs, violating))
     if (exits := labels & PRUNED_TO_START != 0).any():
-        return GraphResult(Verdict.INCONCLUSIVE, sccs.pending, _exit_behaviour(graph, exits))
+        return GraphResult(Verdict.INCOMPLETE, sccs.pending, _exit_behaviour(graph, exits))
     if (exits := sccs.marked(DONE) & (labels & PRUNED_TO_NON_GOAL != 0)).any():
         region = _Region(graph, labels)
         state = next(region.nearest(exits))
         behaviour = Behaviour((*region.path_to(state), (state, None)), None, OUTSIDE)
-        return GraphResult(Verdict.INCONCLUSIVE, sccs.pending, behaviour)
+        return GraphResult(Verdict.INCOMPLETE, sccs.pending, behaviour)
     return GraphResult(Verdict.HOLDS, sccs.pending)
 
 
@@ -376,7 +376,7 @@ def eventually_always(graph: StateGraph, labels: StateLabels) -> GraphResult:
     if (violating := sccs.marked(FAIR) & is_pending).any():
         return GraphResult(Verdict.VIOLATED, pending, _lasso(graph, all_start, sccs, violating))
     if (exits := labels & (PRUNED_TO_GOAL | PRUNED_TO_NON_GOAL) != 0).any():
-        return GraphResult(Verdict.INCONCLUSIVE, pending, _exit_behaviour(graph, exits))
+        return GraphResult(Verdict.INCOMPLETE, pending, _exit_behaviour(graph, exits))
     return GraphResult(Verdict.HOLDS, pending)
 
 
@@ -386,16 +386,16 @@ def stays_reachable(graph: StateGraph, labels: StateLabels) -> GraphResult:
     reaches_within_bounds, may_reach = sccs.marked(TO_GOAL), sccs.marked(TO_GOAL | TO_PRUNED)
     for verdict, can_reach in (
         (Verdict.VIOLATED, may_reach),
-        (Verdict.INCONCLUSIVE, reaches_within_bounds),
+        (Verdict.INCOMPLETE, reaches_within_bounds),
     ):
         if (stuck := (labels & (GOAL | START) == START) & ~can_reach).any():
             state = _shallowest(graph, stuck)
             behaviour = Behaviour(graph.path_to(state), None, state)
-            if verdict is Verdict.INCONCLUSIVE and (exits := labels & PRUNED_TO_START != 0).any():
+            if verdict is Verdict.INCOMPLETE and (exits := labels & PRUNED_TO_START != 0).any():
                 behaviour = min(behaviour, _exit_behaviour(graph, exits), key=len)
             return GraphResult(verdict, sccs.pending, behaviour)
     if (exits := labels & PRUNED_TO_START != 0).any():
-        return GraphResult(Verdict.INCONCLUSIVE, sccs.pending, _exit_behaviour(graph, exits))
+        return GraphResult(Verdict.INCOMPLETE, sccs.pending, _exit_behaviour(graph, exits))
     return GraphResult(Verdict.HOLDS, sccs.pending)
 
 

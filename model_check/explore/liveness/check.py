@@ -41,7 +41,7 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property, Subject
 
 LAPS = 3  # how many times a cycle is replayed, to confirm that it can be repeated
-WORST_FIRST = (Verdict.VIOLATED, Verdict.INCONCLUSIVE, Verdict.HOLDS)
+WORST_FIRST = (Verdict.VIOLATED, Verdict.INCOMPLETE, Verdict.HOLDS)
 
 Group = tuple[int, ...]  # indices into the model's nodes
 
@@ -85,9 +85,9 @@ def combine_results(
         properties[prop.name] = TemporalResult(result.verdict, result.pending)
         if result.behaviour is not None and result.verdict not in traces:
             traces[result.verdict] = prop, trace(result.behaviour)
-    violated, inconclusive = traces.get(Verdict.VIOLATED), traces.get(Verdict.INCONCLUSIVE)
+    violated, undecided = traces.get(Verdict.VIOLATED), traces.get(Verdict.INCOMPLETE)
     liveness = LivenessResult(
-        properties, inconclusive and inconclusive[1], has_fair_behaviour, declared_fairness(model)
+        properties, undecided and undecided[1], has_fair_behaviour, declared_fairness(model)
     )
     return liveness, violated and Violation.of(*violated)
 

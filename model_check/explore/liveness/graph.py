@@ -225,7 +225,7 @@ def stays_reachable(
     )
     for verdict, reaching_goal in (
         (Verdict.VIOLATED, optimistic),
-        (Verdict.INCONCLUSIVE, within_bounds),
+        (Verdict.INCOMPLETE, within_bounds),
     ):
         for state in graph.reached:
             if state not in reaching_goal and state not in exempt:
@@ -274,7 +274,7 @@ def _verdict(
     """Return VIOLATED if a fair behaviour visits ``pending`` infinitely often.
 
     Such a behaviour must end in one of the fair SCCs of ``region``, which ``fair`` lists. If there
-    is no such behaviour, the verdict is INCONCLUSIVE if ``region`` has a state outside the bounds,
+    is no such behaviour, the verdict is INCOMPLETE if ``region`` has a state outside the bounds,
     and HOLDS otherwise.
     """
     behaviour = _shortest(graph, region, pending, fair)
@@ -283,7 +283,7 @@ def _verdict(
     for state in region:
         if state in graph.beyond:
             behaviour = Behaviour(_stem(graph, region, state), None, state)
-            return GraphResult(Verdict.INCONCLUSIVE, len(pending - graph.beyond), behaviour)
+            return GraphResult(Verdict.INCOMPLETE, len(pending - graph.beyond), behaviour)
     return GraphResult(Verdict.HOLDS, len(pending))
 
 

@@ -114,7 +114,7 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
 
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
-    """Evaluate a temporal property on one trace; return INCONCLUSIVE if the trace is too short."""
+    """Evaluate a temporal property on one trace; return INCOMPLETE if the trace is too short."""
     return worst(_results(model, trace, prop).values()).verdict
 
 

@@ -40,7 +40,7 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
     Attributes:
         ranges: For each parameter or field that varied, its values.
         exhausted: The configurations in which every reachable state was checked.
-        inconclusive: The configurations whose verdict is INCONCLUSIVE.
+        undecided: Those in which a behaviour leaves the bounds with a temporal property pending.
         sampled: The configurations explored only by random walks or by an incomplete search.
         untried: For each range, the values that no trial had, or had only without an effect.
         not_reached: The number of configurations without a trial. Some of them may be invalid.
@@ -50,13 +50,11 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
         violating: The shrunk configuration in which a violation was found, if any.
         is_reproduced: Whether an exhaustive search of that configuration gave the counterexample,
             which is then a shortest one unless that was a covering search.
-        command: The command that reproduces the violation, if the model was named on the command
-            line.
     """
 
     ranges: dict[str, list[str]]
     exhausted: list[Searched]
-    inconclusive: list[Searched]
+    undecided: list[Searched]
     sampled: list[Searched]
     untried: dict[str, list[str]]
     not_reached: int
@@ -64,7 +62,6 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
     invalid: dict[str, str]
     violating: str | None = None
     is_reproduced: bool = False
-    command: str | None = None
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -78,17 +75,6 @@ class SweepResult(Result):
         sweep: The configurations that were exhausted, sampled and not reached.
         instance: The model of the violating configuration, or else of the first one searched.
         checked: Every property that some trial checked.
-
-    Example:
-        >>> from typing import Annotated
-        >>> from paxiom import Vary, check
-        >>> from paxiom.protocols import paxos
-        >>> def small_paxos(nodes: Annotated[int, Vary(1, 2)] = 3):
-        ...     return paxos(nodes=nodes, ballots=1)
-        >>> result = check(small_paxos, sweep=True)
-        >>> result.verdict.name, [each.options for each in result.sweep.exhausted]
-        ('PASSED', ['--nodes 2', '--nodes 1'])
-
     """
 
     sweep: SweepSummary
@@ -96,5 +82,4 @@ class SweepResult(Result):
     checked: tuple[Property, ...] = field(compare=False)
 
     def __bool__(self) -> bool:
-        """Whether the sweep passed, so that ``assert check(model, sweep=True)`` is a test."""
         return self.verdict is Verdict.PASSED

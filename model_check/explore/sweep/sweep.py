@@ -20,7 +20,7 @@ from paxiom.model_check.explore.clock import counting_cpu, now
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.engine.compiling import prepare
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
-from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import rerun, shrink_violation, start_of, steps_of
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Violation
 from paxiom.model_check.explore.sweep.planner import Planner
@@ -69,7 +69,7 @@ class Sweep:
 
     Args:
         space: The configurations.
-        search: ``paxiom.check`` with the options of each exhaustive search.
+        search: Runs one exhaustive search, with the user's options.
         max_seconds: The CPU time of each worker; by default 60 seconds. It excludes shrinking and
             compilation.
         max_memory: A limit on the resident memory of all processes on a machine, in bytes.
@@ -126,7 +126,7 @@ class Sweep:
     def find(self, *, workers: int | None = None, ray: str | None = None) -> None:
         """Run trials until one finds a violation, no trials are left, or the sweep must stop."""
         try:
-            prepare(lambda: self.on_progress(SearchProgress("compiling")))
+            prepare(lambda: self.on_progress(Progress("compiling")))
             self.seconds, count = 0, worker_count(workers, self.max_memory)
             here = Workers(1, self.max_memory, self._run_here)
             if ray is not None:
@@ -175,7 +175,7 @@ class Sweep:
         with self.space.naming_errors(trial.point):
             return self.runner.outcome(trial, self._report)
 
-    def _report(self, trial: SearchProgress | None = None) -> None:
+    def _report(self, trial: Progress | None = None) -> None:
         if trial and trial.phase == "compiling":
             self.on_progress(trial)
         else:

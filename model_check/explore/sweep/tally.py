@@ -7,7 +7,7 @@ from hashlib import sha256
 from itertools import islice
 
 from paxiom.model_check.explore.gaps import VACUOUS, gaps_in
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
 from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary
 from paxiom.model_check.explore.sweep.twins import Twins
@@ -30,8 +30,8 @@ class Tally:
         self.models: dict[Point, Model] = {}  # in the order of their first trials
         self.exhausted: dict[Point, Result] = {}
         self.sampled: dict[Point, Result] = {}  # the result with the most states, per configuration
-        self.inconclusive: dict[Point, Result] = {}
-        self.complete: set[Point] = set()  # exhausted or INCONCLUSIVE, so no more trials are needed
+        self.undecided: dict[Point, Result] = {}
+        self.complete: set[Point] = set()  # exhausted or undecided, so no more trials are needed
         self.twins = Twins(space)
         self.skipped: set[Point] = set()  # the twins of configurations that had a trial
         self.reached: set[str] = set()  # the ``reachable`` properties that some trial satisfied
@@ -41,12 +41,11 @@ class Tally:
         """Add the result of a trial."""
         self.models[point] = model
         self.reached.update(name for name, is_reached in result.examples.items() if is_reached)
-        is_complete = bool(result) or result.verdict in (Verdict.UNREACHED, Verdict.INCONCLUSIVE)
+        is_complete = bool(result) or result.verdict is Verdict.VACUOUS or result.is_undecided
         if is_complete:
             self.complete.add(point)
             self.sampled.pop(point, None)
-            is_decided = result.verdict is not Verdict.INCONCLUSIVE
-            (self.exhausted if is_decided else self.inconclusive)[point] = result
+            (self.undecided if result.is_undecided else self.exhausted)[point] = result
         elif point not in self.complete:
             self.sampled[point] = max(self.sampled.get(point, result), result, key=_states)
         gaps = {gap.text: gap.is_open for gap in gaps_in(model, result)} | result.gaps
@@ -54,9 +53,9 @@ class Tally:
             if is_complete or not is_open:
                 self.gaps[text] = is_open and self.gaps.get(text, True)
 
-    def progress(self, phase: str) -> SearchProgress:
+    def progress(self, phase: str) -> Progress:
         """Return a progress report."""
-        return SearchProgress(
+        return Progress(
             phase,
             states=sum(map(_states, self._results)),
             exhausted=len(self.exhausted),
@@ -82,12 +81,10 @@ class Tally:
             for name, each in self.properties.items()
             if each.kind is Kind.REACHABLE
         }
-        is_finished = not (summary.not_reached or self.sampled or self.inconclusive)
+        is_finished = not (summary.not_reached or self.sampled or self.undecided)
         if not (stopped or is_finished or is_repeat):
             stopped = next(self._omissions(examples), None)
-        verdict = (
-            Verdict.UNREACHED if is_finished and not all(examples.values()) else Verdict.PASSED
-        )
+        verdict = Verdict.VACUOUS if is_finished and not all(examples.values()) else Verdict.PASSED
         gaps = [text for text, is_open in self.gaps.items() if is_open]
         if is_repeat and not is_finished:  # the original's sampling may have closed the others
             gaps = [each for each in gaps if each.endswith(VACUOUS)]
@@ -135,7 +132,7 @@ class Tally:
 
     @property
     def _results(self) -> list[Result]:
-        return [*self.exhausted.values(), *self.inconclusive.values(), *self.sampled.values()]
+        return [*self.exhausted.values(), *self.undecided.values(), *self.sampled.values()]
 
     def _any_model(self) -> Model:
         for point in islice(self.space.by_size(), MAX_VISITED):
@@ -157,7 +154,7 @@ class Tally:
                 yield f"no trial decided the temporal property {name!r}"
 
     def _warnings(self) -> Iterator[str]:
-        """Warn about values that are never valid, false axioms and INCONCLUSIVE searches."""
+        """Warn about values that are never valid, false axioms and undecided searches."""
         space, tried = self.space, [*self.models, *self.skipped]
         smallest = [*islice(self.space.by_size(), MAX_VISITED)]
         for position, axis in enumerate(space.axes):
@@ -171,9 +168,9 @@ class Tally:
             yield f"{space.describe(point)}: {space.rejected[point]}"
         if self.sampled and not self.complete:
             yield "no configuration was exhausted, so coverage was not checked: lower the ranges"
-        if self.inconclusive:
-            where = space.describe(min(self.inconclusive))
-            yield f"INCONCLUSIVE {where}: a temporal property is pending at the bounds"
+        if self.undecided:
+            where = space.describe(min(self.undecided))
+            yield f"undecided {where}: a temporal property is pending at the bounds"
 
     def _summary(
         self, violating: Point | None = None, *, is_reproduced: bool = False
@@ -185,7 +182,7 @@ class Tally:
         return SweepSummary(
             ranges={axis.name: axis.labels for axis in space.axes},
             exhausted=self._searched(self.exhausted),
-            inconclusive=self._searched(self.inconclusive),
+            undecided=self._searched(self.undecided),
             sampled=self._searched(self.sampled),
             untried=untried,
             not_reached=space.size - len(tried | space.rejected.keys()),

@@ -26,7 +26,7 @@ from paxiom.model_check.explore.coverage import NO_EFFECT
 from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import, require_ray
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
-from paxiom.model_check.explore.progress import ProgressCallback, SearchProgress
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import ScheduledStep, start_of, steps_of
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.explore.walks.schedule import Schedule
@@ -141,7 +141,7 @@ def _swarm(model: Model, trial: Trial, on_progress: ProgressCallback | None) -> 
             if walk.violation or is_full or now() > deadline:
                 break
             if on_progress:
-                on_progress(SearchProgress("walking"))
+                on_progress(Progress("walking"))
     return Result(
         model=model.name,
         explorer="swarm",

@@ -19,7 +19,7 @@ from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.engine.tables.native import TablesFullError
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult
@@ -30,7 +30,7 @@ from paxiom.model_check.explore.walks.walkers import (
     WalkTables,
     global_states_of,
 )
-from paxiom.model_check.model.errors import MAX_COUNT
+from paxiom.model_check.model.errors import MAX_COUNT, UserError
 from paxiom.model_check.model.model import Model, reject_temporal
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -67,11 +67,11 @@ class WalkLimits:
         for name, limit in maxima.items():
             value = getattr(self, name)
             if value < 1:
-                raise ValueError(f"{name}={value}: must be at least 1")
+                raise UserError(f"{name}={value}: must be at least 1")
             if limit and value > limit:
-                raise ValueError(f"{name}={value}: must be at most {limit}")
+                raise UserError(f"{name}={value}: must be at most {limit}")
         if not 0 <= self.seed < 1 << 64:
-            raise ValueError(f"seed={self.seed}: a seed is an integer from 0 to 2**64 - 1")
+            raise UserError(f"seed={self.seed}: a seed is an integer from 0 to 2**64 - 1")
 
 
 def simulate(
@@ -84,40 +84,12 @@ def simulate(
     workers: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
-    on_progress: Callable[[SearchProgress], None] | None = None,
+    on_progress: Callable[[Progress], None] | None = None,
 ) -> RandomWalkResult:
-    """Run random walks through ``model``, like TLC's simulation mode.
+    """Run random walks; :func:`paxiom.simulate` describes the arguments.
 
-    Each step is drawn from all enabled transitions. The simulation ends after the first batch of
-    walks that finds a violation, and shrinks the shortest violating walk of that batch.
-
-    Args:
-        model: The model, which must have no temporal properties.
-        walks: The number of walks.
-        depth: The maximum number of steps in a walk.
-        seed: The same seed gives the same walks.
-        fault_one_in: Faults, message losses and stuttering steps are this many times less likely
-            than other steps; 1 gives a uniform choice.
-        workers: The number of threads; by default, one per core.
-        max_seconds: Stop after this many seconds.
-        max_memory: Stop if the resident memory exceeds this many bytes.
-        on_progress: Called with a progress report a few times per second.
-
-    Returns:
-        The result. Without a violation, the verdict is PASSED, or INCOMPLETE if the simulation
-        stops early or no walk satisfies one of the ``reachable`` properties. The verdict is never
-        HOLDS, so the result is falsy.
-
-    Raises:
-        ValueError: If a number is out of range.
-        ModelError: If the model is invalid or has temporal properties.
-
-    Example:
-        >>> from paxiom import simulate
-        >>> from paxiom.protocols import paxos
-        >>> simulate(paxos(), walks=1000).verdict.name
-        'PASSED'
-
+    The simulation ends after the first batch of walks that finds a violation, and shrinks the
+    shortest violating walk of that batch.
     """
     reject_temporal(model, "random walks")
     limits = WalkLimits(
@@ -129,7 +101,7 @@ def simulate(
         memory=max_memory,
     )
     start_time = now()
-    prepare(lambda: on_progress(SearchProgress("compiling")) if on_progress else None)
+    prepare(lambda: on_progress(Progress("compiling")) if on_progress else None)
     compile_seconds = now() - start_time
     with requiring_purity(model):
         simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, on_progress)
@@ -148,7 +120,7 @@ class Simulator:
         model: Model,
         limits: WalkLimits,
         workers: int,
-        on_progress: Callable[[SearchProgress], None] | None,
+        on_progress: Callable[[Progress], None] | None,
     ) -> None:
         self.model, self.limits, self.workers, self.on_progress = (
             model,
@@ -220,7 +192,7 @@ class Simulator:
         self._last_report_seconds, self._resident = seconds, psutil.Process().memory_info().rss
         if self.on_progress:
             self.on_progress(
-                SearchProgress(
+                Progress(
                     "walking",
                     walks=self.completed_walks + batch.completed,
                     steps=self.coverage.steps,
@@ -232,7 +204,7 @@ class Simulator:
     def _violation(self, walk: ViolatingWalk) -> Violation:
         """Replay a violating walk through the handlers, and shrink its trace."""
         if self.on_progress:
-            self.on_progress(SearchProgress("tracing"))
+            self.on_progress(Progress("tracing"))
         model, global_states = self.model, global_states_of(self.shared, walk.key, walk.length)
         # If the walk ended because ``observe`` raised an exception, raise it again here.
         for local in global_states[-1].locals:

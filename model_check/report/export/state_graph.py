@@ -11,11 +11,10 @@ from io import BytesIO
 
 import networkx as nx
 
-from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import plain, short, to_json
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report.layout import count
 from paxiom.model_check.semantics.global_state import (
     GlobalState,

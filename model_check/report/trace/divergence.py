@@ -1,11 +1,6 @@
 """The first difference between a replay and the recorded trace, as text."""
 
-from collections.abc import Iterator
-
-from rich.text import Text
-
 from paxiom.model_check.model.json_values import Change, Json, changes, plain, short
-from paxiom.model_check.report.layout import hang
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.model_check.report.trace.replay import ReplayComparison
 from paxiom.model_check.report.trace.text import headline
@@ -13,35 +8,30 @@ from paxiom.model_check.report.trace.text import headline
 DIFFERENCES_MAX = 3  # the maximum number of differences to list for a step
 
 
-def divergence_lines(
-    prefix: str, recorded: TraceDocument, comparison: ReplayComparison, width: int
-) -> Iterator[Text]:
-    """Describe the first difference; ``prefix`` is a phrase that introduces the replay."""
-    line = Text(f"{prefix}, ", "bold")
+def divergence(recorded: TraceDocument, comparison: ReplayComparison) -> str:
+    """Describe the first difference, to follow a phrase that introduces the replay."""
     if comparison.changed:
-        line.append(f"the steps are the same, but {comparison.changed}.")
-    elif comparison.diverges_at is None:
-        line.append("the trace is the same.")
-    elif comparison.diverges_at == 0:
-        line.append("the initial state differs.")
-    else:
-        line += _difference(recorded.steps[comparison.diverges_at - 1], comparison.replacement)
-    yield from hang("", line, width)
+        return f"the steps are the same, but {comparison.changed}."
+    if comparison.diverges_at is None:
+        return "the trace is the same."
+    if comparison.diverges_at == 0:
+        return "the initial state differs."
+    return _difference(recorded.steps[comparison.diverges_at - 1], comparison.replacement)
 
 
-def _difference(step: StepRecord, replayed: StepRecord | None) -> Text:
+def _difference(step: StepRecord, replayed: StepRecord | None) -> str:
     # If a delivery is disabled, the node ignores the message. That does not follow if a fault
     # interrupted the delivery: the step is also disabled if the effects before the fault changed.
     if replayed is None and step.event.get("$") == "Deliver" and not step.fault:
         source = "itself" if step.source == step.node else short(step.source)
         text = f"{plain(step.node)} ignores {short(step.message)} from {source}"
-        return Text(f"{text} at step {step.number}.")
+        return f"{text} at step {step.number}."
     if replayed is None:
-        return Text.assemble(f"step {step.number} is not enabled: ", headline(step), ".")
+        return f"step {step.number} is not enabled: {headline(step)}."
     items = _differences(step, replayed)
     more = "; ..." if len(items) > DIFFERENCES_MAX else "."
     differences = "; ".join(items[:DIFFERENCES_MAX])
-    return Text.assemble(f"at step {step.number} ", headline(step), f", and {differences}{more}")
+    return f"at step {step.number} {headline(step)}, and {differences}{more}"
 
 
 def _differences(step: StepRecord, replayed: StepRecord) -> list[str]:

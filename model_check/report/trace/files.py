@@ -5,9 +5,9 @@ Files are untrusted input. A file with another version, a missing field or a wro
 
 import json
 import re
+import sys
 from hashlib import sha256
 from pathlib import Path
-from typing import BinaryIO
 
 import msgspec
 
@@ -16,7 +16,7 @@ from paxiom.model_check.model.json_values import Json, read_json
 from paxiom.model_check.report.trace.format import VERSION, TraceDocument
 
 FORMAT = "paxiom trace"
-RESULT_FORMAT = "paxiom result"
+REPORT_FORMAT = "paxiom report"
 NAME_MAX = 100  # characters of a name that a file name keeps
 MAX_BYTES = 32_000_000  # far larger than any trace that a person would read
 
@@ -41,12 +41,12 @@ def save(document: TraceDocument, path: Path) -> None:
     path.write_text(dumps(document), encoding="ascii")
 
 
-def load(path: Path | None, stdin: BinaryIO) -> TraceDocument:
-    """Read a trace from a file, or from ``stdin`` if there is no path."""
+def load(path: Path | None) -> TraceDocument:
+    """Read a trace from a file, or from standard input if there is no path."""
     name = "standard input" if path is None else str(path)
     try:
         if path is None:
-            content = stdin.read(MAX_BYTES + 1)
+            content = sys.stdin.buffer.read(MAX_BYTES + 1)
         else:
             with path.open("rb") as file:
                 content = file.read(MAX_BYTES + 1)
@@ -62,7 +62,7 @@ def load(path: Path | None, stdin: BinaryIO) -> TraceDocument:
 
 
 def parse(name: str, content: bytes) -> TraceDocument:
-    """Parse a trace file, or extract the trace from the saved result of a check."""
+    """Parse a trace file, or extract the trace from the saved report of a check."""
     try:
         document = read_json(content)
     except ValueError as error:
@@ -85,10 +85,10 @@ def parse(name: str, content: bytes) -> TraceDocument:
 
 def _trace_in(name: str, document: Json) -> dict[str, Json]:
     match document:
-        case {"format": str(file_format), "trace": dict(trace)} if file_format == RESULT_FORMAT:
+        case {"format": str(file_format), "trace": dict(trace)} if file_format == REPORT_FORMAT:
             return _trace_in(name, trace)
-        case {"format": str(file_format), "verdict": verdict} if file_format == RESULT_FORMAT:
-            raise TraceFileError(f"{name} is a result without a trace: its verdict is {verdict}")
+        case {"format": str(file_format), "verdict": verdict} if file_format == REPORT_FORMAT:
+            raise TraceFileError(f"{name} is a report without a trace: its verdict is {verdict}")
         case {"format": str(file_format), "version": _} if file_format == FORMAT:
             return dict(document)
         case _:

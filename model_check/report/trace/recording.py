@@ -20,11 +20,11 @@ from paxiom.impl.roles import Roles
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
-from paxiom.model_check.explore.result import RAISED, Violation
+from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.environment import FAULTS, Delivery, Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import Change, Json, changes, sort_key, to_json
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report.trace.format import (
     VERSION,
     CycleRecord,
@@ -92,7 +92,7 @@ def trace_document(model: Model, violation: Violation, *, shortest: bool = True)
     return _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
 
 
-def inconclusive_document(model: Model, pending: Violation) -> TraceDocument:
+def pending_document(model: Model, pending: Violation) -> TraceDocument:
     """Return the document of a trace that exceeds a bound while a temporal property is pending."""
     return _document(model, pending.trace, "INCOMPLETE", pending, shortest=False)
 

@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.rerun import Rerun, ScheduledStep, TraceMismatchError, rerun
-from paxiom.model_check.explore.result import RAISED, Verdict, Violation
+from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.model.environment import Status
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.model_check.report.trace.messages import discards
@@ -100,7 +100,7 @@ def _check_lasso(model: Model, recorded: TraceDocument, result: Rerun, prop: Pro
     trace = replace(result.trace, cycle_start=first)
     suffix = gst_suffix(model, trace)
     if cycle is None:
-        return replace(result, is_pending=verdict_on(*suffix, prop) is Verdict.INCONCLUSIVE)
+        return replace(result, is_pending=verdict_on(*suffix, prop) is Verdict.INCOMPLETE)
     if not closes(*suffix):
         last = len(recorded.steps)
         steps = f"steps {cycle.first} to {last} do" if cycle.first < last else f"step {last} does"

@@ -61,6 +61,11 @@ DEFAULT = View()
 
 def trace_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> list[Text]:
     """Render a trace; raise TraceFileError if its values are nested too deeply."""
+    return [*_title(document, width), Text(), *step_lines(document, width, view)]
+
+
+def step_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> list[Text]:
+    """Render the steps of a trace and its explanation, without a title."""
     try:
         return list(_sections(document, width, view))
     except RecursionError:
@@ -68,8 +73,6 @@ def trace_lines(document: TraceDocument, width: int, view: View = DEFAULT) -> li
 
 
 def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]:
-    yield from _title(document, width)
-    yield Text()
     analysis = analyse_trace(document)
     lanes = Lanes(document, width, view.glyphs)
     has_lanes = lanes.fits and analysis.causal_steps and not document.model.transition_system
@@ -99,7 +102,7 @@ def _title(document: TraceDocument, width: int) -> Iterator[Text]:
     violated = plain(prop.name)
     kind = "Shortest counterexample to " if document.shortest else "Counterexample to "
     title = Text.assemble(
-        kind if document.verdict == "VIOLATED" else "Inconclusive trace for ",
+        kind if document.verdict == "VIOLATED" else "Undecided trace for ",
         (f'"{violated}"' if " " in violated else violated, "bold"),
         f": {steps} of {name}",
     )

@@ -1,8 +1,7 @@
 """Search from a given state for the nearest violation, or witness of a reachability property."""
 
-from paxiom.model_check.explore.result import RAISED, Verdict
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report.viewer.nearest import nearest
 from paxiom.model_check.report.viewer.session import Path, Session
 
@@ -28,7 +27,7 @@ def find(session: Session, goal: str, start: Path) -> tuple[str, list[int] | Non
     if result.violation:
         outcome = RAISED if result.violation.name == RAISED else "found"
         return outcome, session.path_of(start, result.violation.trace.steps)
-    if result.verdict is Verdict.INCONCLUSIVE:
-        return "inconclusive: a behaviour leaves the bounds first", None
+    if result.is_undecided:
+        return "undecided: a behaviour leaves the bounds first", None
     reason = result.stopped or result.inexact
     return f"not found: {reason}" if reason else "unreachable within the bounds", None

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from paxiom.model_check.explore import reference
-from paxiom.model_check.explore.check import check
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import (
@@ -26,7 +26,7 @@ def nearest(model: Model, prop: Property | None, start: GlobalState | None) -> R
     if not has_several_starts(model) and start == next(initial_states(model)):
         start = None
     if start is None and model.synchrony is None:
-        return check(model, shortest=True, max_seconds=MAX_SECONDS)
+        return search(model, shortest=True, max_seconds=MAX_SECONDS)
     return reference.explore(model, start=start, max_seconds=MAX_SECONDS)
 
 

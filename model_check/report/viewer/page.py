@@ -7,7 +7,7 @@ the contents of a trace are displayed but never executed.
 
 The data is embedded as JSON, in the format that ``paxiom explore`` serves, with one or two traces::
 
-    {"traces": [{"title", "document", "analysis", "headlines", "constraints", "taken"}, ...],
+    {"traces": [{"title", "document", "analysis", "headlines", "constraints"}, ...],
      "diverges_at": step | null}   # where the two differ
 """
 
@@ -38,15 +38,10 @@ CLASSES = {NODE_STYLE: "node", BAD: "bad", "bold": "value"}  # CSS classes, by h
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TitledTrace:
-    """A trace and its title.
-
-    If this trace is a replay of another trace with the disabled steps skipped, ``taken`` gives each
-    step's number in the original trace.
-    """
+    """A trace and its title."""
 
     title: str
     document: TraceDocument
-    taken: Sequence[int] | None = None
 
     def data(self) -> dict[str, Json]:
         """Return the trace and its derived data, for the page's scripts."""
@@ -59,18 +54,13 @@ class TitledTrace:
                 [spans_of(event_text(each)), why_fair(each)]
                 for each in (self.document.cycle.constraints if self.document.cycle else ())
             ],
-            "taken": None if self.taken is None else list(self.taken),
         }
 
 
-def page_data(traces: Sequence[TitledTrace], *, diverges_at: int | None = None) -> dict[str, Json]:
-    """Return the data of a page with one trace, or with two to compare.
-
-    ``diverges_at`` is the first step at which the two traces differ; by default it is computed
-    here.
-    """
-    if diverges_at is None and len(traces) > 1:
-        diverges_at = _first_difference(*(each.document.steps for each in traces))
+def page_data(traces: Sequence[TitledTrace]) -> dict[str, Json]:
+    """Return the data of a page with one trace, or with two to compare."""
+    steps = [each.document.steps for each in traces]
+    diverges_at = _first_difference(*steps) if len(traces) > 1 else None
     return {"traces": [each.data() for each in traces], "diverges_at": diverges_at}
 
 

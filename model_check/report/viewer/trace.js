@@ -2,13 +2,9 @@
 
 import { isObject } from "./values.js";
 
-/**
- * One trace. `steps[n]` is step n with the state after it, `steps[0]` the initial state. If
- * the trace replays another's schedule, `steps` has a hole at each step that was not enabled.
- */
+/** One trace. `steps[n]` is step n with the state after it, `steps[0]` the initial state. */
 export class Trace {
-  constructor({ title, document, analysis, headlines, constraints, taken }) {
-    const originalNumber = (number) => (number && taken ? taken[number - 1] : number);
+  constructor({ title, document, analysis, headlines, constraints }) {
     Object.assign(this, { title, document, constraints, ending: analysis.ending });
     this.nodes = document.initial.nodes.map(({ node }) => node);
     let locals = new Map(document.initial.nodes.map((each) => [each.node, each]));
@@ -20,26 +16,14 @@ export class Trace {
     this.steps = [{ ...document.initial, ...start, effects: [], changes: [], locals }];
     document.steps.forEach((step, at) => {
       const { relevant, causes } = analysis.causal_steps[at];
-      const number = originalNumber(step.number);
       if (step.after) locals = new Map(locals).set(step.node, { ...step.after, shows: step.shows });
-      this.steps[number] = {
-        ...step,
-        number,
-        headline: headlines[at],
-        relevant,
-        causes: causes.map(originalNumber),
-        locals,
-      };
+      this.steps.push({ ...step, headline: headlines[at], relevant, causes, locals });
     });
-    this.messages = analysis.messages.map((message) => ({
-      ...message,
-      sent: message.sent.map(originalNumber),
-      ends: message.ends.map(({ step, outcome }) => ({ step: originalNumber(step), outcome })),
-    }));
+    this.messages = analysis.messages;
     this.last = this.steps.length - 1;
     const first = document.cycle?.first;
     /** The first step of the lasso's cycle, or null. */
-    this.cycleStart = first <= document.steps.length ? originalNumber(first) : null;
+    this.cycleStart = first <= document.steps.length ? first : null;
     this.persists = this.steps.some((each) =>
       [...each.locals.values()].some(({ disk }) => disk !== null),
     );
@@ -47,9 +31,7 @@ export class Trace {
 
   /** The last step that this trace took up to `number`. */
   at(number) {
-    let at = Math.min(number, this.last);
-    while (!this.steps[at]) at -= 1;
-    return this.steps[at];
+    return this.steps[Math.min(number, this.last)];
   }
 
   /** All steps that this trace took up to `number`, the initial state first. */

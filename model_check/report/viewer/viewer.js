@@ -160,8 +160,7 @@ export class Viewer {
 function titleOf({ property, steps, model, shortest, verdict }) {
   const subject = `${steps.length} ${steps.length === 1 ? "step" : "steps"} of ${plain(model.name)}`;
   if (!property) return `Trace: ${subject}`;
-  if (verdict === "INCOMPLETE")
-    return `Inconclusive trace for ${plain(property.name)}: ${subject}`;
+  if (verdict === "INCOMPLETE") return `Undecided trace for ${plain(property.name)}: ${subject}`;
   const kind = shortest === false ? "Counterexample" : "Shortest counterexample";
   return `${kind} to ${plain(property.name)}: ${subject}`;
 }

@@ -3,10 +3,8 @@
 from collections.abc import Callable, Iterator
 from math import inf
 
-from rich.text import Text
-
 from paxiom.model_check.model.json_values import plain, short, to_json
-from paxiom.model_check.report.layout import HEAD, rows
+from paxiom.model_check.report.report import Row
 from paxiom.spec.properties.histories import NonLinearizable, Recorded
 
 MAX_LENGTH = 60  # characters; longer values are abbreviated
@@ -22,22 +20,19 @@ def abbreviate(value: object) -> str:
     return f"{text[: MAX_LENGTH // 3]} ... {text[-MAX_LENGTH // 2 :]}"
 
 
-def non_linearizable_lines(violation: NonLinearizable, when: When, width: int) -> Iterator[Text]:
-    """Render calls that are not linearizable."""
+def non_linearizable_rows(violation: NonLinearizable, when: When) -> Iterator[Row]:
+    """List calls that are not linearizable."""
     key = "" if violation.impossible.key is None else f" on {abbreviate(violation.impossible.key)}"
-    yield Text(f"These calls{key} are not linearizable", HEAD)
-    entries = [("before", f"the value is {' or '.join(sorted(map(abbreviate, violation.states)))}")]
+    yield "history", f"These calls{key} are not linearizable"
+    yield "before", f"the value is {' or '.join(sorted(map(abbreviate, violation.states)))}"
     pending = []
     for call in violation.calls:
         if call.returned < inf:
             note = ", which is impossible" if call == violation.impossible else ""
             result = "" if call.result is None else f" returns {abbreviate(call.result.value)}"
             operation = f"process {plain(str(call.client))}: {short(to_json(call.operation))}"
-            entries.append((when(call), f"{operation}{result}{note}"))
+            yield when(call), f"{operation}{result}{note}"
         else:
             pending.append(f"{short(to_json(call.operation))} ({when(call)})")
     if pending:
-        entries.append(
-            ("any time", f"pending calls, which need not take effect: {', '.join(pending)}")
-        )
-    yield from rows(entries, width)
+        yield "any time", f"pending calls, which need not take effect: {', '.join(pending)}"

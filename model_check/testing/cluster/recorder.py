@@ -7,8 +7,8 @@ from typing import Any
 from paxiom.impl.runtime.cluster import ValidatedService
 from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.service import Service, attempt
-from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
-from paxiom.model_check.testing.cluster.history_text import non_linearizable_lines
+from paxiom.model_check.report.layout import WIDTH_PIPED, as_text, rows
+from paxiom.model_check.testing.cluster.history_text import non_linearizable_rows
 from paxiom.spec.properties.histories import (
     LinearizabilityResult,
     Recorded,
@@ -71,7 +71,7 @@ class Recorder:
     def require_linearizable(self) -> None:
         """Raise NotLinearizableError, with the offending calls, if the check fails."""
         if violation := self.check().violation:
-            lines = non_linearizable_lines(violation, self.when, WIDTH_PIPED)
+            lines = rows(non_linearizable_rows(violation, self.when), WIDTH_PIPED)
             raise NotLinearizableError(as_text(lines))
 
     def when(self, call: Recorded) -> str:

@@ -15,7 +15,7 @@ from paxiom.impl.requests import ConfChange
 from paxiom.impl.runtime.disk import disk
 from paxiom.impl.runtime.disk.data_dir import read_initial_members
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.targets.models import import_file
+from paxiom.model_check.load import import_file
 from support.command import Run
 from support.running import free_addresses, until
 

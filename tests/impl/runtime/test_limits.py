@@ -34,7 +34,7 @@ from paxiom.impl.runtime.network.addresses import Certificates, parse
 from paxiom.impl.runtime.network.frames import HEADER, Connection, dial
 from paxiom.impl.runtime.node import NodeConfig
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
-from paxiom.model_check.targets.models import import_file
+from paxiom.model_check.load import import_file
 from support.processes import cluster as cluster_process
 from support.processes import port_of_three
 from support.running import (

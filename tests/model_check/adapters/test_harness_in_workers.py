@@ -7,10 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from paxiom import Verdict, check
+from paxiom import Verdict
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.sweep.trials import Runner, Trial, local_workers
+from paxiom.model_check.load import import_file
 from paxiom.model_check.model.ranges import Space
-from paxiom.model_check.targets.models import import_file
 
 HARNESS = """
 import colorsys
@@ -37,7 +38,7 @@ def test_a_worker_has_the_patches_of_the_harness(
     (tmp_path / "patching.py").write_text(HARNESS)
     space = Space(partial(import_file(tmp_path / "patching.py").model))
 
-    with local_workers(Runner(space, partial(check, reference=True)), 1, None) as workers:
+    with local_workers(Runner(space, partial(search, reference=True)), 1, None) as workers:
         outcome = workers.submit(Trial(space.origin, None, None)).result()
 
     assert outcome

@@ -24,8 +24,8 @@ from paxiom import (
     node_ids,
     reachable,
 )
-from paxiom.model_check.analyses.chain.chain import properties_link
-from paxiom.model_check.analyses.record import record_of
+from paxiom.model_check.refinement.chain import _link
+from paxiom.model_check.report.search import search_report
 from support.command import Run
 from support.explorers import Explore, both_explorers
 
@@ -89,7 +89,7 @@ def watchdog(horizon: Annotated[int, Vary(1, 2)] = 1, *, kind: type[Node] = Watc
 
 
 def verdicts(model: Model, explore: Explore) -> set[str]:
-    return {each.verdict for each in record_of(model, explore(model)).properties}
+    return {each.verdict.name for each in search_report(model, explore(model)).parts}
 
 
 @both_explorers
@@ -133,11 +133,8 @@ def test_each_check_of_an_adapter_has_its_own_verdict(explore: Explore) -> None:
 def test_no_property_holds(explore: Explore) -> None:
     model = watchdog()
 
-    assert verdicts(replace(model, properties=(quiet, finishes)), explore) == {"passed"}
-    assert verdicts(replace(model, properties=(quiet, barks)), explore) == {
-        "passed",
-        "never reached",
-    }
+    assert verdicts(replace(model, properties=(quiet, finishes)), explore) == {"PASSED"}
+    assert verdicts(replace(model, properties=(quiet, barks)), explore) == {"PASSED", "VACUOUS"}
     assert not explore(replace(model, properties=(barks,)))
 
 
@@ -147,7 +144,7 @@ def test_clamping_after_gst_counts_in_every_check(explore: Explore) -> None:
     clamping = Objects(Fed, node_ids(1), horizon=0)
     model = after_gst(model, finishes, election_timers=(), protocol=clamping)
 
-    assert [verdicts(model, explore), verdicts(model, explore)] == [{"passed"}] * 2
+    assert [verdicts(model, explore), verdicts(model, explore)] == [{"PASSED"}] * 2
 
 
 def test_a_resumed_search_remembers_the_clamping(tmp_path: Path) -> None:
@@ -167,18 +164,17 @@ def test_a_resumed_search_remembers_the_clamping(tmp_path: Path) -> None:
 
 
 def test_a_chain_does_not_hold() -> None:
-    model = watchdog()
-
-    assert properties_link(model, check(model, reference=True)).verdict == "INCOMPLETE"
+    assert _link("properties", check(watchdog(), reference=True)).verdict is Verdict.INCOMPLETE
 
 
 @pytest.mark.thorough
 def test_a_sweep_counts_the_configurations_as_exhausted() -> None:
-    result: Any = check(watchdog, sweep=True, workers=1, reference=True)
+    result = check(watchdog, sweep=True, workers=1, reference=True)
 
     assert result
+    assert result.sweep
     assert (len(result.sweep.exhausted), len(result.sweep.sampled)) == (2, 0)
-    assert "horizon=" in result.inexact
+    assert "horizon=" in dict(result.rows)["inexact"]
 
 
 def test_the_command_gives_the_reason_and_the_remedy(paxiom: Run, tmp_path: Path) -> None:
@@ -190,5 +186,5 @@ def test_the_command_gives_the_reason_and_the_remedy(paxiom: Run, tmp_path: Path
     assert ran.out.startswith("PASSED")
     assert "holds" not in ran.out.lower()
     assert "Raise horizon=" in " ".join(ran.out.split())
-    assert (record["verdict"], "horizon=1" in record["inexact"]) == ("PASSED", True)
+    assert (record["verdict"], "horizon=1" in dict(record["rows"])["inexact"]) == ("PASSED", True)
     assert "clamped to horizon=1" in (tmp_path / "junit.xml").read_text()

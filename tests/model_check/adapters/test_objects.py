@@ -31,6 +31,7 @@ from paxiom import (
 )
 from paxiom.model_check.adapters.freezing import Freezer
 from paxiom.model_check.explore import confirmation
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.model.json_values import changes, to_json
 from paxiom.protocols import paxos
 from support.checkout import SOURCE
@@ -225,7 +226,7 @@ def election(voter: type[Voter]) -> Model:
 def test_a_crash_between_two_effects_is_explored_under_symmetry() -> None:
     assert check(election(Voter), workers=1).verdict is Verdict.HOLDS
     assert check(election(HastyVoter), workers=1).verdict is Verdict.VIOLATED
-    assert simulate(election(HastyVoter), seed=0, workers=1).violation
+    assert simulate(election(HastyVoter), seed=0, workers=1).violated
 
 
 @pytest.mark.parametrize(("symmetry", "mirror_images"), [(False, 2), (True, 1)])
@@ -233,7 +234,7 @@ def test_symmetry_merges_mirror_images(mirror_images: int, *, symmetry: bool) ->
     nodes = node_ids(2)
     model = Model(protocol=Objects(Voter, nodes), properties=(), symmetry=(nodes,))
 
-    result = check(model, symmetry=symmetry, reduce=False, workers=1)
+    result = search(model, symmetry=symmetry, reduce=False, workers=1)
 
     # Neither node stands, or both do; or one does, and has asked, been answered, or won.
     assert result.states == 2 + 3 * mirror_images
@@ -241,10 +242,10 @@ def test_symmetry_merges_mirror_images(mirror_images: int, *, symmetry: bool) ->
 
 @pytest.mark.thorough
 def test_a_search_resumes_with_a_new_protocol(tmp_path: Path) -> None:
-    whole = check(election(Voter), workers=1)
+    whole = search(election(Voter), workers=1)
     assert check(election(Voter), workers=1, max_states=20, checkpoint=tmp_path).stopped
 
-    assert check(election(Voter), workers=1, resume=tmp_path).states == whole.states
+    assert search(election(Voter), workers=1, resume=tmp_path).states == whole.states
 
 
 class Heartbeat(Node):

@@ -39,6 +39,7 @@ from paxiom import (
 )
 from paxiom.model_check.adapters import child
 from paxiom.model_check.adapters.processes import MAX_RUNNING
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.spec.properties import consensus
 from support.command import COMMAND, Run, refused
@@ -125,7 +126,7 @@ def test_a_process_has_the_states_of_an_equivalent_protocol(
 
 @pytest.mark.thorough
 def test_random_walks_find_the_documented_bug(tmp_path: Path) -> None:
-    assert simulate(election(tmp_path, fixed=False), walks=10**6, workers=1).violation
+    assert simulate(election(tmp_path, fixed=False), walks=10**6, workers=1).violated
 
 
 def test_requests_and_decisions_reach_the_consensus_properties(tmp_path: Path) -> None:
@@ -141,7 +142,7 @@ def test_requests_and_decisions_reach_the_consensus_properties(tmp_path: Path) -
         properties=(consensus.validity, consensus.agreement),
     )
 
-    violation = check(model, reference=True).violation
+    violation = search(model, reference=True).violation
 
     assert violation
     assert (violation.name, len(violation.trace)) == ("agreement", 2)
@@ -150,7 +151,7 @@ def test_requests_and_decisions_reach_the_consensus_properties(tmp_path: Path) -
 def test_a_reported_error_is_a_violation(tmp_path: Path) -> None:
     body = """reply = {"error": "boom"} if kind == "fire" else reply | {"timers": ["t"]}"""
 
-    violation = check(model_of(processes(tmp_path, body)), reference=True).violation
+    violation = search(model_of(processes(tmp_path, body)), reference=True).violation
 
     assert violation
     assert violation.trace.steps[-1].outcome.error == "NodeError: boom"
@@ -160,7 +161,7 @@ def test_a_reset_is_an_event(tmp_path: Path) -> None:
     body = """reply = {"error": "lost " + event["peer"]} if kind == "disconnected" else reply"""
     network = Network(delivery=Delivery.FIFO, resets=1)
 
-    result = check(model_of(processes(tmp_path, body, nodes=2), network=network), reference=True)
+    result = search(model_of(processes(tmp_path, body, nodes=2), network=network), reference=True)
 
     assert result.violation
     last = result.violation.trace.steps[-1]
@@ -252,7 +253,7 @@ def test_a_process_exchanges_messages_with_another_role(tmp_path: Path) -> None:
     """
     roles = Roles(client=Client(), server=processes(tmp_path, body))
 
-    violation = check(model_of(roles), reference=True).violation
+    violation = search(model_of(roles), reference=True).violation
 
     assert violation
     assert violation.trace.steps[-1].outcome.error == "ValueError: 40"

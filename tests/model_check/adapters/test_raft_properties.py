@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from paxiom import Faults, Model, ModelError, Node, Objects, RaftMonitor, Verdict, check, node_ids
+from paxiom.model_check.explore.check import search
 from paxiom.spec.properties import raft
 from paxiom.spec.properties.raft import commits_in_own_term, raft_replica
 from paxiom.spec.properties.replicated_log import (
@@ -51,7 +52,7 @@ def model(node: type[Node], nodes: int, *properties: Property, **options: Any) -
 
 @pytest.mark.parametrize("prop", [election_safety, state_machine_safety])
 def test_the_history_comes_from_observations(prop: Property) -> None:
-    violation = check(model(Dictator, 2, prop)).violation
+    violation = search(model(Dictator, 2, prop)).violation
 
     assert violation
     assert len(violation.trace) == 2
@@ -63,7 +64,7 @@ def test_a_commit_counts_only_once_its_step_is_complete() -> None:
     safety = [each for each in raft.SAFETY if each is not raft.log_validity]
     assert check(model(Dictator, 1, *safety, some_commit, faults=crash)).verdict is Verdict.HOLDS
 
-    violation = check(model(Forgetful, 1, durability, faults=crash)).violation
+    violation = search(model(Forgetful, 1, durability, faults=crash)).violation
     assert violation
     assert [each.outcome.action for each in violation.trace.steps] == [
         "fire seize",

@@ -2,6 +2,7 @@
 
 import json
 import pickle
+import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
@@ -31,17 +32,20 @@ from paxiom import (
     UnboundedRounds,
     Vary,
     Verdict,
-    Violation,
     after_gst,
     always,
     check,
     eventually,
     node_ids,
-    simulate,
     step,
 )
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.distributed.loading import pickled
+from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.explore.sweep.sweep import Sweep
+from paxiom.model_check.explore.walks.simulate import simulate
+from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.semantics.environment import Lose
@@ -83,12 +87,12 @@ def _sweep(model: Model) -> Violation | None:
     def ranged(crashes: Annotated[int, Vary(0, 1)] = 0) -> Model:
         return replace(model, faults=Faults(crashes=crashes))
 
-    return check(ranged, sweep=True, workers=1).violation
+    return Sweep(Space(ranged), search).run(workers=1).violation
 
 
 PATHS: dict[str, Callable[[Model], Violation | None]] = {
-    "engine": lambda model: check(model, workers=1).violation,
-    "reference": lambda model: check(model, reference=True).violation,
+    "engine": lambda model: search(model, workers=1).violation,
+    "reference": lambda model: search(model, reference=True).violation,
     "walks": lambda model: simulate(model, walks=50, workers=1).violation,
     "sweep": _sweep,
     "hypothesis": _hypothesis,
@@ -113,7 +117,7 @@ def test_each_search_reports_a_violation_only_if_live_nodes_agree(adapter: str, 
 
 def test_a_replay_is_confirmed(adapter: str) -> None:
     model = pair(adapter, "Hasty", no_leader)
-    violation = check(model, reference=True).violation
+    violation = search(model, reference=True).violation
     assert violation
     document = trace_document(model, violation)
     assert document.confirmed is True
@@ -131,7 +135,7 @@ def test_a_crash_between_two_effects_is_confirmed(adapter: str, node: str) -> No
     protocol = adapted(adapter, node)
     vars(protocol)["payload"] = None  # the live nodes pass their own messages
     model = Model(protocol=protocol, properties=(one_leader,), faults=Faults(crashes=1))
-    violation = check(model, workers=1).violation
+    violation = search(model, workers=1).violation
 
     assert violation
     assert len(violation.trace) == 7
@@ -145,7 +149,7 @@ def test_a_live_node_recovers_from_its_own_record(adapter: str) -> None:
     def forgets(before: Any, after: Any) -> bool:
         return before is not None or after is None or after.voted is None
 
-    violation = check(pair(adapter, "Voter", forgets, faults=Faults(crashes=1))).violation
+    violation = search(pair(adapter, "Voter", forgets, faults=Faults(crashes=1))).violation
 
     assert violation
     assert violation.trace.steps[-1].outcome.action == "recover"
@@ -153,7 +157,7 @@ def test_a_live_node_recovers_from_its_own_record(adapter: str) -> None:
 
 def test_an_exception_of_a_node_is_a_violation_if_a_live_node_raises_too(adapter: str) -> None:
     model = pair(adapter, "Touchy", network=Network(delivery=Delivery.DUPLICATING))
-    violation = check(model, workers=1).violation
+    violation = search(model, workers=1).violation
     assert violation
     assert violation.name == "no handler raises"
     assert violation.description.endswith("a second vote")
@@ -165,7 +169,7 @@ def test_an_exception_of_a_node_is_a_violation_if_a_live_node_raises_too(adapter
 
 def test_a_reset_connection_is_confirmed(adapter: str) -> None:
     model = pair(adapter, "Panicky", network=Network(delivery=Delivery.FIFO, resets=1))
-    violation = check(model, workers=1).violation
+    violation = search(model, workers=1).violation
 
     assert violation
     assert violation.description.endswith("disconnected")
@@ -206,7 +210,7 @@ def test_a_lasso_with_a_lost_message_is_confirmed(adapter: str, delivery: Delive
     """With one candidate, only a loss prevents a leader."""
     only_n1 = Bound("n1 stands", lambda node: node.voted != "n2")
     model = pair(adapter, "Voter", a_leader, bounds=(only_n1,))
-    violation = check(replace(model, network=Network(delivery=delivery, lossy=True))).violation
+    violation = search(replace(model, network=Network(delivery=delivery, lossy=True))).violation
     assert violation
     assert violation.trace.cycle_start is not None
     assert any(isinstance(each.event, Lose) for each in violation.trace.steps)
@@ -238,7 +242,7 @@ def test_the_cycle_of_a_lasso_must_repeat() -> None:
             self.blinks += 1
 
     model = Model(protocol=Objects(Blinker, node_ids(1)), properties=(a_leader,))
-    violation = check(model, reference=True).violation
+    violation = search(model, reference=True).violation
     assert violation
     assert (len(violation.trace), violation.trace.cycle_start) == (2, 0)
 
@@ -252,7 +256,7 @@ def test_a_property_of_messages_in_flight_gets_views(adapter: str) -> None:
     def senders_disagree(sender: Any, receiver: Any, _: object) -> bool:
         return bool(sender.voted != receiver.voted)
 
-    violation = check(pair(adapter, "Voter", senders_disagree), reference=True).violation
+    violation = search(pair(adapter, "Voter", senders_disagree), reference=True).violation
 
     assert violation
     assert len(violation.trace) == 2  # a voter has answered a candidate
@@ -260,7 +264,7 @@ def test_a_property_of_messages_in_flight_gets_views(adapter: str) -> None:
 
 def test_a_violation_after_gst_is_confirmed(adapter: str) -> None:
     """Both nodes may have stood before GST."""
-    violation = check(after_gst(pair(adapter, "Voter"), a_leader), workers=1).violation
+    violation = search(after_gst(pair(adapter, "Voter"), a_leader), workers=1).violation
 
     assert violation
     assert violation.name == "a leader"
@@ -288,7 +292,7 @@ def test_an_adapter_exchanges_messages_with_another_role(adapter: str) -> None:
 
     voters = adapted(adapter, "Voter", node_ids(2))
     protocol = Roles(voter=voters, outsider=Outsider((NodeId("o"),), voters.nodes[0]))
-    violation = check(Model(protocol=protocol, properties=(gets_no_vote,)), workers=1).violation
+    violation = search(Model(protocol=protocol, properties=(gets_no_vote,)), workers=1).violation
 
     assert violation
     assert [each.outcome.action for each in violation.trace.steps][1:] == ["receive Vote"]
@@ -318,13 +322,13 @@ def test_code_that_modifies_a_view_changes_nothing(*, reference: bool) -> None:
         return vandalize(node) or True
 
     bound = Bound("any", lambda node: vandalize(node) or True)
-    search = partial(check, reference=reference, reduce=False)
-    plain = search(pair("objects", "Voter", one_leader))
-    vandalized = search(pair("objects", "Voter", harmless, one_leader, bounds=(bound,)))
+    explore = partial(search, reference=reference, reduce=False)
+    plain = explore(pair("objects", "Voter", one_leader))
+    vandalized = explore(pair("objects", "Voter", harmless, one_leader, bounds=(bound,)))
     assert vandalized.verdict is Verdict.HOLDS
     assert vandalized.states == plain.states
 
-    violation = search(pair("objects", "Voter", harmless, never_wins, bounds=(bound,))).violation
+    violation = explore(pair("objects", "Voter", harmless, never_wins, bounds=(bound,))).violation
     assert violation
     assert len(violation.trace) == 3
 
@@ -334,7 +338,7 @@ def test_observe_gets_views(adapter: str) -> None:
     def follows(leads: bool) -> bool:  # noqa: FBT001
         return not leads
 
-    violation = check(pair(adapter, "Voter", follows, observe=lambda node: node.leads)).violation
+    violation = search(pair(adapter, "Voter", follows, observe=lambda node: node.leads)).violation
 
     assert violation
     assert len(violation.trace) == 3
@@ -368,13 +372,12 @@ def test_what_holds_is_audited(adapter: str, options: dict[str, Any]) -> None:
     def ranged(lossy: Annotated[bool, Vary(False, True)] = False) -> Model:  # noqa: FBT002
         return replace(model, network=Network(lossy=lossy))
 
-    search = partial(check, ranged if "sweep" in options else model, workers=1, **options)
-    result = search()
+    checked = partial(check, ranged if "sweep" in options else model, workers=1, **options)
+    result = checked()
     assert result
-    assert result.audit_checks
     assert not result.warnings
     text = " ".join(str(result).split())
-    assert f"no hidden state found in {result.audit_checks:,} checks" in text
+    assert re.search(r"no hidden state found in [1-9][\d,]* checks", text)
     assert "assumed nodes with equal" in text
 
     def fail(_: int) -> int:
@@ -382,35 +385,35 @@ def test_what_holds_is_audited(adapter: str, options: dict[str, Any]) -> None:
 
     vars(model.protocol)["audit"] = fail
     with pytest.raises(ModelError, match="hidden state"):
-        search()
+        checked()
 
 
 def test_an_adapter_can_be_sent_to_another_process(adapter: str) -> None:
     """Sweeps and Ray pickle a model, even one whose adapter has already run."""
     model = election(adapter=adapter, holds=True)
-    first = check(model, reference=True)
-    second = check(pickle.loads(pickled(model)), reference=True)  # noqa: S301
+    first = search(model, reference=True)
+    second = search(pickle.loads(pickled(model)), reference=True)  # noqa: S301
 
     assert (second.states, second.audit_checks) == (first.states, first.audit_checks)
 
 
 def test_symmetry_applies_to_properties_of_views() -> None:
     model = pair("objects", "Voter", one_leader, symmetry=(node_ids(2),))
-    result = check(model, reduce=False)
+    result = search(model, reduce=False)
 
     assert result
-    assert result.states < check(model, reduce=False, symmetry=False).states
-    assert check(replace(model, properties=(no_leader,))).violation
+    assert result.states < search(model, reduce=False, symmetry=False).states
+    assert search(replace(model, properties=(no_leader,))).violation
 
 
 @pytest.mark.thorough
 def test_a_resumed_search_has_the_same_states_and_is_audited(adapter: str, tmp_path: Path) -> None:
-    whole = check(pair(adapter, "Voter", one_leader))
+    whole = search(pair(adapter, "Voter", one_leader))
     model = pair(adapter, "Voter", one_leader)
-    stopped = check(model, checkpoint=tmp_path / "once", max_states=2)
+    stopped = search(model, checkpoint=tmp_path / "once", max_states=2)
     assert (stopped.verdict, stopped.audit_checks) == (Verdict.INCOMPLETE, None)
 
-    resumed = check(pair(adapter, "Voter", one_leader), resume=tmp_path / "once")
+    resumed = search(pair(adapter, "Voter", one_leader), resume=tmp_path / "once")
     assert (resumed.verdict, resumed.states) == (Verdict.HOLDS, whole.states)
     assert resumed.audit_checks == whole.audit_checks
 
@@ -433,10 +436,10 @@ def test_reports_state_the_assumptions_and_the_checks(paxiom: Run, adapter: str)
 
     record = json.loads(ran.out)
     assert ran.code == 0
-    assert record["audit_checks"] > 0
+    assert re.search(r"in [1-9][\d,]* checks", record["model"]["assumptions"]["audit"])
     properties = ET.parse("out.xml").iter("property")  # noqa: S314 - our own file
     reported = {each.get("name"): each.get("value") for each in properties}
-    assert reported["audit_checks"] == str(record["audit_checks"])
+    assert reported["audit"] == record["model"]["assumptions"]["audit"]
     assert reported["assumed"] == record["model"]["assumptions"]["assumed"]
 
 
@@ -446,7 +449,7 @@ def test_a_saved_trace_is_confirmed_by_replay(paxiom: Run, adapter: str) -> None
     found = paxiom("check", *model, "--trace", "t.json", "--workers", "1")
 
     for ran in (found, paxiom("replay", "t.json", *model)):
-        assert "Confirmed on fresh live nodes." in ran.out
+        assert "confirmed on fresh live nodes" in " ".join(ran.out.split())
         assert "voted for" in ran.out  # explain gets views too
     for command in (["check"], ["replay", "t.json"]):
         assert "do not confirm" in refused(paxiom(*command, *model, "--live", "Voter"))

@@ -10,14 +10,14 @@ from threading import Thread
 
 import pytest
 
+from paxiom.model_check import api, load
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.targets import models as load
-from paxiom.model_check.targets import search as run
+from support.checkout import SOURCE
 from support.command import COMMAND, ENDLESS, SMALL, STUBBORN, Run, refused, spawn, write
 
-COUNTS = ("verdict", "states", "transitions", "depth", "actions", "pruned")
+COUNTS = ("states", "transitions", "depth", "actions", "pruned")
 
 
 def drain(terminal: int, seen: list[bytes]) -> None:
@@ -45,10 +45,27 @@ def test_a_violation_exits_with_1_and_shows_its_trace(paxiom: Run) -> None:
     ran = paxiom("check", write("mine.py", STUBBORN), "--reference")
 
     assert ran.code == 1
-    assert ran.out.startswith("VIOLATED  paxos: agreement, after 18 steps\n")
+    assert ran.out.startswith("VIOLATED  Stubborn (paxos): agreement, after 18 steps\n")
     assert ran.out.splitlines()[1].strip() == "No two decisions have different values."
     assert "\n18. " in ran.out
     assert "\n19. " not in ran.out
+
+
+def test_the_first_step_of_the_readmes_example_is_within_six_lines(paxiom: Run) -> None:
+    readme = (SOURCE / "README.md").read_text(encoding="utf-8")
+    example = readme.partition("# vote.py\n")[2].partition("```")[0]
+    ran = paxiom("check", write("vote.py", example), "--reference")
+
+    assert ran.code == 1
+    assert any(line.startswith("1. ") for line in ran.out.splitlines()[:6])
+
+
+@pytest.mark.thorough
+def test_a_result_that_holds_has_at_most_15_lines(paxiom: Run) -> None:
+    ran = paxiom("check", "raft", "--nodes=2", "--terms=1")
+
+    assert ran.out.startswith("HOLDS  raft")
+    assert len(ran.out.splitlines()) <= 15
 
 
 @pytest.mark.parametrize(
@@ -128,7 +145,7 @@ def test_a_bug_in_paxiom_is_not_mistaken_for_a_violation(
     def broken(*_: object, **__: object) -> None:
         raise ZeroDivisionError
 
-    monkeypatch.setattr(run, "check", broken)
+    monkeypatch.setattr(api, "search", broken)
     ran = paxiom("check", *SMALL)
 
     assert ran.code == 70
@@ -157,11 +174,8 @@ def test_json_has_the_counts_of_the_search(paxiom: Run) -> None:
     expected = explore(paxos(nodes=2, ballots=2, faults=Faults()))
     result = json.loads(paxiom("check", *SMALL, "--json").out)
 
-    assert result["states"] == expected.states
-    assert result["transitions"] == expected.transitions
-    assert result["depth"] == expected.depth
-    assert result["actions"] == expected.actions
-    assert result["pruned"] == expected.pruned
+    for name in COUNTS:
+        assert result["counts"][name] == getattr(expected, name)
     assert result["trace"] is None
 
 
@@ -175,7 +189,7 @@ def test_a_saved_trace_is_shown_like_the_original(paxiom: Run) -> None:
 
     assert shown.code == 0
     assert shown.out.startswith("Shortest counterexample")
-    assert checked.out.endswith("\n\n" + shown.out)
+    assert shown.out.partition("\n")[2] in checked.out
     assert paxiom("show", "-", stdin=Path("trace.json").read_bytes()).out == shown.out
     assert paxiom("show", "-", stdin=result.encode()).out == shown.out
 
@@ -228,8 +242,7 @@ def test_output_does_not_depend_on_the_hash_seed(tmp_path: Path) -> None:
     results = []
     for seed in ("1", "2"):
         ran = spawn("check", "mine.py", "--json", "--crashes=1", cwd=tmp_path, PYTHONHASHSEED=seed)
-        result = json.loads(ran.out)
-        results.append({key: result[key] for key in result if "seconds" not in key})
+        results.append(json.loads(ran.out) | {"seconds": None, "details": None})
 
     assert results[0]["verdict"] == "VIOLATED"
     assert results[0] == results[1]
@@ -277,16 +290,12 @@ def test_a_model_shows_its_ranges_if_it_has_any(paxiom: Run) -> None:
 
 
 @pytest.mark.parametrize("flag", ["-h", "--help"])
-@pytest.mark.parametrize(
-    "words",
-    [["graph"], ["replay"], ["show"], ["explore"]],
-    ids=" ".join,
-)
-def test_help_needs_neither_model_nor_file(paxiom: Run, words: list[str], flag: str) -> None:
-    ran = paxiom(*words, flag)
+@pytest.mark.parametrize("command", ["graph", "replay", "show", "explore"])
+def test_help_needs_neither_model_nor_file(paxiom: Run, command: str, flag: str) -> None:
+    ran = paxiom(command, flag)
 
     assert ran.code == 0
-    assert ran.out.startswith(f"Usage: paxiom {' '.join(words)}")
+    assert ran.out.startswith(f"Usage: paxiom {command}")
 
 
 def test_graph_shows_the_options_of_a_model(paxiom: Run) -> None:
@@ -338,12 +347,9 @@ def test_help_does_not_wait_for_numba(tmp_path: Path) -> None:
 def test_engine_and_reference_explorer_agree(paxiom: Run) -> None:
     results = []
     for explorer in (["--reference"], ["--no-reduction", "--no-symmetry", "--workers=1"]):
-        result = json.loads(
-            paxiom("check", "paxos", "--nodes=2", "--crashes=0", *explorer, "--json").out
-        )
-        results.append(
-            {key: result[key] for key in ("verdict", "states", "transitions", "depth", "actions")}
-        )
+        ran = paxiom("check", "paxos", "--nodes=2", "--crashes=0", *explorer, "--json")
+        result = json.loads(ran.out)
+        results.append([result["verdict"], *(result["counts"][name] for name in COUNTS)])
 
     assert results[0] == results[1]
 
@@ -358,5 +364,5 @@ def test_a_search_is_saved_and_resumed(paxiom: Run) -> None:
     assert first.code == 3
     assert "--resume saved" in first.err
     assert rest.code == 0
-    assert json.loads(rest.out)["states"] == whole["states"]
-    assert json.loads(rest.out)["actions"] == whole["actions"]
+    for name in ("states", "actions"):
+        assert json.loads(rest.out)["counts"][name] == whole["counts"][name]

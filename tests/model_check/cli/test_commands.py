@@ -23,12 +23,14 @@ def headings(screen: str) -> list[str]:
     return re.findall(r"(?m)^\W+ (\w+) [─-]{9}", screen)
 
 
-def test_twelve_commands_are_listed_under_four_headings(paxiom: Run) -> None:
+def test_ten_commands_are_listed_under_four_headings(paxiom: Run) -> None:
     screen = paxiom("--help").out
 
     assert headings(screen) == ["Check", "Prove", "Debug", "Run", "Options"]
     assert re.findall(r"(?m)^\W (\w+)  ", screen) == TOP_LEVEL
-    assert len(TOP_LEVEL) == 12
+    assert " ".join(sorted(TOP_LEVEL)) == (
+        "check cluster explore graph models prove replay show simulate verify"
+    )
 
 
 def test_the_options_of_check_are_grouped(paxiom: Run) -> None:

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from paxiom.model_check import api
 from paxiom.model_check.cli import app as cli
 from paxiom.model_check.cli import main as command
-from paxiom.model_check.targets.search import SearchOptions
 from support.command import COMMAND, Run, refused
 
 CLUSTER = "paxiom.model_check.explore.distributed.on_ray"
@@ -33,7 +33,7 @@ WITH_THEIR_OWN = ("check", "simulate", "graph", "explore", "prove", "verify")
             'invalid value "up" for --detail. Choose from: "lanes", "all", ',
         ),
         ("check paxos --max-seconds x", 'invalid value for --max-seconds: unable to convert "x"'),
-        ("check paxos --max-seconds nan", "--max-seconds must be above 0, not nan"),
+        ("check paxos --max-seconds nan", "--max-seconds must be a number above 0, not nan"),
         ("check paxos --checkpoint-seconds -1", 'invalid value "-1.0" for --checkpoint-seconds.'),
         (
             "check paxos --max-state 3",
@@ -131,10 +131,10 @@ def test_verify_offers_no_spec(paxiom: Run) -> None:
 def test_resuming_is_suggested_only_if_the_search_was_saved(
     paxiom: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def interrupted(*_: object) -> None:
+    def interrupted(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(SearchOptions, "explore", interrupted)
+    monkeypatch.setattr(api, "search", interrupted)
     new = paxiom("check", "paxos", "--checkpoint", "new")
     Path("old").mkdir()
     Path("old/manifest.json").touch()

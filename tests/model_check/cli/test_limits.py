@@ -7,9 +7,10 @@ from pathlib import Path
 import pytest
 
 from paxiom.impl.names import MAX_LABELS, NodeId, Value, node_ids, values
+from paxiom.model_check import load
 from paxiom.model_check.model.options import Option
-from paxiom.model_check.targets import models as load
-from paxiom.model_check.targets.specs import PREFIX, target
+from paxiom.model_check.refinement.spec_model import PREFIX
+from paxiom.model_check.target import find
 from paxiom.spec.abstract import SPECS
 from support.command import Run, refused
 
@@ -21,10 +22,8 @@ OF_GRIDS = ("--grid-rows",)
 
 def models() -> Iterator[tuple[str, tuple[Option, ...]]]:
     """List the built-in models and specs with their options."""
-    for name, factory in load.built_in().items():
-        yield name, load.Target(name, factory).options()
-    for name in SPECS:
-        yield PREFIX + name, target(PREFIX + name).options()
+    for name in (*load.built_in(), *(PREFIX + each for each in SPECS)):
+        yield name, find(name).options()
 
 
 COUNTS = [
@@ -85,10 +84,7 @@ def test_a_huge_count_in_a_users_model_is_reported_with_its_line(paxiom: Run) ->
         (("check", *SMALL, "--workers", HUGE), "--workers"),
         (("check", *SMALL, "--max-states", HUGE), "--max-states: expected"),
         (("check", *SMALL, "--max-states", "9" * 400), "--max-states: expected"),
-        (
-            ("check", *SMALL, "--max-memory", f"{HUGE}GB"),
-            "--max-memory: expected",
-        ),
+        (("check", *SMALL, "--max-memory", f"{HUGE}GB"), "--max-memory: expected"),
         (("simulate", *SMALL, "--walks", HUGE), "--walks: expected a positive number"),
         (("simulate", *SMALL, "--depth", HUGE), "--depth"),
         (("simulate", *SMALL, "--fault-one-in", HUGE), "--fault-one-in"),
@@ -96,10 +92,7 @@ def test_a_huge_count_in_a_users_model_is_reported_with_its_line(paxiom: Run) ->
         (("verify", *SMALL, "--workers", HUGE), "--workers"),
         (("verify", "paxos", "--nodes", HUGE), "nodes must be 1 to 1,000"),
         (("graph", "paxos", "--nodes", HUGE, "--format", "dot"), "nodes must be 1 to 1,000"),
-        (
-            ("graph", *SMALL, "--format", "dot", "--max-states", HUGE),
-            "--max-states: expected",
-        ),
+        (("graph", *SMALL, "--format", "dot", "--max-states", HUGE), "--max-states: expected"),
         (("explore", "paxos", "--nodes", HUGE), "nodes must be 1 to 1,000"),
         (("explore", *SMALL, "--port", HUGE), "--port"),
         (("prove", "paxos", "--seeds", HUGE), "--seeds"),

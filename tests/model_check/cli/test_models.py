@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.model_check.targets import models as load
-from paxiom.model_check.targets import search as run
+from paxiom.model_check import load
+from paxiom.model_check.model.quantity import quantity
 from support.command import ENDLESS, SMALL, STUBBORN, Run, refused, write
 
 # --- options of a model ------------------------------------------------------------------------
@@ -50,7 +50,7 @@ def test_options_after_two_dashes_belong_to_the_model(paxiom: Run) -> None:
         (["paxos", "--phase1", "9"], ["a quorum of 9 out of 3 nodes"]),
         (["paxos", "--max-memory", "much"], ["--max-memory", "4GB", "'much'"]),
         (["paxos", "--max-states", "0"], ["--max-states"]),
-        (["paxos", "--max-seconds", "-1"], ["--max-seconds"]),
+        (["paxos", "--max-seconds", "-1"], ["max-seconds"]),
         (["paxos", "--reference", "--workers", "2"], ["reference explorer", "--workers"]),
         (["paxos", "--resume", "nowhere"], ["nowhere"]),
         (["--nodes", "3", "paxos"], ["the model must precede"]),
@@ -86,7 +86,7 @@ def test_a_wrong_option_of_the_command_is_rejected(paxiom: Run) -> None:
     ],
 )
 def test_quantities_may_have_units(text: str, number: int) -> None:
-    assert run.quantity(text) == number
+    assert quantity(text) == number
 
 
 # --- a user's own file -------------------------------------------------------------------------

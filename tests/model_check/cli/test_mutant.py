@@ -1,6 +1,7 @@
 """The option ``--mutant``."""
 
 import json
+import re
 import runpy
 import shlex
 import subprocess
@@ -9,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from paxiom import Faults, mutant
+from paxiom import Faults, check, mutant
 from paxiom.model_check.protocols.paxos.mutants import ForgetsPromises
-from paxiom.model_check.targets.models import find
+from paxiom.model_check.target import find
 from paxiom.protocols import paxos
 from support.command import Run, refused
 
@@ -48,6 +49,7 @@ HASTY = ("paxos", "--mutant", "mine.py:Hasty", "--nodes=2", "--acceptors=1")
 @pytest.fixture(autouse=True)
 def mine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "path", [*sys.path])  # the loader adds the directory of a file
     (tmp_path / "mine.py").write_text(MINE)
 
 
@@ -62,7 +64,9 @@ def test_a_command_finds_a_mutant_at_its_own_bounds(paxiom: Run, command: str) -
 
 
 def test_an_option_changes_only_what_it_names() -> None:
-    model = find("paxos").model(["--disk-losses=1", "--mutant=ForgetsPromises", "--nodes=2"])
+    model = (
+        find("paxos").given(["--disk-losses=1", "--mutant=ForgetsPromises", "--nodes=2"]).model()
+    )
 
     assert type(model.protocol) is ForgetsPromises
     assert (len(model.nodes), model.faults) == (2, Faults(crashes=1, disk_losses=1))
@@ -73,8 +77,8 @@ def test_a_surviving_mutant_is_checked_like_any_other(paxiom: Run) -> None:
 
 
 def test_a_user_can_declare_mutants() -> None:
-    assert len(find("paxos").model(["--mutant=mine.py:Declared"]).nodes) == 2
-    assert len(find("paxos").model(["--mutant=mine.py:Hasty"]).nodes) == 3
+    assert len(find("paxos").given(["--mutant=mine.py:Declared"]).model().nodes) == 2
+    assert len(find("paxos").given(["--mutant=mine.py:Hasty"]).model().nodes) == 3
     assert list(find("mine.py").mutants()) == ["Harmless"]
     with pytest.raises(TypeError, match="by keyword"):
         mutant(paxos, None, 3)  # type: ignore[call-arg, arg-type]
@@ -99,7 +103,7 @@ def model(protocol=Own):
 def test_a_mutant_may_derive_from_a_class_in_the_file_of_the_model(name: str) -> None:
     Path("own_paxos.py").write_text(OWN)
     Path("other.py").write_text("from own_paxos import Own\nclass Apart(Own): pass")
-    model = find("own_paxos.py").model(["--mutant", name])
+    model = find("own_paxos.py").given(["--mutant", name]).model()
 
     assert type(model.protocol).__name__ == name.partition(":")[2]
 
@@ -143,9 +147,9 @@ def test_mutants_are_imported_only_if_needed() -> None:
 def test_a_sweep_varies_the_bounds_of_a_mutant_and_spells_them_out() -> None:
     """The mutant has one crash, the model has none by default, and the sweep starts with none."""
     target = find("raft-snapshots")
-    space = target.space(["--mutant=RestartsWithoutSnapshot"])
+    space = target.given(["--mutant=RestartsWithoutSnapshot"]).space()
     text = space.flags(space.origin)
-    swept, rebuilt = space.valid_model(space.origin), target.model(shlex.split(text))
+    swept, rebuilt = space.valid_model(space.origin), target.given(shlex.split(text)).model()
 
     assert {"nodes", "crashes"} <= {axis.name for axis in space.axes}
     assert (rebuilt.protocol, rebuilt.faults) == (swept.protocol, Faults())
@@ -153,7 +157,7 @@ def test_a_sweep_varies_the_bounds_of_a_mutant_and_spells_them_out() -> None:
 
 
 def test_a_sweep_keeps_a_misconfiguration() -> None:
-    space = find("paxos").space(["--mutant=DisjointQuorums"])
+    space = find("paxos").given(["--mutant=DisjointQuorums"]).space()
 
     assert "phase1" not in {axis.name for axis in space.axes}
 
@@ -194,3 +198,31 @@ def test_an_exported_test_runs_the_mutant(
 
     with pytest.raises(AssertionError, match="agreement"):
         runpy.run_path("test_it.py")["test_agreement"]()
+
+
+@pytest.mark.parametrize(
+    ("args", "name", "rule"),
+    [
+        (HASTY, "Hasty", "is_chosen"),
+        (("paxos", "--mutant", "CountsNonAcceptors"), "CountsNonAcceptors", "is_chosen"),
+    ],
+)
+def test_a_counterexample_says_where_it_leaves_the_base_class(
+    paxiom: Run, args: tuple[str, ...], name: str, rule: str
+) -> None:
+    text = " ".join(paxiom("check", *args, "--reference").out.split())
+
+    assert text.startswith(f"VIOLATED {name} (paxos): agreement, after ")
+    assert re.search(rf"base class With Paxos\.{rule}, .*step \d", text)
+
+
+def test_a_subclass_is_compared_with_its_base_only_if_it_fails() -> None:
+    hasty = runpy.run_path("mine.py")["Hasty"]
+    broken = check(paxos(protocol=hasty, nodes=2, acceptors=1), reference=True)
+    harmless = check(paxos(protocol=hasty, nodes=1), reference=True)
+    misconfigured = check(paxos(nodes=2, phase1=1, phase2=1), reference=True)
+
+    assert (broken.name, broken.rows[0][0]) == ("Hasty (paxos)", "base class")
+    assert harmless.headline.startswith("HOLDS  Hasty (paxos): ")
+    assert misconfigured.headline.startswith("VIOLATED  paxos: ")
+    assert "base class" not in dict(harmless.rows + misconfigured.rows)

@@ -1,16 +1,21 @@
-"""The command ``paxiom prove``."""
+"""The command ``paxiom prove``, and the function."""
 
 import json
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from paxiom.model_check.analyses.chain import specs as proving
+from paxiom import UserError, Verdict, prove
+from paxiom.model_check.refinement import proofs as proving
 from paxiom.proofs.prove import Options, Proof, prove_all
+from paxiom.proofs.solving import SatResult
 from paxiom.spec.abstract import SPECS
+from paxiom.spec.abstract.consensus import Consensus
 from paxiom.spec.logic.system import System
+from support.broken_specs import EagerPaxos
 from support.command import Run, refused
 
 LOCK = '''
@@ -46,6 +51,21 @@ class Contradictory(Careless):
     @axiom
     def nobody_is_itself(self, m: Member) -> Formula:
         return m != m
+
+class Lonely(Good):
+    @axiom
+    def alone(self, m: Member, other: Member) -> Formula:
+        return m == other
+
+    @safety
+    def exclusion(self, m: Member) -> Formula:
+        return implies(self.holds(m), self.seen(m))
+
+    seen: Relation[Member]
+
+    @action
+    def take(self, m: Member) -> Action:
+        return when().then(self.holds.add(m), self.seen.add(m))
 
 class Taken(Good):
     def initial(self):
@@ -99,14 +119,12 @@ def test_a_proved_spec_exits_with_0(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert ran.err == ""
-    heads, *rows = ran.out.splitlines()[:3]
-    assert heads.split()[:4] == ["spec", "obligations", "proved", "time"]
-    assert [row.split()[:3] for row in rows] == [
-        ["consensus", "6", "6"],
-        ["replicated-log", "2", "2"],
+    assert [line for line in ran.out.splitlines() if line.startswith("PROVED")] == [
+        "PROVED  2 claims: 2 proved",
+        "PROVED  consensus: 6 of 6 obligations proved by Z3",
+        "PROVED  replicated-log: 2 of 2 obligations proved by Z3",
     ]
-    assert "PROVED consensus, replicated-log: every proof obligation holds" in one_line(ran.out)
-    assert "Assumed: the axioms; induction over steps" in one_line(ran.out)
+    assert "assumed the axioms; induction over steps" in one_line(ran.out)
 
 
 def test_a_missing_guard_is_shown_by_a_counterexample_to_induction(paxiom: Run, lock: str) -> None:
@@ -114,9 +132,9 @@ def test_a_missing_guard_is_shown_by_a_counterexample_to_induction(paxiom: Run, 
     shown = one_line(ran.out)
 
     assert ran.code == 1
-    assert "REFUTED" in shown
+    assert shown.startswith(f"VIOLATED {lock}:Careless: 1 of 2 obligations proved")
     assert "PROVED" not in shown
-    assert "refuted take: exclusion" in shown
+    assert "VIOLATED take: exclusion: not inductive" in shown
     assert "Possibly unreachable" in shown
     assert "elements member0, member1" in shown
     assert "changes + holds(member" in shown
@@ -126,59 +144,74 @@ def test_a_missing_guard_is_shown_by_a_counterexample_to_induction(paxiom: Run, 
 def test_a_bad_initial_state_is_not_called_unreachable(paxiom: Run, lock: str) -> None:
     shown = one_line(paxiom("prove", f"{lock}:Taken").out)
 
-    assert "refuted initially: exclusion This is an initial state" in shown
+    assert "VIOLATED initially: exclusion: false initially This is an initial state" in shown
     assert "unreachable" not in shown
 
 
-def test_inconsistent_axioms_prove_nothing(paxiom: Run, lock: str) -> None:
-    ran = paxiom("prove", f"{lock}:Contradictory", "--json")
-    (spec,) = json.loads(ran.out)["specs"]
+def test_inconsistent_axioms_prove_nothing(lock: str, paxiom: Run) -> None:
+    report = prove(f"{lock}:Contradictory")
 
-    assert ran.code == 1
-    assert spec["proved"] == spec["obligations"]
-    assert spec["verdict"] == "vacuous"
-    assert {each["possible"] for each in spec["checks"]} == {False}
-    assert "impossible: axioms and initial state" in one_line(
-        paxiom("prove", f"{lock}:Contradictory").out
-    )
+    assert paxiom("prove", f"{lock}:Contradictory").code == 1
+    assert report.verdict is Verdict.VACUOUS
+    assert report.summary.startswith("2 of 2 obligations proved")
+    assert report.summary.endswith("axioms and initial state: impossible")
+    assert {each.verdict for each in report.parts[2:]} == {Verdict.VACUOUS}
+
+
+def test_strict_rejects_a_proof_with_a_warning(paxiom: Run, lock: str) -> None:
+    lenient, strict = (paxiom("prove", f"{lock}:Lonely", *flag) for flag in ((), ("--strict",)))
+
+    assert (lenient.code, strict.code) == (0, 1)
+    assert strict.out.startswith(f"VACUOUS  {lock}:Lonely: 1 warning")
+    for each in (lenient, strict):
+        assert "warning: the axioms do not allow two elements of Member" in each.out
+    assert paxiom("prove", f"{lock}:Good", "--strict").code == 0
 
 
 def test_an_audit_fails_if_no_proof_needs_a_guard(paxiom: Run, lock: str) -> None:
     good = paxiom("prove", f"{lock}:Good", "--audit")
 
     assert good.code == 0
-    assert "goal only safety exclusion" in one_line(good.out)
+    assert "audit of safety exclusion: no other proof assumes it" in one_line(good.out)
 
     ran = paxiom("prove", f"{lock}:Idle", "--audit")
 
     assert ran.code == 1
-    assert "wrong guard take[1]: m = m" in one_line(ran.out)
+    assert "VIOLATED audit of guard take[1]: no proof needs it formula m = m" in one_line(ran.out)
 
 
 def test_json_has_everything_about_a_spec(paxiom: Run, lock: str) -> None:
-    good, careless = json.loads(paxiom("prove", f"{lock}:Good", f"{lock}:Careless", "--json").out)[
-        "specs"
-    ]
+    ran = paxiom("prove", f"{lock}:Good", f"{lock}:Careless", "--json")
+    good, careless = json.loads(ran.out)["parts"]
+    names = [each["name"] for each in good["parts"]]
 
-    assert good["verdict"] == "proved"
-    assert good["audit"] == []
-    assert [each["name"] for each in good["proofs"]] == ["initially: exclusion", "take: exclusion"]
-    assert [each["verdict"] for each in good["proofs"]] == ["proved", "proved"]
-    assert [each["name"] for each in good["checks"]][-1] == "reachable: taken"
-    found = dict(careless["proofs"][1]["counterexample"])
+    assert (good["verdict"], careless["verdict"]) == ("PROVED", "VIOLATED")
+    assert names[:2] == ["initially: exclusion", "take: exclusion"]
+    assert names[-1] == "possible: reachable: taken"
+    assert {each["verdict"] for each in good["parts"]} == {"PROVED"}
+    found = dict(careless["parts"][1]["rows"])
     assert found["step"].startswith("take(m = ")
     assert found["violates"].startswith("exclusion: ")
     assert found["state before"].count("holds(") == 1
     assert found["changes"].count("holds(") == 1
 
 
-def test_further_seeds_and_cvc5_are_counted(paxiom: Run, lock: str) -> None:
-    ran = paxiom("prove", f"{lock}:Good", "--cross-check", "--seeds", "2", "--json")
-    (spec,) = json.loads(ran.out)["specs"]
+def test_further_seeds_and_cvc5_are_used(
+    paxiom: Run, lock: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    proofs: list[Proof] = []
+
+    def recorded(system: System, how: Options) -> list[Proof]:
+        proofs.extend(prove_all(system, how))
+        return proofs
+
+    monkeypatch.setattr(proving, "prove_all", recorded)
+    ran = paxiom("prove", f"{lock}:Good", "--cross-check", "--seeds", "2", "--verbose")
 
     assert ran.code == 0
-    assert [each["cross_check"] for each in spec["proofs"]] == ["proved", "proved"]
-    assert [each["seeds"] for each in spec["proofs"]] == [2, 2]
+    assert "2 of 2 obligations proved by Z3 and cvc5" in ran.out
+    assert "seeds 2 more for each proof" in one_line(ran.out)
+    assert [(each.cross_check, each.seeds) for each in proofs] == [(SatResult.UNSAT, 2)] * 2
 
 
 def test_a_spec_is_shown_as_mathematics(paxiom: Run, lock: str) -> None:
@@ -200,8 +233,33 @@ def test_an_interrupted_proof_reports_partial_results(
     ran = paxiom("prove", "consensus", "paxos")
 
     assert ran.code == 130
-    assert "1 of 6 obligations tried before Ctrl-C" in one_line(ran.out)
+    assert "1 of 6 obligations proved by Z3, but the rest: interrupted" in one_line(ran.out)
     assert "paxos" not in ran.out
+
+
+# --- from Python -------------------------------------------------------------------------------
+
+
+def test_an_instance_is_proved_as_the_command_proves_its_name(paxiom: Run) -> None:
+    report = prove(Consensus())
+
+    assert report.verdict is Verdict.PROVED
+    assert f"{report}\n" == paxiom("prove", "consensus").out
+
+
+@pytest.mark.thorough
+def test_several_specs_have_the_worst_of_their_verdicts() -> None:
+    report = prove("consensus", EagerPaxos())
+
+    assert [each.verdict for each in report.parts] == [Verdict.PROVED, Verdict.VIOLATED]
+    assert not report
+    assert report.parts[1].violated == "cast: proposal is safe"
+
+
+@pytest.mark.parametrize("wrong", [Consensus, 7, None, ["consensus"]], ids=repr)
+def test_only_a_spec_or_its_name_is_proved(wrong: Any) -> None:
+    with pytest.raises(UserError, match="expected an instance of a Spec, or its name, not "):
+        prove(wrong)
 
 
 # --- rejections --------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-"""The command ``paxiom prove --infer``, and ``paxiom.logic.infer``.
+"""The command ``paxiom prove --infer``, and ``paxiom.prove(infer=True)``.
 
 Most tests replace the search by a fixed result, so that they depend neither on chance nor on time.
 """
@@ -12,9 +12,9 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from paxiom import logic
-from paxiom.model_check.report.progress import inferring
-from paxiom.model_check.targets.specs import find_spec
+from paxiom import Verdict, prove
+from paxiom.model_check.load import named_spec
+from paxiom.model_check.report.progress import progress
 from paxiom.proofs.counterexample import counterexample
 from paxiom.proofs.epr import Edge
 from paxiom.proofs.inference.result import (
@@ -115,7 +115,8 @@ Fix = Callable[[Search], dict[str, Any]]
 
 
 @pytest.fixture(autouse=True)
-def door(tmp_path: Path) -> None:
+def door(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
     (tmp_path / "door.py").write_text(SPECS)
 
 
@@ -130,7 +131,7 @@ def fix(monkeypatch: pytest.MonkeyPatch) -> Fix:
             received.update(options)
             return search(system)
 
-        monkeypatch.setattr("paxiom.model_check.analyses.chain.inference.infer", infer)
+        monkeypatch.setattr("paxiom.model_check.refinement.inference.infer", infer)
         return received
 
     return replace_search
@@ -199,15 +200,15 @@ def junit_cases() -> dict[str, list[str]]:
 def test_the_printed_lemmas_pass_a_plain_proof_when_pasted(paxiom: Run, fix: Fix) -> None:
     fix(proved)
     before, ran = paxiom("prove", DOOR), paxiom("prove", DOOR, "--infer")
-    _, imports, method, *_ = ran.out.split("\n\n")
+    _, imports, method = ran.out.split("\n\n")
     Path("door.py").write_text(imports + SPECS.replace("    # lemmas", method))
     after = paxiom("prove", DOOR)
 
     assert (before.code, ran.code, after.code) == (1, 0, 0)
-    assert before.out.endswith(f"  paxiom prove {DOOR} --infer\n")
-    assert "Imports go at the top" in one_line(ran.out)
+    assert f"try paxiom prove {DOOR} --infer" in one_line(before.out)
+    assert "with the imports at the top" in one_line(ran.out)
     assert "--infer" not in ran.out + after.out
-    assert f"PROVED {DOOR}: every proof obligation holds" in one_line(ran.out)
+    assert ran.out.startswith(f"PROVED  {DOOR}: 8 of 8 obligations proved")
 
 
 def test_a_proof_has_the_usual_checks_in_json_and_reports(paxiom: Run, fix: Fix) -> None:
@@ -216,11 +217,12 @@ def test_a_proof_has_the_usual_checks_in_json_and_reports(paxiom: Run, fix: Fix)
     record = json.loads(paxiom("prove", DOOR, "--infer", "--json", *options).out)
 
     assert (received["seconds"], received["seed"]) == (7, 5)
-    assert (record["verdict"], record["seed"]) == ("proved", 5)
-    assert record["lemmas"][0]["name"] == "has key implies invited"
+    assert record["verdict"] == "PROVED"
+    assert dict(record["details"])["searched"].endswith("with seed 5")
+    assert "def has_key_implies_invited(" in record["snippet"]
     # Two formulas hold initially, and after each of three actions.
-    assert [each["cross_check"] for each in record["proofs"]["proofs"]] == ["proved"] * 8
-    assert {"inference", "give: has key implies invited", "possible: axioms and invariants"} <= {
+    assert record["summary"] == "8 of 8 obligations proved by Z3 and cvc5"
+    assert {"give: has key implies invited", "possible: axioms and invariants"} <= {
         name for name, tags in junit_cases().items() if not {"failure", "error"} & set(tags)
     }
 
@@ -231,10 +233,11 @@ def test_the_prover_decides_whatever_inference_claims(paxiom: Run, fix: Fix) -> 
     ran = paxiom("prove", LENDING, "--infer")
 
     assert ran.code == 1
-    assert "refuted lend: has key implies invited" in one_line(ran.out)
+    assert "VIOLATED lend: has key implies invited: not inductive" in one_line(ran.out)
     assert "PROVED" not in ran.out
     assert "paste" not in ran.out
-    assert not logic.infer(find_spec(LENDING))
+    assert "--infer" not in ran.out
+    assert not prove(LENDING, infer=True)
 
 
 def test_an_inductive_spec_needs_no_lemma(paxiom: Run, fix: Fix) -> None:
@@ -242,7 +245,7 @@ def test_an_inductive_spec_needs_no_lemma(paxiom: Run, fix: Fix) -> None:
     ran = paxiom("prove", "consensus", "--infer")
 
     assert ran.code == 0
-    assert ran.out.startswith("The spec is already inductive")
+    assert "no lemma: it is already inductive" in ran.out
 
 
 # --- unsafe ------------------------------------------------------------------------------------
@@ -254,10 +257,10 @@ def test_a_violation_is_shown_with_its_instance(paxiom: Run, fix: Fix) -> None:
     shown = one_line(ran.out)
 
     assert ran.code == 1
-    assert shown.startswith(f'UNSAFE {LENDING}: a trace violates "only guests"')
-    assert "Node: node0, owner trusts: (owner, node0) owner: node1" in shown
+    assert shown.startswith(f"VIOLATED {LENDING}: only guests, after 4 steps")
+    assert "scope Node: node0, owner scope trusts: (owner, node0) scope owner: node1" in shown
     assert steps_in(ran.out)[1:] == ["give(owner)", "lend(owner, node0)", "enter(node0)"]
-    assert junit_cases() == {"inference": ["failure"]}
+    assert junit_cases() == {"only guests": ["failure"]}
 
 
 @pytest.mark.thorough
@@ -312,7 +315,7 @@ def test_a_false_invariant_is_not_called_a_violation_of_safety(paxiom: Run, fix:
     fix(unsafe("nobody enters", ("invite", (0,)), ("give", (0,)), ("enter", (0,))))
     shown = one_line(paxiom("prove", "door.py:Overstated", "--infer").out)
 
-    assert 'violates the invariant "nobody enters"' in shown
+    assert shown.startswith("VIOLATED door.py:Overstated: nobody enters, after 3 steps")
     assert "The safety properties may still hold" in shown
 
 
@@ -344,13 +347,12 @@ def test_a_failed_search_shows_how_far_it_got(paxiom: Run, fix: Fix, reason: Sto
     shown = one_line(ran.out)
 
     assert ran.code == (130 if reason is StopReason.INTERRUPTED else 3)
-    assert shown.startswith(f"NOT FOUND {DOOR}: ")
-    assert f"stopped {reason}" in shown
+    assert shown.startswith(f"INCOMPLETE {DOOR}: {reason}; neither a proof nor a violation")
     assert "Node → Node (guard 0 of enter)" in shown
     assert "def has_key_implies_invited(self, n: Node):" in shown
     assert "step enter(n = node0)" in shown
     assert ("Allow more time" in shown) == (reason is StopReason.TIME_LIMIT)
-    assert junit_cases() == {"inference": ["error"]}
+    assert junit_cases() == {DOOR: ["error"]}
 
 
 # --- errors, progress and Python ---------------------------------------------------------------
@@ -362,8 +364,8 @@ def test_a_failed_search_shows_how_far_it_got(paxiom: Run, fix: Fix, reason: Sto
         (("--infer",), "takes one spec"),
         (("quorum", "--infer"), "takes one spec"),
         ((DOOR, LENDING, "--infer"), "takes one spec"),
-        ((DOOR, "--infer", "--show"), "cannot be combined"),
-        ((DOOR, "--infer", "--max-seconds", "0"), "must be above 0"),
+        ((DOOR, "--infer", "--show"), "takes no other option"),
+        ((DOOR, "--infer", "--max-seconds", "0"), "above 0"),
         ((DOOR, "--seed", "1"), "only to --infer"),
         ((DOOR, "--trace", "t.json"), "only to --infer"),
         (("door.py:Aimless", "--infer"), "mark a method with @safety"),
@@ -377,15 +379,22 @@ def test_invalid_input_is_rejected(paxiom: Run, args: tuple[str, ...], message: 
 
 @pytest.mark.parametrize("quiet", [False, True])
 def test_piped_progress_has_a_line_every_ten_seconds(
-    capsys: pytest.CaptureFixture[str], *, quiet: bool
+    capsys: pytest.CaptureFixture[str], fix: Fix, *, quiet: bool
 ) -> None:
-    now, report = 0.0, InferenceProgress("sampling", seconds=0, states=1200, ctis=1, lemmas=0)
-    with inferring(quiet=quiet, clock=lambda: now) as watch:
+    now, first = 0.0, InferenceProgress("sampling", seconds=0, states=1200, ctis=1, lemmas=0)
+
+    def search(system: System) -> Inference:
+        nonlocal now
         for lemmas in range(1, 4):
             now += 6
-            watch(replace(report, lemmas=lemmas))
+            received["on_progress"](replace(first, lemmas=lemmas))
+        return LENT(system)
 
-    line = "12.0 s  1,200 states  1 CTI  2 candidate lemmas  sampling\n"
+    received = fix(search)
+    with progress(quiet=quiet, clock=lambda: now) as watch:
+        prove(LENDING, infer=True, on_progress=watch)
+
+    line = "sampling: 1,200 states, 1 CTI, 2 candidate lemmas  12.0 s\n"
     assert capsys.readouterr().err == ("" if quiet else line)
 
 
@@ -393,7 +402,7 @@ def test_python_prints_what_the_command_prints(paxiom: Run, fix: Fix) -> None:
     received = fix(LENT)
     out = paxiom("prove", LENDING, "--infer").out
 
-    result = logic.infer(find_spec(LENDING), max_seconds=9, seed=2)
+    report = prove(named_spec(LENDING)[1], infer=True, max_seconds=9, seed=2)
 
     assert (received["seconds"], received["seed"]) == (9, 2)
-    assert (bool(result), result.verdict, f"{result}\n") == (False, "unsafe", out)
+    assert (report.verdict, f"{report}\n") == (Verdict.VIOLATED, out)

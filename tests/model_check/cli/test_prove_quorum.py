@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from paxiom.model_check.analyses.chain import quorums as quorum_proving
+from paxiom.proofs import quorum
 from paxiom.proofs.quorum import THEOREMS
 from paxiom.proofs.quorum.counting import N, NamedSet, Statement, number
 from paxiom.proofs.solving import SatResult
@@ -33,25 +33,16 @@ FALSE = Statement(
 
 def put(monkeypatch: pytest.MonkeyPatch, *theorems: Statement) -> None:
     """Put these in place of the theorems."""
-    monkeypatch.setattr(quorum_proving, "THEOREMS", {each.name: each for each in theorems})
+    monkeypatch.setattr(quorum, "THEOREMS", {each.name: each for each in theorems})
 
 
 @pytest.mark.thorough
 def test_all_theorems_hold_and_are_tight(paxiom: Run) -> None:
-    ran = paxiom("prove", "quorum")
-    heads, numbers = ran.out.splitlines()[:2]
+    ran = paxiom("prove", "quorum", "--verbose")
 
     assert ran.code == 0
     assert ran.err == ""
-    assert heads.split() == [
-        *("quorums", "theorems", "proved", "tight"),
-        *("cvc5", "time"),
-    ]
-    assert numbers.split()[3:] == [
-        *("25", "25", "25"),
-        "-",
-        *numbers.split()[-2:],
-    ]
+    assert ran.out.startswith("PROVED  quorum: 25 of 25 theorems proved by Z3, and tight\n")
     for name in THEOREMS:
         assert f"PROVED  {name}\n" in ran.out
 
@@ -60,20 +51,18 @@ def test_all_theorems_hold_and_are_tight(paxiom: Run) -> None:
 def test_json_has_the_counterexample_of_each_looser_rule(paxiom: Run) -> None:
     ran = paxiom("prove", "quorum", "--cross-check", "--json")
     document = json.loads(ran.out)
-    found = {each["name"]: each for each in document["quorums"]["theorems"]}
+    found = {
+        each["name"]: [text for label, text in each["details"] if label == "tight"]
+        for each in document["parts"]
+    }
 
     assert ran.code == 0
-    assert document["specs"] == []
+    assert "proved by Z3 and cvc5" in document["summary"]
     assert list(found) == list(THEOREMS)
-    for name, each in found.items():
-        assert (each["outcome"], each["cross_check"], each["verdict"]) == (
-            "proved",
-            "proved",
-            "proved",
-        )
-        assert len(each["looser"]) == len(THEOREMS[name].hypotheses)
-        assert all(loose["counterexample"].startswith("n=") for loose in each["looser"])
-    assert found["majorities intersect"]["looser"][0]["counterexample"] == "n=2, A={1}, B={2}"
+    for name, looser in found.items():
+        assert len(looser) == len(THEOREMS[name].hypotheses)
+        assert all(" is not enough: n=" in each for each in looser)
+    assert found["majorities intersect"][0].endswith(": n=2, A={1}, B={2}")
 
 
 @pytest.mark.parametrize(
@@ -106,11 +95,11 @@ def test_an_interrupted_proof_reports_partial_results(
     def interrupted(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(quorum_proving, "prove_one", interrupted)
+    monkeypatch.setattr(quorum, "prove", interrupted)
     ran = paxiom("prove", "quorum")
 
     assert ran.code == 130
-    assert "0 of 25 tried" in ran.out
+    assert "0 of 25 theorems proved" in ran.out
 
 
 def test_theorems_are_shown_as_mathematics(paxiom: Run) -> None:

@@ -1,7 +1,6 @@
 """The command ``paxiom simulate``."""
 
 import json
-import sys
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -40,11 +39,9 @@ def outcome(folder: Path, hash_seed: str, *arguments: str) -> dict[str, Any]:
     ran = spawn(*words, cwd=folder, PYTHONHASHSEED=hash_seed)
     document: dict[str, Any] = json.loads(ran.out)
     assert ran.code == {"VIOLATED": 1, "PASSED": 0}[document["verdict"]], ran.err
-    varying = {"seconds", "compile_seconds", "workers"}
-    return {name: value for name, value in document.items() if name not in varying}
+    return document | {"seconds": None, "details": None}
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(("name", "verdict"), [("broken", "VIOLATED"), ("sound", "PASSED")])
 def test_hash_seeds_make_no_difference(tmp_path: Path, name: str, verdict: str) -> None:
     """The entire JSON document is the same, on one worker or two."""
@@ -56,7 +53,7 @@ def test_hash_seeds_make_no_difference(tmp_path: Path, name: str, verdict: str) 
 
     assert runs[0] == runs[1]
     assert runs[0]["verdict"] == verdict
-    assert runs[0]["simulation"]["walks"] <= 2000
+    assert int(dict(runs[0]["rows"])["walks"].split()[0].replace(",", "")) <= 2000
 
 
 @pytest.fixture
@@ -74,16 +71,16 @@ def test_a_violation_exits_with_1_and_shows_and_saves_its_trace(
 
     assert code == 1
     assert out.startswith("VIOLATED")
-    assert "\nCounterexample to agreement" in out  # not "Shortest counterexample"
     assert "holds" not in out.lower()
-    saved = trace_file.load(tmp_path / "trace.json", sys.stdin.buffer)
+    saved = trace_file.load(tmp_path / "trace.json")
+    assert not saved.shortest
     assert saved.property is not None
     assert saved.property.name == "agreement"
     assert f"after {len(saved.steps)} steps" in out
 
 
 def test_walks_without_a_violation_give_passed_not_holds(simulate: Run) -> None:
-    code, out, _ = simulate("models.py:options", "--nodes", "3", "--walks", "500", "--depth", "40")
+    code, out, _ = simulate("models.py:options", "--nodes=3", "--walks=500", "--depth=40", "-v")
 
     assert code == 0
     assert out.startswith("PASSED")
@@ -107,21 +104,16 @@ def test_json_reports_the_coverage(simulate: Run) -> None:
 
     assert code == 0
     assert document["verdict"] == "PASSED"
-    assert {each["verdict"] for each in document["properties"]} == {"passed", "reached"}
-    assert document["explorer"] == "simulation"
-    assert document["simulation"] == {
-        "walks": 1000,
-        "limit": 100,
-        "terminal_walks": 1000,
-        "seed": 0,
-        "fault_one_in": 1,
-        "exact": True,
-    }
+    assert {each["verdict"] for each in document["parts"]} == {"PASSED"}
+    assert document["counts"]["explorer"] == "simulation"
+    rows = dict(document["rows"] + document["details"])
+    assert rows["walks"] == "1,000 of up to 100 steps, with seed 0"
+    assert rows["terminal"] == "1,000 walks ended in a terminal state"
+    assert rows["choice"] == "uniform among all enabled steps"
+    assert rows["states"] == f"{document['counts']['states']:,} distinct"
 
 
-def test_an_interrupted_simulation_exits_with_130(
-    simulate: Run,
-) -> None:
+def test_an_interrupted_simulation_exits_with_130(simulate: Run) -> None:
     code, out, _ = simulate("endless.py", "--depth", "100000")
 
     assert code == 130
@@ -139,7 +131,7 @@ def test_an_interrupted_simulation_exits_with_130(
         (("paxos", "--depth", "0"), "--depth"),
         (("paxos", "--seed", "-1"), "--seed"),
         (("paxos", "--fault-one-in", "0"), "--fault-one-in"),
-        (("paxos", "--max-seconds", "0"), "--max-seconds must be above 0"),
+        (("paxos", "--max-seconds", "0"), "max-seconds must be a number above 0"),
         (("paxos", "--nodez", "3"), "no option --nodez (did you mean --nodes?)"),
         (("models.py:options", "--trace", "no/such/place"), "cannot write to no/such/place"),
     ],
@@ -148,13 +140,7 @@ def test_an_interrupted_simulation_exits_with_130(
 def test_invalid_options_are_rejected(
     simulate: Run, words: tuple[str, ...], complaint: str
 ) -> None:
-    """With exit code 2, and nothing on standard output."""
-    code, out, err = simulate(*words)
-
-    assert code == 2
-    assert out == ""
-    assert complaint in " ".join(err.split())
-    assert "Traceback" not in err
+    assert complaint in refused(simulate(*words))
 
 
 def test_help_names_the_options_of_the_model_too(simulate: Run) -> None:
@@ -165,7 +151,6 @@ def test_help_names_the_options_of_the_model_too(simulate: Run) -> None:
     assert "--ballots INT" in out
 
 
-@pytest.mark.thorough
 def test_progress_is_printed_when_standard_error_is_not_a_terminal(tmp_path: Path) -> None:
     """Walks, steps and a rate, on standard error alone, once it takes long enough."""
     (tmp_path / "slow.py").write_text(SLOW)

@@ -4,15 +4,17 @@ import json
 import sys
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from paxiom.model_check.analyses.chain import specs as proving
-from paxiom.model_check.explore.result import INTERRUPTED
-from paxiom.model_check.model.model import Model
-from paxiom.model_check.targets import search as run
+from paxiom import Faults, Model, UserError, Verdict, verify
+from paxiom.model_check import api
+from paxiom.model_check.refinement import proofs as proving
 from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove_all
+from paxiom.protocols import paxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos
 from paxiom.spec.logic.system import System
 from support.command import CommandResult, Run, refused
@@ -83,62 +85,58 @@ def one_line(ran: CommandResult) -> str:
 
 def verdicts(ran: CommandResult) -> list[str]:
     """Return the verdict of each link."""
-    return [link["verdict"] for link in json.loads(ran.out)["links"]]
+    return [link["verdict"] for link in json.loads(ran.out)["parts"]]
 
 
 @pytest.mark.thorough
 def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
-    ran = paxiom("verify", "paxos", *SMALL, "--quiet")
+    ran = paxiom("verify", "paxos", *SMALL, "--quiet", "--verbose")
     out = one_line(ran)
 
     assert ran.code == 0
     assert ran.err == ""
     assert out.startswith(
-        "HOLDS paxos: every link of the chain holds; for the code, only within the bounds of "
-        "link 1: 2 nodes, ballots <= 1 1 the code"
+        "HOLDS paxos: every link of the chain; for the code, only within the bounds of "
+        "link 1: 2 nodes, ballots <= 1 HOLDS link 1, the code refines the spec"
     )
-    assert "scope checked with 2 nodes, 3 nodes, 4 nodes" in out
-    for title in (
-        "1 the code refines the spec HOLDS",
-        "2 the spec is safe HOLDS",
-        "3 the axioms of the spec hold HOLDS",
-        "4 the spec refines Consensus HOLDS",
-        "5 the model's own properties hold HOLDS",
+    for text in (
+        "in every reachable state within these bounds",
+        "protocol Paxos on n1 and n2",
+        "the refinement mapping gives the spec's relations their intended meaning",
+        "PROVED link 2, the spec is safe: 42 of 42 obligations proved by Z3 claim",
+        "domains of any size for the sorts Node, Phase1, Phase2, Round, Value",
+        "assumed the axioms; induction over steps, which is done outside the solver",
+        "HOLDS link 3, the axioms of the spec hold",
+        "scope checked with 2 nodes, 3 nodes, 4 nodes",
+        "HOLDS quorums intersect",
+        "because flexible quorums intersect:",
+        "PROVED link 4, the spec refines Consensus",
+        "HOLDS link 5, the model's own properties hold",
     ):
-        assert title in out
-    assert "every reachable state within these bounds protocol Paxos on n1 and n2" in out
-    assert "domains of any size for the sorts Node, Phase1, Phase2, Round, Value" in out
-    assert "42 of 42 obligations by Z3; cvc5 was not used" in out
-    assert "axiom quorums intersect:" in out
-    assert "because flexible quorums intersect:" in out
-    assert "assumed induction over steps, which is done outside the solver" in out
-    assert "assumed the refinement mapping gives the spec's relations their intended meaning" in out
+        assert text in out
 
 
 @pytest.mark.thorough
 def test_json_has_every_link(paxiom: Run) -> None:
     ran = paxiom("verify", "paxos", *SMALL[:-1], "--json")  # with cvc5, which is installed
     document = json.loads(ran.out)
-    refinement, spec, axioms, abstraction, own = document["links"]
+    refinement, spec, axioms, abstraction, own = document["parts"]
 
     assert ran.code == 0
-    assert (document["format"], document["version"]) == ("paxiom chain", 5)
-    assert (document["spec"], document["verdict"]) == ("FlexiblePaxos", "HOLDS")
-    assert refinement["search"]["verdict"] == "HOLDS"
-    assert refinement["search"]["states"] >= 10
-    asked = {each["name"] for each in refinement["search"]["properties"]}
+    assert (document["verdict"], refinement["verdict"]) == ("HOLDS", "HOLDS")
+    assert refinement["counts"]["states"] >= 10
+    asked = {each["name"] for each in refinement["parts"]}
     assert {"refines FlexiblePaxos", *FlexiblePaxos().system.inductive} <= asked
-    assert {each["cross_check"] for each in spec["proofs"]["proofs"]} == {"proved"}
-    meet = next(each for each in axioms["axioms"] if each["name"] == "quorums intersect")
-    assert meet["theorem"]["cross_check"] == "proved"
-    assert meet["because"] == "flexible quorums intersect"
-    assert abstraction["definitions"] == [
+    assert spec["summary"].endswith("by Z3 and cvc5")
+    meet = next(each for each in axioms["parts"] if each["name"] == "quorums intersect")
+    assert dict(meet["details"])["because"].startswith("flexible quorums intersect: ")
+    assert [text for label, text in abstraction["rows"] if label == "where"] == [
         "proposed(v) := \N{THERE EXISTS} r: Round. proposal(r, v)",
         "chosen(v) := \N{THERE EXISTS} r: Round. decision(r, v)",
     ]
-    assert [each["verdict"] for each in abstraction["proofs"]["proofs"]] == ["proved"] * 6
-    assert "validity" in {each["name"] for each in own["search"]["properties"]}
-    assert all(link["assumed"] for link in document["links"])
+    assert [each["verdict"] for each in abstraction["parts"]] == ["PROVED"] * 6
+    assert "validity" in {each["name"] for each in own["parts"]}
+    assert all(dict(link["rows"])["assumed"] for link in document["parts"])
 
 
 @pytest.mark.thorough
@@ -155,10 +153,10 @@ def test_a_broken_protocol_breaks_link_1(paxiom: Run, own: str, name: str, guard
 
     assert ran.code == 1
     assert Path("run.json").exists()
-    assert ran.out.startswith(f"FAILED  {own}:{name}: a link of the chain failed\n")
-    assert "1 the code refines the spec FAILED" in out
-    assert f"or a stuttering step. {guard}" in out
-    assert "2 the spec is safe HOLDS" in out
+    assert out.startswith(f"VIOLATED {own}:{name}: link 1, the code refines the spec: refines ")
+    assert "VIOLATED link 1, the code refines the spec" in out
+    assert guard in out
+    assert "PROVED link 2, the spec is safe" in out
     assert "request" in out  # the steps of the trace
     assert "receives Prepare(" in out
 
@@ -169,9 +167,9 @@ def test_the_chain_of_multi_paxos_ends_in_a_replicated_log(paxiom: Run) -> None:
     out = one_line(ran)
 
     assert ran.code == 0
-    assert "1 the code refines the spec HOLDS" in out
+    assert "HOLDS link 1, the code refines the spec" in out
     assert "Every step of MultiPaxos is an action of the spec FlexibleMultiPaxos" in out
-    assert "4 the spec refines ReplicatedLog HOLDS" in out
+    assert "PROVED link 4, the spec refines ReplicatedLog" in out
 
 
 @pytest.mark.slow
@@ -189,33 +187,35 @@ def test_the_chain_of_a_view_change_holds(paxiom: Run, model: list[str], protoco
 
     assert ran.code == 0
     assert f"Every step of {protocol} is an action of the spec ViewChange" in out
-    assert "3 the axioms of the spec hold HOLDS" in out
-    assert "4 the spec refines ReplicatedLog HOLDS" in out
+    assert "HOLDS link 3, the axioms of the spec hold" in out
+    assert "PROVED link 4, the spec refines ReplicatedLog" in out
 
 
 @pytest.mark.slow
 def test_the_chain_of_pbft_holds(paxiom: Run) -> None:
-    ran = paxiom("verify", "pbft", "--no-cross-check")
+    ran = paxiom("verify", "pbft", "--no-cross-check", "--verbose")
     out = one_line(ran)
 
     assert ran.code == 0
     assert "scope only n2 may be Byzantine" in out
-    assert "1 the code refines the spec HOLDS" in out
+    assert "HOLDS link 1, the code refines the spec" in out
     assert "because ⌈(n+f+1)/2⌉ share an honest node:" in out
-    assert "4 the spec refines ReplicatedLog HOLDS" in out
+    assert "PROVED link 4, the spec refines ReplicatedLog" in out
 
 
 @pytest.mark.slow  # its spec has six times the obligations
 def test_the_chain_of_raft_holds(paxiom: Run) -> None:
-    ran = paxiom("verify", "raft", "--terms", "2", "--max-log", "1", "--requests=0", "--crashes=0")
+    ran = paxiom(
+        "verify", "raft", "--terms", "2", "--max-log", "1", "--requests=0", "--crashes=0", "-v"
+    )
     out = one_line(ran)
 
     assert ran.code == 0
     for title in (
-        "1 the code refines the spec HOLDS",
-        "2 the spec is safe HOLDS",
-        "3 the axioms of the spec hold HOLDS",
-        "4 the spec refines ReplicatedLog HOLDS",
+        "HOLDS link 1, the code refines the spec",
+        "PROVED link 2, the spec is safe",
+        "HOLDS link 3, the axioms of the spec hold",
+        "PROVED link 4, the spec refines ReplicatedLog",
     ):
         assert title in out
     assert "because majorities intersect:" in out
@@ -235,10 +235,10 @@ def test_a_broken_raft_breaks_link_1(paxiom: Run, tmp_path: Path) -> None:
     ran = paxiom("verify", "broken.py", "--no-cross-check")
 
     assert ran.code == 1
-    assert "1 the code refines the spec FAILED" in one_line(ran)
+    assert "VIOLATED link 1, the code refines the spec" in one_line(ran)
     assert ": the guard" in one_line(ran)
     assert "grant(" in one_line(ran)
-    assert "2 the spec is safe HOLDS" in one_line(ran)
+    assert "PROVED link 2, the spec is safe" in one_line(ran)
 
 
 @pytest.mark.thorough
@@ -248,9 +248,9 @@ def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
     out = one_line(ran)
 
     assert ran.code == 1
-    assert "1 the code refines the spec HOLDS" in out
-    assert "2 the spec is safe FAILED" in out
-    assert "refuted cast: proposal is safe" in out
+    assert "HOLDS link 1, the code refines the spec" in out
+    assert "VIOLATED link 2, the spec is safe" in out
+    assert "VIOLATED cast: proposal is safe" in out
     assert "changes + vote(node" in out
 
 
@@ -258,10 +258,10 @@ def test_a_broken_spec_breaks_link_2(paxiom: Run, own: str) -> None:
 def test_disjoint_quorums_break_link_1(paxiom: Run) -> None:
     """The model is no instance of the spec, nor of the theorem."""
     ran = paxiom("verify", "paxos", "--phase1", "1", "--crashes=0", "--no-cross-check", "--json")
-    broken = json.loads(ran.out)["links"][0]["failure"]
+    broken = json.loads(ran.out)["parts"][0]["rows"][0][1]
 
     assert ran.code == 1
-    assert verdicts(ran) == ["FAILED", "HOLDS", "ASSUMED", "HOLDS"]
+    assert verdicts(ran) == ["VIOLATED", "PROVED", "INCOMPLETE", "PROVED"]
     assert "violates the axiom 'quorums intersect', because" in broken
     assert "promises(n, {n1}) \N{LOGICAL AND} votes(n, {n2, n3})" in broken
 
@@ -292,10 +292,9 @@ def test_an_incomplete_search_leaves_the_chain_incomplete(paxiom: Run) -> None:
     ran = paxiom("verify", "paxos", "--max-states", "100", "--no-cross-check")
 
     assert ran.code == 3
-    assert "1 the code refines the spec INCOMPLETE" in one_line(ran)
-    assert "scope the states visited within these bounds" in one_line(ran)
+    assert "INCOMPLETE link 1, the code refines the spec" in one_line(ran)
     assert "every reachable state" not in one_line(ran)
-    assert "stopped reached 100 states" in one_line(ran)
+    assert "reached 100 states; nothing is claimed about the states not visited" in one_line(ran)
 
 
 @pytest.mark.thorough
@@ -310,20 +309,20 @@ def test_an_unknown_solver_result_leaves_the_chain_incomplete(
     ran = paxiom("verify", "paxos", *SMALL, "--json")
 
     assert ran.code == 3
-    assert verdicts(ran) == ["HOLDS", "INCOMPLETE", "HOLDS", "HOLDS", "HOLDS"]
+    assert verdicts(ran) == ["HOLDS", "INCOMPLETE", "HOLDS", "PROVED", "HOLDS"]
 
 
 def test_after_an_interrupt_nothing_more_is_done(
     paxiom: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def stopped(model: Model, how: run.SearchOptions, *_: object) -> object:
-        return run.empty_result(model, how, INTERRUPTED)
+    def stopped(*_: object, **__: object) -> None:
+        raise KeyboardInterrupt
 
-    monkeypatch.setattr(run, "search", stopped)
+    monkeypatch.setattr(api, "search", stopped)
     ran = paxiom("verify", "paxos", *SMALL, "--json")
 
     assert ran.code == 130
-    assert verdicts(ran) == ["INTERRUPTED"]
+    assert verdicts(ran) == ["INCOMPLETE"]
 
 
 def test_an_interrupted_proof_is_reported(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -335,8 +334,41 @@ def test_an_interrupted_proof_is_reported(paxiom: Run, monkeypatch: pytest.Monke
     ran = paxiom("verify", "paxos", *SMALL)
 
     assert ran.code == 130
-    assert "2 the spec is safe INTERRUPTED" in one_line(ran)
-    assert "1 of 42 obligations tried before Ctrl-C" in one_line(ran)
+    assert "INCOMPLETE link 2, the spec is safe" in one_line(ran)
+    assert "1 of 42 obligations proved by Z3, but the rest: interrupted" in one_line(ran)
+
+
+# --- from Python -------------------------------------------------------------------------------
+
+small = partial(paxos, nodes=2, ballots=1, faults=Faults())
+
+
+def function(*, refinement: bool = False) -> Model:
+    return small(refinement=refinement)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("model", "sizes"),
+    [
+        (small, "2 nodes, 3 nodes, 4 nodes"),
+        (function, "the model's own nodes;"),
+        (small(refinement=True), "the model's own nodes;"),
+    ],
+    ids=["partial", "function", "model"],
+)
+def test_python_verifies_a_model_or_a_function(model: Any, sizes: str) -> None:
+    report = verify(model, cross_check=False)
+    axioms = report["link 3, the axioms of the spec hold"]
+
+    assert (report.name, report.verdict, len(report.parts)) == ("paxos", Verdict.HOLDS, 5)
+    assert dict(axioms.rows)["scope"].startswith(f"checked with {sizes}")
+
+
+@pytest.mark.parametrize("wrong", ["paxos", 7, FlexiblePaxos, FlexiblePaxos()])
+def test_python_verifies_nothing_else(wrong: Any) -> None:
+    with pytest.raises(UserError, match="expected a Model or a function that returns one, not "):
+        verify(wrong)
 
 
 # --- rejections --------------------------------------------------------------------------------
@@ -370,7 +402,7 @@ def test_a_model_without_the_refinement_property_is_rejected(paxiom: Run, tmp_pa
         ((), "no model given"),
         (("raxos",), "there is no built-in model 'raxos'"),
         (("paxos", "--nods", "3"), "did you mean --nodes?"),
-        (("paxos", "--max-seconds", "0"), "--max-seconds must be above 0"),
+        (("paxos", "--max-seconds", "0"), "above 0"),
         (("spec:paxos",), "refines no spec; the built-in models that do are "),
     ],
 )
@@ -395,12 +427,13 @@ def test_help_lists_the_options_of_a_model(paxiom: Run) -> None:
 
 
 @pytest.mark.thorough
-def test_reports_have_a_case_for_each_link(paxiom: Run, own: str) -> None:
+def test_reports_have_a_suite_for_each_link(paxiom: Run, own: str) -> None:
     words = ("--no-cross-check", "--quiet", "--junit", "report.xml", "--github")
     ran = paxiom("verify", f"{own}:eager", *words)
-    (suite,) = read(Path("report.xml").read_bytes())
-    failed = [case.find("failure") is not None for case in suite.iter("testcase")]
+    suites = read(Path("report.xml").read_bytes())
+    failed = [suite.find("*/failure") is not None for suite in suites]
 
     assert ran.code == 1
     assert failed == [False, True, False, False]
-    assert ran.err.startswith("::error title=own.py%3Aeager%3A the spec is safe%3A FAILED::")
+    assert ran.err.count("::error ") == 1
+    assert "::error title=VIOLATED  own.py%3Aeager%3A link 2%2C the spec is safe%3A " in ran.err

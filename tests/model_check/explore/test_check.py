@@ -13,21 +13,24 @@ from support.raises import raises
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("name", dir(paxiom.protocols))
+@pytest.mark.parametrize("name", [each for each in dir(paxiom.protocols) if each.islower()])
 def test_every_built_in_model_can_be_checked(name: str) -> None:
     model = getattr(paxiom.protocols, name)()
 
     result = check(model, max_states=20, workers=1)
 
-    assert result.states > 0
-    assert result.explorer == ("reference" if model.rounds else "engine")
+    assert result.counts
+    assert result.counts.states > 0
+    assert result.counts.explorer == ("reference" if model.rounds else "engine")
     assert str(result).startswith(f"{result.verdict.value}  {model.name}")
 
 
 def test_unbounded_rounds_use_the_reference_explorer() -> None:
     result = check(raft_elections(nodes=2))
 
-    assert (result.explorer, result.verdict) == ("reference", Verdict.VIOLATED)  # a livelock
+    assert result.counts
+    assert result.counts.explorer == "reference"
+    assert result.verdict is Verdict.VIOLATED  # a livelock
 
 
 def test_the_reference_explorer_rejects_checkpoints_and_ray(tmp_path: Path) -> None:

@@ -20,7 +20,6 @@ from paxiom import (
     ModelError,
     Network,
     Requests,
-    Result,
     Subject,
     TransitionSystem,
     UnboundedRounds,
@@ -33,14 +32,16 @@ from paxiom import (
     eventually,
     leads_to,
     node_ids,
-    simulate,
     values,
 )
 from paxiom.model_check.explore import breadth_first, direct, engine, growth
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.liveness.check import check_labels
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.rerun import shrink_violation
-from paxiom.model_check.explore.result import INTERRUPTED, RAISED
+from paxiom.model_check.explore.result import INTERRUPTED, Result
+from paxiom.model_check.explore.walks.simulate import simulate
+from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.report.viewer.find import find
 from paxiom.model_check.report.viewer.session import Session
 from paxiom.spec.property import Kind
@@ -77,10 +78,10 @@ def test_random_systems_have_the_result_of_the_reference_explorer(
     verdicts = set()
     for seed in range(15):
         model = random_system(seed, kind)
-        result = check(model)
+        result = search(model)
         verdicts.add(result.verdict)
         assert result.explorer == "direct"
-        assert summary(result) == summary(check(model, reference=True)), seed
+        assert summary(result) == summary(search(model, reference=True)), seed
         if result.violation and kind.is_liveness:
             trace = result.violation.trace
             assert closes(model, trace)
@@ -97,8 +98,8 @@ def test_neither_the_engine_nor_the_order_of_successors_changes_a_result(kind: K
         return [trace.initial, *(step.target for step in trace.steps)] if trace else []
 
     for seed in range(6):
-        result = check(model := random_system(seed, kind))
-        reverse = check(random_system(seed, kind, reverse=True))
+        result = search(model := random_system(seed, kind))
+        reverse = search(random_system(seed, kind, reverse=True))
         assert (summary(reverse), states(reverse)) == (summary(result), states(result))
         assert engine.explore(model, workers=1).verdict is result.verdict
 
@@ -176,7 +177,7 @@ def test_fairness_forces_a_change_but_no_particular_successor(*, reference: bool
 
 
 def test_an_override_replaces_an_action_and_a_disabled_action_gives_a_warning() -> None:
-    result = check(replace(lock(), protocol=StuckLock()), deadlock=True)
+    result = search(replace(lock(), protocol=StuckLock()), deadlock=True)
     assert result.warnings == ("action release is never taken: check its guard",)
     assert (result.deadlocks, len(result.deadlock or ())) == (3, 1)
 
@@ -190,11 +191,11 @@ def test_a_result_says_whether_purity_was_sampled() -> None:
 def test_symmetry_checkpoints_and_partitions_use_the_engine(tmp_path: Path) -> None:
     """The lock is free, or one of three processes holds it."""
     symmetric = replace(lock(), symmetry=(values(3),))
-    assert (check(symmetric).states, check(symmetric, symmetry=False).states) == (2, 4)
+    assert (search(symmetric).states, search(symmetric, symmetry=False).states) == (2, 4)
     with pytest.raises(ModelError, match="make each process a Value"):
         check(replace(lock(), symmetry=(node_ids(3),)))
     assert check(lock(), checkpoint=tmp_path, max_states=1).verdict is Verdict.INCOMPLETE
-    assert check(lock(), resume=tmp_path).states == 4
+    assert search(lock(), resume=tmp_path).states == 4
     assert [each.states for each in explore_partitioned(lock(), 2)] == [4, 4]
 
 
@@ -239,7 +240,7 @@ def late(successors: Callable[[], Any]) -> Model:
 
 @pytest.mark.usefixtures("small_sample")
 def test_an_exception_outside_the_sample_is_a_violation() -> None:
-    violation = check(late(lambda: [LATE // 0])).violation
+    violation = search(late(lambda: [LATE // 0])).violation
     assert violation
     assert (violation.name, len(violation.trace)) == (RAISED, LATE + 1)
 
@@ -369,7 +370,7 @@ def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch
         return check_labels(*arguments)
 
     monkeypatch.setattr(direct, "check_labels", check_late)
-    result = check(replace(lock(), properties=(a_enters,)), max_seconds=1000)
+    result = search(replace(lock(), properties=(a_enters,)), max_seconds=1000)
 
     assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "reached 1000 seconds")
 

@@ -13,10 +13,10 @@ import pytest
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.impl.raft import Peer, Raft, Server
-from paxiom.model_check.analyses.record import warnings
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.report.search import search_report
 from paxiom.spec.property import Subject, always
 from support.command import Run, write
 from support.explorers import Explore, both_explorers
@@ -73,7 +73,7 @@ def modelled(protocol: Protocol[Any, Any], **parts: Any) -> Model:
 
 
 def told(explore: Explore, model: Model, **limits: int) -> list[str]:
-    return warnings(model, explore(model, **limits))
+    return list(search_report(model, explore(model, **limits)).warnings)
 
 
 @both_explorers
@@ -170,11 +170,9 @@ def test_a_property_that_is_never_evaluated(explore: Explore) -> None:
 @pytest.mark.thorough
 def test_asserts_that_python_ignores() -> None:
     program = (
-        "from paxiom.model_check.explore import reference\n"
-        "from paxiom.model_check.targets import models as load\n"
-        "from paxiom.model_check.analyses.record import warnings\n"
-        "model = load.built_in()['paxos'](nodes=1, ballots=1)\n"
-        "print(warnings(model, reference.explore(model)))"
+        "from paxiom import check\n"
+        "from paxiom.protocols import paxos\n"
+        "print(check(paxos(nodes=1, ballots=1), reference=True).warnings)"
     )
     done = subprocess.run(  # noqa: S603 - our own Python
         [sys.executable, "-O", "-c", program], capture_output=True, text=True, check=True
@@ -422,9 +420,7 @@ def test_an_unreached_property_is_reported_first_and_fails(paxiom: Run) -> None:
     ran = paxiom("check", f"{write('mine.py', MINE)}:missing", "--reference")
 
     assert ran.code == 1
-    assert ran.out.startswith(
-        "UNREACHED  idle: something, satisfied by no state within these bounds"
-    )
+    assert ran.out.startswith("VACUOUS  idle: something: satisfied by no state within these bounds")
 
 
 def test_an_interrupted_strict_search_is_incomplete(paxiom: Run) -> None:

@@ -10,7 +10,7 @@ from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine.memory import infrequent_gc
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
@@ -137,7 +137,7 @@ def test_a_violation_takes_precedence_over_a_limit_on_the_same_level() -> None:
 def test_progress_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     """The reported state counts never decrease."""
     monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
-    reports: list[SearchProgress] = []
+    reports: list[Progress] = []
     explore(paxos(ballots=2, value_count=1), on_progress=reports.append, reduce=False)
 
     states = [each.states for each in reports if each.phase == "exploring"]

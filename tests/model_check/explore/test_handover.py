@@ -11,16 +11,17 @@ from typing import Any
 
 import pytest
 
-from paxiom import Delivery, Faults, Model, ModelError, Network, Subject, Verdict, check
-from paxiom.model_check.analyses.record import record_of
+from paxiom import Delivery, Faults, Model, ModelError, Network, Subject, Verdict
 from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine import handover, limits
 from paxiom.model_check.explore.engine.covering import search as covering
 from paxiom.model_check.explore.engine.covering.witness import Witness
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.protocols.paxos.model import paxos
+from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.viewer.nearest import nearest
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.trace import ReplayError
@@ -60,25 +61,25 @@ at_once = pytest.mark.usefixtures("budgets")
 
 def counts(result: Result) -> Result:
     """Clear what depends on the clock, and the reason that a reduction was not used."""
-    return replace(comparable(result), unreduced_reason="", display=None)
+    return replace(comparable(result), unreduced_reason="")
 
 
 # --- the policy --------------------------------------------------------------------------------
 
 
 def test_a_small_model_is_searched_breadth_first() -> None:
-    result = check(gossip())
+    result = search(gossip())
 
     assert (result.reduced, result.covering, result.unreduced_reason) == (True, False, "")
 
 
 def test_components_count_towards_the_budget(budgets: Budgets) -> None:
-    whole = check(gossip(), shortest=True)
+    whole = search(gossip(), shortest=True)
     budgets(whole.states + 1, 0)
-    assert check(gossip()).covering
+    assert search(gossip()).covering
 
     budgets(whole.states + handover.COMPONENT_WEIGHT * whole.components + 1, 0)
-    assert not check(gossip()).covering
+    assert not search(gossip()).covering
 
 
 def never_finish(*arguments: Any) -> covering.Covering:
@@ -97,12 +98,12 @@ def test_the_breadth_first_search_gets_turns_until_it_has_too_many_components(
 ) -> None:
     monkeypatch.setattr(covering, "cover", never_finish)
     budgets(500, 10**6)
-    result = check(model)
+    result = search(model)
     assert not result.unreduced_reason
-    assert counts(result) == counts(check(model, shortest=True))
+    assert counts(result) == counts(search(model, shortest=True))
 
     budgets(500, 500)
-    assert "starved" in check(model).unreduced_reason
+    assert "starved" in search(model).unreduced_reason
 
 
 def test_an_error_in_a_turn_of_the_breadth_first_search_is_raised(
@@ -113,23 +114,23 @@ def test_an_error_in_a_turn_of_the_breadth_first_search_is_raised(
     raises = invariant(lambda history: 1 / (not history.decisions) > 0, Subject.HISTORY)
 
     with pytest.raises(ModelError, match="ZeroDivisionError"):
-        check(replace(gossip(), properties=(raises,)))
+        search(replace(gossip(), properties=(raises,)))
 
 
 @at_once
 @pytest.mark.parametrize("options", [{"shortest": True}, {"reduce": False}], ids=str)
 def test_the_covering_search_can_be_declined(options: dict[str, Any]) -> None:
-    result = check(gossip(), **options)
+    result = search(gossip(), **options)
 
     assert (result.covering, result.unreduced_reason) == (False, "")
 
 
 def test_a_shortest_counterexample_is_sought_within_the_second_budget(budgets: Budgets) -> None:
     budgets(0, 10**6)
-    assert counts(check(deciding())) == counts(check(deciding(), shortest=True))
+    assert counts(search(deciding())) == counts(search(deciding(), shortest=True))
 
     budgets(10, 10)
-    assert check(deciding()).covering
+    assert search(deciding()).covering
 
 
 def test_the_breadth_first_search_continues_if_the_covering_search_gives_up(
@@ -138,38 +139,38 @@ def test_the_breadth_first_search_continues_if_the_covering_search_gives_up(
     real = covering.cover
     monkeypatch.setattr(covering, "cover", lambda *given: replace(real(*given), gave_up="tired"))
     budgets(10, 10)
-    result = check(gossip())
+    result = search(gossip())
 
     assert result.unreduced_reason == "the covering search gave up: tired"
-    assert counts(result) == counts(check(gossip(), shortest=True))
+    assert counts(result) == counts(search(gossip(), shortest=True))
 
 
 @at_once
 def test_a_capacity_is_named_as_the_reason_to_fall_back() -> None:
     model = gossip(network=Network(lossy=True, capacity=1))
-    result = check(model)
+    result = search(model)
 
     assert "no covering search" in result.unreduced_reason
     assert model.network.bound in result.unreduced_reason
-    assert counts(result) == counts(check(model, shortest=True))
+    assert counts(result) == counts(search(model, shortest=True))
 
 
 @at_once
 @pytest.mark.thorough
 def test_a_search_with_checkpoints_falls_back(tmp_path: Path) -> None:
-    first = check(gossip(), checkpoint=tmp_path, max_states=3)
-    resumed = check(gossip(), resume=tmp_path)
+    first = search(gossip(), checkpoint=tmp_path, max_states=3)
+    resumed = search(gossip(), resume=tmp_path)
 
     assert first.verdict is Verdict.INCOMPLETE
     assert resumed.unreduced_reason == "no covering search, because it has no checkpoints"
-    assert (resumed.covering, resumed.states) == (False, check(gossip(), shortest=True).states)
+    assert (resumed.covering, resumed.states) == (False, search(gossip(), shortest=True).states)
 
 
 @at_once
 def test_a_distributed_search_falls_back() -> None:
     for result in explore_partitioned(gossip(), 2):
         assert result.unreduced_reason == "no covering search, because it does not run on Ray"
-        assert (result.covering, result.states) == (False, check(gossip(), shortest=True).states)
+        assert (result.covering, result.states) == (False, search(gossip(), shortest=True).states)
 
 
 @pytest.mark.parametrize(
@@ -177,7 +178,7 @@ def test_a_distributed_search_falls_back() -> None:
 )
 def test_the_result_does_not_depend_on_the_workers(budgets: Budgets, model: Model) -> None:
     budgets(10, 10)
-    one, two = (check(model, workers=workers) for workers in (1, 2))
+    one, two = (search(model, workers=workers) for workers in (1, 2))
 
     assert one.covering
     assert counts(one) == counts(two)
@@ -195,7 +196,7 @@ def test_a_path_that_lacks_a_step_is_rejected(
     monkeypatch.setattr(Witness, "_step", lambda *given: next(numbers) == omitted or real(*given))
 
     with pytest.raises(ReplayError):
-        check(deciding())
+        search(deciding())
 
 
 @at_once
@@ -208,7 +209,7 @@ def test_no_step_of_a_counterexample_is_superfluous(delivery: Delivery) -> None:
         network=Network(delivery=delivery),
         faults=Faults(),
     )
-    result = check(model)
+    result = search(model)
     assert result.covering
     assert result.violation
     steps, name = steps_of(result.violation.trace), result.violation.name
@@ -225,12 +226,10 @@ def test_the_output_does_not_call_a_counterexample_shortest(paxiom: Run) -> None
     covered, shortest = paxiom(*command), paxiom(*command, "--shortest")
     document = json.loads(paxiom(*command, "--json").out)
 
-    assert "covering search" in covered.out
     assert "may not be the shortest" in covered.out
-    assert "Shortest" not in covered.out
-    assert (document["covering"], document["trace"]["shortest"]) == (True, False)
-    assert "Shortest counterexample" in shortest.out
-    assert "covering" not in shortest.out
+    assert (document["counts"]["covering"], document["trace"]["shortest"]) == (True, False)
+    assert shortest.out.startswith("VIOLATED")
+    assert "may not be" not in shortest.out
 
 
 @at_once
@@ -246,7 +245,7 @@ def test_callers_that_promise_a_shortest_trace_decline_the_covering_search(paxio
 
 @at_once
 def test_the_covering_search_stops_at_the_limit_on_states() -> None:
-    result = check(gossip(3), max_states=5)
+    result = search(gossip(3), max_states=5)
 
     assert (result.covering, result.verdict) == (True, Verdict.INCOMPLETE)
     assert result.stopped == "reached 5 states"
@@ -254,7 +253,7 @@ def test_the_covering_search_stops_at_the_limit_on_states() -> None:
 
 @at_once
 def test_the_covering_search_stops_at_the_time_limit() -> None:
-    result = check(gossip(), max_seconds=1e-9)
+    result = search(gossip(), max_seconds=1e-9)
 
     assert (result.covering, result.stopped) == (True, "reached 1e-09 seconds")
 
@@ -262,7 +261,7 @@ def test_the_covering_search_stops_at_the_time_limit() -> None:
 @at_once
 def test_the_covering_search_stops_at_the_memory_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "POLL_SECONDS", 0)
-    result = check(gossip(), max_memory=10_000_000)
+    result = search(gossip(), max_memory=10_000_000)
 
     assert (result.covering, result.stopped) == (True, "reached 0.01 GB of memory")
 
@@ -271,14 +270,14 @@ def test_the_covering_search_stops_at_the_memory_limit(monkeypatch: pytest.Monke
 def test_the_covering_search_reports_progress_and_can_be_interrupted(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    def interrupt(progress: SearchProgress) -> None:
+    def interrupt(progress: Progress) -> None:
         if progress.states and progress.memory and not reports:
             reports.append(progress)
             signal.raise_signal(signal.SIGINT)
 
-    reports = list[SearchProgress]()
+    reports = list[Progress]()
     monkeypatch.setattr(limits, "POLL_SECONDS", 0)
-    result = check(gossip(3), on_progress=interrupt)
+    result = search(gossip(3), on_progress=interrupt)
 
     assert (result.covering, result.stopped) == (True, INTERRUPTED)
 
@@ -286,13 +285,13 @@ def test_the_covering_search_reports_progress_and_can_be_interrupted(
 def test_an_interrupt_does_not_lose_the_counterexample(
     budgets: Budgets, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def interrupt(progress: SearchProgress) -> None:
+    def interrupt(progress: Progress) -> None:
         if progress.phase == "shortening":
             signal.raise_signal(signal.SIGINT)
 
     budgets(0, 10**6)
     monkeypatch.setattr(limits, "POLL_SECONDS", 0)
-    result = check(deciding(), on_progress=interrupt)
+    result = search(deciding(), on_progress=interrupt)
 
     assert (result.covering, result.verdict) == (True, Verdict.VIOLATED)
 
@@ -306,7 +305,7 @@ def test_an_interrupt_ends_the_shrinking(monkeypatch: pytest.MonkeyPatch) -> Non
 
     reruns = list[object]()
     monkeypatch.setattr("paxiom.model_check.explore.rerun.rerun", interrupt)
-    result = check(deciding())
+    result = search(deciding())
 
     assert (result.covering, result.verdict, len(reruns)) == (True, Verdict.VIOLATED, 1)
 
@@ -320,7 +319,7 @@ def test_the_time_limit_ends_the_shrinking(monkeypatch: pytest.MonkeyPatch) -> N
     reruns = list[object]()
     monkeypatch.setattr("paxiom.model_check.explore.rerun.rerun", take_an_hour)
     monkeypatch.setattr(limits.Watchdog, "seconds", property(lambda _: 3600 * len(reruns)))
-    result = check(deciding(), max_seconds=60)
+    result = search(deciding(), max_seconds=60)
 
     assert (result.covering, result.verdict, len(reruns)) == (True, Verdict.VIOLATED, 1)
 
@@ -341,28 +340,28 @@ def test_the_time_limit_ends_the_shrinking(monkeypatch: pytest.MonkeyPatch) -> N
     ids=["crash", "duplicating", "fifo", "no messages", "refinement"],
 )
 def test_verdicts_coverage_and_warnings_are_those_of_the_reference(model: Model) -> None:
-    result, oracle = check(model), reference.explore(model)
-    record, expected = record_of(model, result), record_of(model, oracle)
+    result, oracle = search(model), reference.explore(model)
+    report, expected = search_report(model, result), search_report(model, oracle)
 
     assert result.covering
-    assert (record.properties, record.warnings) == (expected.properties, expected.warnings)
+    assert (report.parts, report.warnings) == (expected.parts, expected.warnings)
     assert coverage(result) == coverage(oracle)
 
 
 @at_once
 @pytest.mark.thorough
 def test_existing_code_is_audited_and_confirmed() -> None:
-    holds = check(election(holds=True))
+    holds = search(election(holds=True))
     assert holds.covering
     assert holds.audit_checks
 
-    trace = record_of(model := election(), violated := check(model)).trace
+    trace = search_report(model := election(), violated := search(model)).trace
     assert violated.covering
     assert trace
     assert trace.confirmed
 
     with pytest.raises(AdapterError):
-        check(election(live="Fickle"))
+        search(election(live="Fickle"))
 
 
 @at_once
@@ -371,7 +370,7 @@ def test_a_sweep_does_not_call_a_counterexample_shortest(paxiom: Run) -> None:
     ran = paxiom("check", ranged(), "--sweep", "--limit", "2", "--workers", "1", "--json")
     document = json.loads(ran.out)
 
-    assert (document["verdict"], document["covering"]) == ("VIOLATED", True)
+    assert (document["verdict"], document["counts"]["covering"]) == ("VIOLATED", True)
     assert not document["trace"]["shortest"]
 
 

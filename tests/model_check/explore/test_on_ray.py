@@ -10,10 +10,10 @@ from typing import Annotated, Any
 import psutil
 import pytest
 
-from paxiom import Model, SweepResult, Vary, check
+from paxiom import Model, Vary, check
 from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.sweep.trials import Runner
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.trace.recording import trace_document
@@ -71,7 +71,7 @@ def test_a_lost_machine_costs_the_time_since_the_last_checkpoint(
     """One of the two processes is killed in the middle of the search."""
     model, phases = paxos(ballots=2), list[str]()
 
-    def watch(progress: SearchProgress) -> None:
+    def watch(progress: Progress) -> None:
         phases.append(progress.phase)
         if progress.states > 1_000 and not any("lost" in phase for phase in phases):
             actors = [
@@ -96,7 +96,7 @@ def test_a_sweep_runs_its_trials_on_the_cluster(monkeypatch: pytest.MonkeyPatch)
 
     result = check(model, sweep=True, ray="", max_seconds=600)
 
-    assert isinstance(result, SweepResult)
+    assert result.sweep
     assert result.sweep.violating == "--ballots 2"
 
 

@@ -16,8 +16,9 @@ import pytest
 import simple_allocator
 import spanning_tree
 
-from paxiom import Fairness, Subject, action, check, eventually
+from paxiom import Fairness, Subject, action, eventually
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.model import Model
@@ -119,7 +120,7 @@ def test_two_phase_commit_with_symmetric_resource_managers(
 def test_an_algorithm_is_live_and_has_the_states_and_transitions_that_tlc_counts(
     model: Model, initial: int, distinct: int, total: int
 ) -> None:
-    result = check(model, workers=1)
+    result = search(model, workers=1)
 
     assert result.verdict is Verdict.HOLDS
     assert result.liveness is not None
@@ -160,7 +161,7 @@ def lasso(result: Result) -> list[str]:
 
 @pytest.mark.thorough
 def test_under_weak_fairness_the_simple_allocator_serves_other_clients_forever() -> None:
-    result = check(simple_allocator.weak, workers=1)
+    result = search(simple_allocator.weak, workers=1)
 
     assert set(lasso(result)) == {"ask", "grant", "release_all"}
 
@@ -199,7 +200,7 @@ class IdleRelaxation(spanning_tree.Relaxation):
     ids=lambda value: getattr(value, "name", value),
 )
 def test_without_its_fairness_an_algorithm_may_stutter(model: Model, violated: str) -> None:
-    result = check(model, workers=1)
+    result = search(model, workers=1)
 
     assert lasso(result) == []
     assert result.violation is not None
@@ -215,7 +216,7 @@ def test_atomic_commitment_terminates_without_crashes_and_blocks_with_one() -> N
         return participant.crashed or participant.decision is not None
 
     model = atomic_commitment.model(participants=2, liveness=True)
-    result = check(replace(model, properties=(*model.properties, decision)), workers=1)
+    result = search(replace(model, properties=(*model.properties, decision)), workers=1)
 
     assert result.liveness is not None
     verdicts = {name: each.verdict for name, each in result.liveness.properties.items()}

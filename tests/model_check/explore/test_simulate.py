@@ -19,6 +19,7 @@ from paxiom.model_check.explore.walks import simulate as simulator
 from paxiom.model_check.explore.walks import walkers as walking
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.spec.property import Subject, always, step
@@ -406,14 +407,14 @@ def test_a_memory_limit_ends_a_simulation() -> None:
 
 
 @pytest.mark.parametrize(
-    "names",
+    "numbers",
     [{"walks": 0}, {"depth": 0}, {"seed": -1}, {"seed": 2**64}, {"fault_one_in": 0}],
     ids=str,
 )
-def test_numbers_out_of_range_are_rejected(names: dict[str, int]) -> None:
+def test_numbers_out_of_range_are_rejected(numbers: dict[str, int]) -> None:
     """The error names the parameter."""
-    with pytest.raises(ValueError, match=next(iter(names))):
-        simulate(two_phase(2), **names)  # type: ignore[arg-type]
+    with pytest.raises(UserError, match=next(iter(numbers))):
+        simulate(two_phase(2), **numbers)  # type: ignore[arg-type]
 
 
 @pytest.mark.thorough

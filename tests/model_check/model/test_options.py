@@ -11,7 +11,7 @@ import pytest
 from paxiom import Delivery, Faults, Model, Network, UserError, Vary, after_gst
 from paxiom.model_check.model.options import options_of, parse_options
 from paxiom.model_check.model.ranges import ModelFunction, Space
-from paxiom.model_check.targets.models import Target
+from paxiom.model_check.target import Target
 from paxiom.protocols import paxos
 from support.command import Run, write
 
@@ -20,7 +20,7 @@ ALL_FAULTS = "--crashes 1 --crash-stops 0 --disk-losses 0 --byzantine 0"
 
 
 def built(function: ModelFunction, options: str) -> Model:
-    return Target("mine", function).model(shlex.split(options))
+    return Target("mine", function).model(*shlex.split(options))
 
 
 def chooses(

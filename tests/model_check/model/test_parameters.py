@@ -101,6 +101,7 @@ def test_the_help_is_inherited(paxiom: Run, tmp_path: Path, future: str) -> None
     [
         ("(RaftModel): term = 3", "never uses term (did you mean terms?)"),
         ("(RaftModel): term: int = 3", "never uses term (did you mean terms?)"),
+        ("(RaftPreVoteModel): properties = ()", "never uses properties"),
         ("(RaftModel):\n def biuld(self): ...", "never uses biuld (did you mean build?)"),
         ("(RaftModel):\n def build(self): return raft()", "never uses batch, faults, liveness"),
         ("(RaftLeasesModel):\n def extra_fields(self): return {}", "uses lease_ticks, margin:"),

@@ -4,11 +4,12 @@ from typing import Any
 
 import pytest
 
+from paxiom.model_check import load
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Faults, Network
-from paxiom.model_check.targets import models as load
+from paxiom.model_check.target import find
 from support.agreement import summary
 from support.command import Run
 
@@ -43,7 +44,7 @@ CORE = ("paxos", "multi-paxos", "raft", "zab", "vr")
 
 @pytest.mark.parametrize("name", CORE)
 def test_a_core_model_has_a_crash_and_a_request_by_default(name: str) -> None:
-    model = load.find(name).model([])
+    model = find(name).model()
 
     assert len(model.nodes) == 3
     assert model.faults == Faults(crashes=1)
@@ -61,7 +62,7 @@ def test_a_core_model_has_a_crash_and_a_request_by_default(name: str) -> None:
     ],
 )
 def test_which_options_remove_the_default_crash(name: str, option: str, faults: Faults) -> None:
-    assert load.find(name).model([option]).faults == faults
+    assert find(name).model(option).faults == faults
 
 
 # These models exist to show a violation.

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from paxiom.impl.quorum import minimal_quorums
+from paxiom.model_check.load import built_in
 from paxiom.model_check.model.ranges import Space, with_index
 from paxiom.model_check.protocols import MODELS
-from paxiom.model_check.targets.models import built_in
 
 LIVELOCKS = {"paxos-dueling", "raft-elections"}  # they exist to show a violation
 

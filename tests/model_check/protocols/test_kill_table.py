@@ -5,7 +5,7 @@ import pytest
 from support.kill_table import TABLES, UNKNOWN, Table, parsed
 from support.mutants import KnownMutant
 
-HOW = "regenerate it: make kill-table"
+HOW = "regenerate it in tests/: python -m support.kill_table"
 IN_CI = {
     "raft.ForgetsVote",
     "raft.CommitDecreases",

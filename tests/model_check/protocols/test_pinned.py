@@ -3,7 +3,7 @@
 import pytest
 
 from paxiom import check
-from paxiom.model_check.targets.models import built_in
+from paxiom.model_check.load import built_in
 from support.mutants import KILLED, PINNED
 
 SMALL = 1_000  # a search of more states is a slow test
@@ -23,7 +23,8 @@ def test_every_model_is_pinned() -> None:
 def test_a_model_has_its_pinned_verdict_and_counts(name: str) -> None:
     result = check(built_in()[name]())
 
-    assert [result.verdict.name, result.states, result.transitions] == PINNED["models"][name]
+    assert (counts := result.counts)
+    assert [result.verdict.name, counts.states, counts.transitions] == PINNED["models"][name]
 
 
 def test_every_mutant_declares_its_pinned_property() -> None:

@@ -38,7 +38,6 @@ from paxiom.logic import (
     safety,
     when,
 )
-from support.traces import explanation_of
 
 NODES = A, B = node_ids(2)
 
@@ -117,9 +116,10 @@ def counting(stride: int) -> Model:
 
 
 def explained(model: Model) -> str:
-    violation = check(model, reference=True).violation
-    assert violation is not None
-    return explanation_of(model, violation)
+    trace = check(model, reference=True).trace
+    assert trace
+    assert trace.property
+    return trace.property.explanation or ""
 
 
 def test_rigid_relations_and_functions_are_given_by_their_elements() -> None:
@@ -154,9 +154,7 @@ def test_a_step_of_two_actions_suggests_steps() -> None:
         "The step takes 2 actions of the spec: prepare(n=n1), finish(n=n1). "
         "To allow that, pass steps=2 to Refinement."
     )
-    assert (
-        check(refined(counting(2), Reached(), instance(steps=2)), reference=True).violation is None
-    )
+    assert not check(refined(counting(2), Reached(), instance(steps=2)), reference=True).violated
 
 
 def test_steps_are_not_suggested_if_a_guard_fails() -> None:
@@ -192,11 +190,11 @@ def test_a_monitor_sees_every_state_before_its_effects(options: dict[str, Any]) 
     model = replace(counting(1), monitor=Order(), symmetry=(NODES,), faults=Faults(crashes=1))
 
     ordered = check(replace(model, properties=(state_precedes_effects,)), **options)
-    halfway = check(replace(model, properties=(not_both_halfway,)), **options).violation
+    halfway = check(replace(model, properties=(not_both_halfway,)), **options).trace
 
-    assert ordered.violation is None
+    assert not ordered.violated
     assert halfway is not None
-    assert len(halfway.trace) == 2
+    assert len(halfway.steps) == 2
 
 
 def test_a_monitor_sees_no_states_unless_it_asks() -> None:
@@ -205,4 +203,4 @@ def test_a_monitor_sees_no_states_unless_it_asks() -> None:
 
     model = replace(counting(1), monitor=Blind(), properties=(state_precedes_effects,))
 
-    assert check(model, reference=True).violation is not None
+    assert check(model, reference=True).violated == "state precedes effects"

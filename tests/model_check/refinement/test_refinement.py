@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
+from paxiom import Report, Verdict, verify
 from paxiom.impl.names import NodeId
 from paxiom.impl.paxos import Paxos, Server, Vote
 from paxiom.impl.protocol import Effect, Reply, Step
-from paxiom.model_check.analyses.chain.chain import refinement_link
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explore as explore_by_reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
@@ -198,20 +198,26 @@ class Shouts(DecidesAlone):
         return (Shout(vote.value),)
 
 
+def first_link(protocol: type[Paxos]) -> Report:
+    return verify(paxos(protocol=protocol, ballots=1, refinement=True), cross_check=False).parts[0]
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize(("protocol", "effect"), [(Replies, "Reply"), (Shouts, "Shout")])
 def test_every_announcement_must_be_a_fact(protocol: type[Paxos], effect: str) -> None:
-    model = paxos(protocol=protocol, ballots=1, refinement=True)
-    link = refinement_link(model, explore(model))
+    link = first_link(protocol)
 
-    assert link.verdict == "FAILED"
-    assert f"No relation of FlexiblePaxos covers the output {effect}" in link.failure
+    assert link.verdict is Verdict.VIOLATED
+    assert f"No relation of FlexiblePaxos covers the output {effect}" in " ".join(
+        link.text().split()
+    )
 
 
+@pytest.mark.thorough
 def test_a_relation_that_never_holds_breaks_the_chain() -> None:
     """A proof about decisions is vacuous for a protocol that never decides."""
-    model = paxos(protocol=DecidesAlone, ballots=1, refinement=True)
-    link = refinement_link(model, explore(model))
+    link = first_link(DecidesAlone)
 
-    assert link.verdict == "FAILED"
-    assert "these relations are empty in every state: decision. " in link.failure
-    assert "output a decision with Decide" in link.failure
+    assert link.verdict is Verdict.VACUOUS
+    assert dict(link.rows)["empty"].startswith("in every state: decision. ")
+    assert "output a decision with Decide" in dict(link.rows)["empty"]

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.model_check.analyses.record import record_of
+from paxiom import check
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.errors import ModelError
@@ -93,7 +93,7 @@ def test_a_violation_has_a_shortest_trace(eager: Model) -> None:
 
 
 def test_a_step_is_an_action_with_named_elements(eager: Model) -> None:
-    trace = record_of(eager, reference.explore(eager)).trace
+    trace = check(eager, reference=True).trace
     assert trace is not None
     steps = trace.steps
 
@@ -132,10 +132,9 @@ def test_an_action_that_is_never_taken_gives_a_warning() -> None:
         def give_back(self, m: Member) -> Action:
             return when(self.holds(m), ~self.allowed(m)).then(self.holds.remove(m))
 
-    model = spec_model(instance(Shut().system))
-    record = record_of(model, reference.explore(model))
+    report = check(spec_model(instance(Shut().system)), reference=True)
 
-    assert record.warnings == ["expected action never taken: fire give_back"]
+    assert report.warnings == ("expected action never taken: fire give_back",)
 
 
 # --- what does not fit -------------------------------------------------------------------------
@@ -241,13 +240,14 @@ class Eager(FlexiblePaxos):
 
 
 def test_a_spec_is_checked_at_the_given_size(paxiom: Run) -> None:
-    ran = paxiom("check", "spec:consensus", "--value", "3", "--reference")
+    ran = paxiom("check", "spec:consensus", "--value", "3", "--reference", "--verbose")
 
     assert ran.code == 0
     assert ran.out.startswith("HOLDS  spec:consensus")
     assert "Value: value0, value1, value2" in ran.out
     # 8 sets of proposals, and 3 * 4 with a chosen value; 3 proposals in each state, and 12 choices.
-    assert "20 distinct states, depth 4\n  transitions   72\n" in ran.out
+    assert "20 distinct states, depth 4\n" in ran.out
+    assert "  transitions   72\n" in ran.out
     assert "network" not in ran.out
 
 

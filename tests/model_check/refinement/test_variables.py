@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import Model, NodeId, Protocol, Step, UserError, check, node_ids
+from paxiom import Model, NodeId, Protocol, Step, UserError, Verdict, check, node_ids
 from paxiom.logic import (
     Action,
     Fact,
@@ -24,7 +24,6 @@ from paxiom.spec.logic.structure import Scope
 from support import levels
 from support.command import Run
 from support.levels import TOP, Level, Levels, Mapping, Node, mapped
-from support.traces import explanation_of
 
 
 def instance(nodes: int, top: int = TOP) -> Model:
@@ -33,10 +32,10 @@ def instance(nodes: int, top: int = TOP) -> Model:
 
 @pytest.mark.parametrize("first", [0, 1])
 def test_the_code_may_start_in_any_initial_state(first: int) -> None:
-    result = check(mapped(Mapping(), first=first), reference=True)
+    report = check(mapped(Mapping(), first=first), reference=True)
 
-    assert result.violation is None
-    assert result.examples["level varies"]
+    assert not report.violated
+    assert report["level varies"].summary == "reached"
 
 
 def test_the_code_may_not_start_elsewhere() -> None:
@@ -53,18 +52,18 @@ def test_a_violation_names_the_function_and_the_guard() -> None:
         def record(self, history: Any, event: Any) -> Any:
             return frozenset({Fact("level", (event.node, int(event.state == 0)))})
 
-    model = mapped(Downwards(), nodes=1)
-    violation = check(model, reference=True).violation
+    trace = check(mapped(Downwards(), nodes=1), reference=True).trace
 
-    assert violation is not None
-    assert explanation_of(model, violation) == (
+    assert trace
+    assert trace.property
+    assert trace.property.explanation == (
         "climb(target={n1 ↦ 0}): the guard ∀ n: Node. level(n) ≤ climb.target(n) does not hold, "
         "because climb.target(n1) < level(n1)."
     )
 
 
 def test_a_step_that_skips_a_level_is_no_action() -> None:
-    assert check(mapped(Mapping(), stride=2), reference=True).violation is not None
+    assert check(mapped(Mapping(), stride=2), reference=True).violated == "refines Levels"
 
 
 def test_a_variable_that_the_monitor_never_changes_is_reported() -> None:
@@ -72,7 +71,7 @@ def test_a_variable_that_the_monitor_never_changes_is_reported() -> None:
         def record(self, history: Any, event: Any) -> Any:
             return history | {Fact("level", (event.node, 0))}
 
-    assert not check(mapped(Constant()), reference=True).examples["level varies"]
+    assert check(mapped(Constant()), reference=True)["level varies"].verdict is Verdict.VACUOUS
 
 
 class Token(Spec):
@@ -115,16 +114,17 @@ def pointing() -> Model:
 
 
 def test_a_relation_that_keeps_its_initial_tuples_is_reported() -> None:
-    examples = check(pointing(), reference=True).examples
+    report = check(pointing(), reference=True)
 
-    assert [name for name, is_reached in examples.items() if not is_reached] == ["holds varies"]
+    assert [each.name for each in report.parts if not each] == ["holds varies"]
 
 
 def test_several_initial_values_of_a_variable_do_not_break_a_symmetry() -> None:
-    result = check(pointing(), workers=1)
+    report = check(pointing(), workers=1)
 
-    assert result.symmetry == 2
-    assert result.examples["points varies"]
+    assert report.counts
+    assert report.counts.symmetry == 2
+    assert report["points varies"].summary == "reached"
 
 
 @pytest.mark.parametrize("values", [(), (0, 1)])
@@ -139,7 +139,10 @@ def test_the_facts_of_a_variable_must_be_a_total_function(values: tuple[int, ...
 
 def test_a_spec_is_checked_from_all_its_initial_states() -> None:
     """Level 0 and level 1 are initial. A node at level 2 is done, so there are 3 states a node."""
-    assert check(instance(2), reference=True).states == 3**2
+    counts = check(instance(2), reference=True).counts
+
+    assert counts
+    assert counts.states == 3**2
 
 
 def test_an_instance_without_an_initial_state_is_rejected() -> None:
@@ -157,7 +160,7 @@ def test_too_many_inputs_are_rejected_before_the_search() -> None:
 
 @pytest.mark.thorough
 def test_the_chain_assumes_only_that_there_is_a_level_below_the_top(paxiom: Run) -> None:
-    links = json.loads(paxiom("verify", levels.__file__, "--reference", "--json").out)["links"]
+    links = json.loads(paxiom("verify", levels.__file__, "--reference", "--json").out)["parts"]
 
-    assert [each["verdict"] for each in links] == ["HOLDS", "HOLDS", "ASSUMED"]
-    assert [x["name"] for x in links[2]["axioms"] if x["unproved"]] == ["guard 0 of initial()"]
+    assert [each["verdict"] for each in links] == ["HOLDS", "PROVED", "INCOMPLETE"]
+    assert links[2]["summary"] == "not established: guard 0 of initial()"

@@ -9,11 +9,9 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from paxiom.model_check.analyses.record import ResultRecord, record_of
-from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.view.reports.baseline import compare
-from paxiom.model_check.view.reports.suites import CaseOutcome
-from support.command import Run, refused
+from paxiom import Report, Verdict, check
+from paxiom.model_check.report.baseline import Baseline
+from support.command import CommandResult, Run, refused
 from support.counter import COUNTER
 from support.fault_free import paxos
 from support.junit_schema import read
@@ -29,8 +27,17 @@ def counter(paxiom: Run) -> Run:
     Path("counter.py").write_text(COUNTER)
     ran = paxiom(*CHECK, "--update-baseline")
     assert ran.code == 0
-    assert ran.err == "counts.json: counter.py: updated\n  not recorded before\n"
+    assert said(ran).endswith("baseline counts.json is updated not recorded before")
     return paxiom
+
+
+def said(ran: CommandResult) -> str:
+    return " ".join(ran.out.split())
+
+
+def with_counts(report: Report, **changes: Any) -> Report:
+    assert report.counts
+    return report.replace(counts=replace(report.counts, **changes))
 
 
 def changed(old: str, new: str) -> None:
@@ -41,7 +48,7 @@ def changed(old: str, new: str) -> None:
 
 def counts(*words: str, paxiom: Run) -> dict[str, Any]:
     ran = paxiom("check", "counter.py", "--reference", "--json", *words)
-    found: dict[str, Any] = json.loads(ran.out)
+    found: dict[str, Any] = json.loads(ran.out)["counts"]
     return found
 
 
@@ -54,7 +61,7 @@ def test_unchanged_counts_pass(counter: Run) -> None:
 
     assert ran.code == 0
     assert ran.out.startswith("HOLDS")
-    assert ran.err == "counts.json: counter.py: unchanged\n"
+    assert said(ran).endswith("counts.json is unchanged")
     assert Path("counts.json").read_bytes() == before
 
 
@@ -68,25 +75,25 @@ def test_a_changed_count_fails_and_is_attributed_to_the_protocol(counter: Run) -
     _, failure = suite.iter("failure")
 
     assert ran.code == 1
-    assert ran.out.startswith("UNREACHED")
+    assert ran.out.startswith("VIOLATED  counter: the counts differ from those in counts.json")
+    assert "otherwise VACUOUS: three" in said(ran)
     for name in ("states", "transitions"):
-        assert f'  - "{name}": {before[name]}\n' in ran.err
-        assert f'  + "{name}": {after[name]}\n' in ran.err
-    assert '  - "three": "reached"\n  + "three": "never reached"\n' in ran.err
-    assert "The claim is the same, so the protocol or its model has changed" in ran.err
-    assert "--update-baseline" in ran.err
-    assert failure.get("type") == "changed"
+        assert f'- "{name}": {before[name]} ' in said(ran)
+        assert f'+ "{name}": {after[name]} ' in said(ran)
+    assert '- "three": "HOLDS" + "three": "VACUOUS"' in said(ran)
+    assert "The claim is the same, so the protocol or its model has changed" in said(ran)
+    assert "--update-baseline" in said(ran)
+    assert failure.get("message", "").startswith("VIOLATED: the counts differ")
     assert f'+ "states": {after["states"]}' in (failure.text or "")
 
 
 def test_a_change_that_shows_only_after_gst_fails(tmp_path: Path) -> None:
-    model, path = paxos(nodes=1, ballots=1, liveness=True), tmp_path / "counts.json"
-    record = record_of(model, explore(model))
-    compare(path, "live", record, update=True)
-    grown = replace(record, states_after_gst=record.states_after_gst + 1)
+    report = check(paxos(nodes=1, ballots=1, liveness=True), reference=True)
+    Baseline(tmp_path / "counts.json", "live", update=True).applied_to(report)
+    baseline = Baseline(tmp_path / "counts.json", "live")
 
-    assert compare(path, "live", record, update=False).verdict == "unchanged"
-    assert compare(path, "live", grown, update=False).verdict == "changed"
+    assert baseline.applied_to(report)
+    assert baseline.applied_to(with_counts(report, states_after_gst=10**6)).violated == "baseline"
 
 
 def test_updated_counts_become_the_baseline(counter: Run) -> None:
@@ -94,10 +101,10 @@ def test_updated_counts_become_the_baseline(counter: Run) -> None:
     ran = counter(*CHECK, "--update-baseline")
 
     assert ran.code == 0
-    assert "counts.json: counter.py: updated\n" in ran.err
-    assert '+ "states": ' in ran.err
+    assert "counts.json is updated" in said(ran)
+    assert '+ "states": ' in said(ran)
     assert counter(*CHECK).code == 0
-    assert counter(*CHECK, "--update-baseline").err == "counts.json: counter.py: unchanged\n"
+    assert "counts.json is unchanged" in said(counter(*CHECK, "--update-baseline"))
 
 
 @pytest.mark.parametrize(
@@ -120,9 +127,9 @@ def test_a_changed_claim_is_reported_as_such(
     ran = counter(*CHECK)
 
     assert ran.code == 1
-    assert difference in ran.err
-    assert "The claim has changed" in ran.err
-    assert "The claim is the same" not in ran.err
+    assert difference in said(ran)
+    assert "The claim has changed" in said(ran)
+    assert "The claim is the same" not in said(ran)
 
 
 def test_the_engine_counts_what_the_reference_explorer_counts(counter: Run) -> None:
@@ -142,7 +149,7 @@ def test_another_version_of_paxiom_is_named(counter: Run) -> None:
     assert counter(*CHECK).code == 0
     changed("if count < 3", "if count < 2")
 
-    assert "The baseline is from paxiom 9." in counter(*CHECK).err
+    assert "The baseline is from paxiom 9." in said(counter(*CHECK))
 
 
 @pytest.mark.parametrize("more", [(), ("--update-baseline",)], ids=["compare", "update"])
@@ -157,7 +164,7 @@ def test_an_incomplete_search_is_neither_compared_nor_recorded(
     ran = counter(*CHECK, *words, *more)
 
     assert ran.code == code
-    assert "not compared: the search was incomplete" in ran.err
+    assert "not compared: the search was incomplete" in said(ran)
     assert Path("counts.json").read_bytes() == before
 
 
@@ -167,10 +174,13 @@ def test_an_incomplete_search_is_neither_compared_nor_recorded(
 def test_an_entry_belongs_to_a_model_and_its_options(counter: Run) -> None:
     ran = counter(*CHECK, "--nodes", "1", "--junit", "report.xml")
     assert ran.code == 1
-    assert ran.out.startswith("HOLDS")
-    assert "no counts of counter.py --nodes 1; it has counter.py." in ran.err
-    assert "--update-baseline" in ran.err
-    assert '<failure type="missing"' in Path("report.xml").read_text()
+    assert said(ran).startswith(
+        "VIOLATED counter: counts.json has no counts of counter.py --nodes 1"
+    )
+    assert "otherwise HOLDS" in said(ran)
+    assert "It has counter.py." in said(ran)
+    assert "--update-baseline" in said(ran)
+    assert '<failure type="VIOLATED"' in Path("report.xml").read_text()
 
     assert counter(*CHECK, "--nodes", "1", "--update-baseline").code == 0
     assert counter(*CHECK, "--nodes", "1").code == 0
@@ -181,7 +191,8 @@ def test_an_entry_belongs_to_a_model_and_its_options(counter: Run) -> None:
 def test_an_entry_serves_every_spelling_of_its_model(counter: Run, name: str) -> None:
     ran = counter("check", name, *CHECK[2:], "--workers", "1")
 
-    assert (ran.code, ran.err.strip()) == (0, "counts.json: counter.py: unchanged")
+    assert ran.code == 0
+    assert said(ran).endswith("counts.json is unchanged")
 
 
 def test_the_file_is_sorted_and_a_change_changes_few_lines(counter: Run) -> None:
@@ -205,7 +216,7 @@ def test_the_file_is_sorted_and_a_change_changes_few_lines(counter: Run) -> None
         ("{", "line 1"),
         ("<<<<<<< HEAD\n", "line 1"),
         ("[]", "Expected `object`"),
-        ('{"format": "paxiom baseline", "version": 1, "models": {}}', "format version 1, not 2"),
+        ('{"format": "paxiom baseline", "version": 1, "models": {}}', "format version 1, not 3"),
         ('{"format": "paxiom trace", "version": 1, "models": {}}', "at `$.format`"),
         ('{"format": "paxiom baseline", "version": 1, "models": []}', "at `$.models`"),
         (
@@ -251,22 +262,19 @@ def test_a_baseline_that_cannot_be_used_is_rejected(
     assert reason in refused(paxiom("check", "counter.py", "--reference", *words))
 
 
-@pytest.mark.thorough
 def test_concurrent_processes_lose_no_entry(tmp_path: Path) -> None:
     """Four processes, each with entries of its own."""
     script = """
 import sys
 from pathlib import Path
 from msgspec.structs import replace
-from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.protocols.paxos.model import paxos
-from paxiom.model_check.view.reports.baseline import compare
-model = paxos(nodes=1)
-record = record_of(model, explore(model))
+from paxiom import check
+from paxiom.model_check.report.baseline import Baseline
+from paxiom.protocols import paxos
+report = check(paxos(nodes=1), reference=True)
 for number in range(25):
-    counted = replace(record, states=number)
-    compare(Path("counts.json"), f"{sys.argv[1]}-{number}", counted, update=True)
+    counted = report.replace(counts=replace(report.counts, states=number))
+    Baseline(Path("counts.json"), f"{sys.argv[1]}-{number}", update=True).applied_to(counted)
 """
     running = [
         subprocess.Popen([sys.executable, "-P", "-c", script, str(each)], cwd=tmp_path)  # noqa: S603
@@ -283,20 +291,14 @@ for number in range(25):
 
 
 def test_hostile_names_are_escaped(tmp_path: Path) -> None:
-    model = paxos(nodes=1)
-    record = record_of(model, explore(model))
+    report, path = check(paxos(nodes=1), reference=True), tmp_path / "counts.json"
+    first = with_counts(report, actions={"receive \x1b]0;": 1})
+    assert Baseline(path, "\x1b[m", update=True).applied_to(first)
+    other, missing = (Baseline(path, name).applied_to(report) for name in ("\x1b[m", "\x1b[2J"))
 
-    def named(name: str, actions: dict[str, int]) -> ResultRecord:
-        return replace(record, model=replace(record.model, name=name), actions=actions)
-
-    path = tmp_path / "counts.json"
-    first = named("a\x1b[2J", {"receive \x1b]0;": 1})
-    assert compare(path, "\x1b[m", first, update=True).outcome is CaseOutcome.PASSED
-    case = compare(path, "\x1b[m", named("b\x07", {}), update=False)
-
-    assert case.outcome is CaseOutcome.FAILED
-    assert "\x1b" not in case.detail
-    assert '- "receive \\u001b]0;": 1' in case.detail
+    assert other.verdict is missing.verdict is Verdict.VIOLATED
+    assert "\x1b" not in f"{other}{missing}"
+    assert '- "receive \\u001b]0;": 1' in str(other)
 
 
 def test_a_link_to_a_baseline_stays_a_link(counter: Run) -> None:

@@ -8,11 +8,9 @@ from pathlib import Path
 import pytest
 from markdown_it import MarkdownIt
 
-from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.explore.reference import explore
+from paxiom import Report, Verdict, check
 from paxiom.model_check.model.source import SourceLocation
-from paxiom.model_check.view.reports.github import MESSAGE_MAX, annotations, summary
-from paxiom.model_check.view.reports.suites import Case, CaseOutcome, Suite, suite_of
+from paxiom.model_check.report.github import MESSAGE_MAX, annotations, summary
 from support.command import Run, refused
 from support.fault_free import paxos
 
@@ -80,21 +78,19 @@ def on_github(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
 
 def test_the_counts_of_a_model_that_holds_are_a_notice(paxiom: Run, on_github: Path) -> None:
     ran = paxiom("check", *SMALL, "--github")
-    expected = explore(paxos(nodes=2, ballots=1))
+    expected = check(paxos(nodes=2, ballots=1), reference=True).counts
     (line,) = ran.err.splitlines()
     kind, pairs, message = understood(line)
 
     assert ran.code == 0
     assert kind == "notice"
-    assert pairs == {"title": "paxos --nodes 2 --ballots 1 --crashes 0: HOLDS"}
-    assert message.startswith(
-        f"{expected.states:,} distinct states, depth {expected.depth}, "
-        f"{expected.transitions:,} transitions"
-    )
-    assert r"\| agreement" not in on_github.read_text()
-    assert (
-        "| agreement | holds | No two decisions have different values\\. |" in on_github.read_text()
-    )
+    assert [*pairs] == ["title"]
+    assert pairs["title"].startswith("HOLDS  paxos --nodes 2 --ballots 1 --crashes 0: ")
+    assert expected
+    assert f"{expected.states:,} distinct states, depth {expected.depth}" in message
+    details = " ".join(on_github.read_text().split())
+    assert f"transitions {expected.transitions:,}" in details
+    assert "HOLDS agreement: No two decisions have different values." in details
 
 
 def test_a_violation_is_an_error_at_the_rule_that_was_changed(paxiom: Run, on_github: Path) -> None:
@@ -107,11 +103,11 @@ def test_a_violation_is_an_error_at_the_rule_that_was_changed(paxiom: Run, on_gi
     assert kind == "error"
     assert pairs["file"] == "mine.py"
     assert int(pairs["line"]) == RULE
-    assert pairs["title"] == "mine.py: agreement: violated"
+    assert pairs["title"] == "VIOLATED  mine.py: agreement, after 18 steps"
     assert len(message) <= MESSAGE_MAX
-    assert message.rstrip() in ran.out
+    assert message.partition("\n")[2] in ran.out
     assert "Violation, after step 18" in message
-    assert "Shortest counterexample to agreement: 18 steps" in on_github.read_text()
+    assert "\n18. " in on_github.read_text()
 
 
 def test_a_file_is_named_from_the_checkout(
@@ -127,9 +123,8 @@ def test_a_file_is_named_from_the_checkout(
     assert ran.code == 3
     assert kind == "error"
     assert pairs["file"] == "below/mine.py"
-    assert pairs["title"] == "mine.py: INCOMPLETE"
-    assert "stopped: reached 9 states" in message
-    assert "Unknown: agreement, validity" in message
+    assert pairs["title"].startswith("INCOMPLETE  mine.py: reached 9 states")
+    assert "nothing is claimed" in message
 
 
 @pytest.mark.parametrize("command", ["check", "prove", "verify"])
@@ -155,40 +150,33 @@ def test_json_stays_json(paxiom: Run) -> None:
 
 def test_a_coverage_gap_is_a_warning() -> None:
     model = replace(paxos(nodes=2), properties=())
-    suite = suite_of("mute", record_of(model, explore(model)))
-    found = [understood(line) for line in annotations([suite])]
+    report = check(model, reference=True)
+    found = [understood(line) for line in annotations(report)]
 
-    assert [kind for kind, _, _ in found] == ["warning"] * len(suite.warnings) + ["notice"]
+    assert [kind for kind, _, _ in found] == ["notice"] + ["warning"] * len(report.warnings)
     assert any("there is no property to check" in message for _, _, message in found)
 
 
-def suite(*, name: str = "s", detail: str = "", location: SourceLocation | None = None) -> Suite:
-    case = Case(name=name, outcome=CaseOutcome.FAILED, verdict="violated", detail=detail)
-    return Suite(
-        name=name,
-        verdict="V",
-        summary=name,
-        cases=(case,),
-        metadata={name: name},
-        location=location,
-    )
+def failure(*, name: str = "s", detail: str = "", location: SourceLocation | None = None) -> Report:
+    return Report(name=name, verdict=Verdict.VIOLATED, snippet=detail, location=location)
 
 
-def test_hostile_names_cannot_end_a_command() -> None:
+def test_hostile_names_cannot_end_a_command(tmp_path: Path) -> None:
     hostile = "100%0A,file=x::error title=y::z\r\n\x1b]0;\N{RIGHT-TO-LEFT OVERRIDE}é"
     shown = "100%0A,file=x::error title=y::z\\r\n\\x1b]0;\\u202eé"
-    location = SourceLocation(Path("a,b:c%.py"), 7)
-    (line,) = annotations([suite(name=hostile, detail=hostile, location=location)])
+    location = SourceLocation(str(tmp_path / "a,b:c%.py"), 7)
+    (line,) = annotations(failure(name=hostile, location=location))
     kind, pairs, message = understood(line)
 
     assert kind == "error"
-    assert pairs == {"file": "a,b:c%.py", "line": "7", "title": f"{shown}: {shown}: violated"}
-    assert message == shown
+    assert pairs == {"file": "a,b:c%.py", "line": "7", "title": f"VIOLATED  {shown}"}
+    assert message.startswith("VIOLATED  100%0A,file=x::error title=y::z\\r")
+    assert "\x1b" not in line
 
 
 def test_a_long_counterexample_keeps_its_end() -> None:
     detail = "\n".join(f"{number}. {'x' * 30}" for number in range(1000))
-    (line,) = annotations([suite(detail=detail)])
+    (line,) = annotations(failure(detail=detail))
     _, _, message = understood(line)
     first, *rest = message.splitlines()
 
@@ -198,25 +186,20 @@ def test_a_long_counterexample_keeps_its_end() -> None:
 
 
 def test_markup_in_names_is_escaped_in_the_summary() -> None:
-    """A CommonMark parser finds nothing but our own headings, tables and folds."""
+    """A CommonMark parser finds nothing but our own heading, code and fold."""
     hostile = "<img src=x> | `a` **b** [c](d) https://e @f\n# g"
     detail = "```\n````\n</details>"
-    text = summary([suite(name=hostile, detail=detail)])
+    text = summary(failure(name=hostile, detail=detail))
     page = MarkdownIt("commonmark").enable("table").render(text)
     shown = unescape(re.sub("<[^>]*>", "", page))
 
-    assert set(re.findall(r"<(\w+)", page)) == {
-        *("h3", "p", "table", "thead", "tbody", "tr", "th", "td"),
-        *("details", "summary", "pre", "code"),
-    }
+    assert set(re.findall(r"<(\w+)", page)) == {"h3", "details", "summary", "pre", "code"}
     assert page.count("<h3>") == 1
-    assert page.count("<td>") == 3
-    assert page.count("</details>") == 2
-    assert shown.count(" ".join(hostile.split())) == 3  # heading, summary line, case
+    assert page.count("</details>") == 1
+    assert shown.startswith(f"VIOLATED {' '.join(hostile.split())}\n")
     assert detail in shown
 
 
-@pytest.mark.thorough
 def test_a_summary_that_is_too_long_has_no_counterexamples(paxiom: Run, on_github: Path) -> None:
     """GitHub drops any summary above 1 MiB."""
     on_github.write_text("x" * (2**20 - 2000))
@@ -225,8 +208,8 @@ def test_a_summary_that_is_too_long_has_no_counterexamples(paxiom: Run, on_githu
     added = on_github.read_text().lstrip("x")
 
     assert on_github.stat().st_size <= 2**20
-    assert "| agreement | violated |" in added
-    assert "Shortest counterexample" not in added
+    assert added.startswith("### VIOLATED mine")
+    assert "\n18. " not in added
 
     paxiom("check", *SMALL, "--github")
     paxiom("check", *SMALL, "--github")
@@ -250,9 +233,11 @@ def test_proofs_are_annotated_too(paxiom: Run, on_github: Path) -> None:
 
     assert ran.code == 1
     assert kind == "error"
-    assert pairs == {"title": "toy.py: take: exclusion: refuted"}
+    assert [*pairs] == ["title"]
+    assert pairs["title"].startswith("VIOLATED  toy.py: ")
+    assert "VIOLATED  take: exclusion: not inductive" in message
     assert message in ran.out
-    assert "| initially\\: exclusion | proved |" in on_github.read_text()
+    assert "PROVED initially: exclusion" in " ".join(on_github.read_text().split())
 
 
 def test_an_unwritable_report_of_proofs_is_rejected(paxiom: Run) -> None:

@@ -1,24 +1,21 @@
 """JUnit reports of searches and proofs."""
 
 import json
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 from xml.etree import ElementTree as ET
 
 import pytest
-from msgspec import convert
 
-from paxiom.model_check.analyses.chain.records import ProofVerdict, QuorumProofs, SpecProofs
-from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.model.json_values import Json
-from paxiom.model_check.view.reports.junit import junit
-from paxiom.model_check.view.reports.suites import (
-    CaseOutcome,
-    suite_of,
-    suite_of_quorums,
-    suite_of_spec,
-)
+from paxiom import Report, Verdict, check, prove
+from paxiom.model_check.refinement import proofs
+from paxiom.model_check.report.junit import junit
+from paxiom.model_check.report.report import all_of
+from paxiom.proofs import quorum
+from paxiom.proofs.prove import Proof, ProofOutcome, prove_all
+from paxiom.proofs.solving import SatResult
 from paxiom.spec.properties.consensus import agreement
 from support.checkout import SOURCE
 from support.command import Run, refused
@@ -40,7 +37,7 @@ def properties(suite: ET.Element) -> dict[str, str]:
 def test_a_model_that_holds_is_a_suite_that_passes(paxiom: Run) -> None:
     ran = paxiom("check", *SMALL, "--junit", "report.xml")
     (suite,) = read(Path("report.xml").read_bytes())
-    expected = explore(paxos(nodes=2, ballots=1))
+    expected = check(paxos(nodes=2, ballots=1), reference=True).counts
     known = properties(suite)
 
     assert ran.code == 0
@@ -56,6 +53,7 @@ def test_a_model_that_holds_is_a_suite_that_passes(paxiom: Run) -> None:
     ]
     assert (suite.get("failures"), suite.get("errors"), suite.get("skipped")) == ("0", "0", "0")
     assert known["verdict"] == "HOLDS"
+    assert expected
     assert known["states"] == str(expected.states)
     assert known["transitions"] == str(expected.transitions)
     assert known["depth"] == str(expected.depth)
@@ -73,10 +71,10 @@ def test_a_violation_is_one_failure_with_its_trace(paxiom: Run) -> None:
 
     assert ran.code == 1
     assert failure in cases["atomicity"]
-    assert failure.get("message") == "violated: No node commits while another aborts."
+    assert failure.get("message") == "VIOLATED: No node commits while another aborts."
     assert failure.text is not None
-    assert failure.text.startswith("Shortest counterexample to atomicity: 7 steps of 2PC\n")
-    assert failure.text.strip() in ran.out
+    assert ": atomicity, after 7 steps" in " ".join(failure.text.split())
+    assert failure.text.partition("\n\n")[2] in ran.out
     assert {name for name, case in cases.items() if case.find("skipped") is not None} == {
         "finality",
         "commitment",
@@ -101,24 +99,24 @@ def test_an_incomplete_search_has_errors_and_no_passed_case(paxiom: Run) -> None
 def test_an_unreached_property_is_a_failure() -> None:
     """Without requests, nothing is decided."""
     model = replace(paxos(nodes=2), requests=None)
-    suite = suite_of("mute", record_of(model, explore(model)))
+    (suite,) = read(junit(check(model, reference=True)))
+    failed = [case for case in suite.iter("testcase") if case.find("failure") is not None]
 
-    assert [case.name for case in suite.with_outcome(CaseOutcome.FAILED)] == ["some decision"]
-    assert suite.verdict == "UNREACHED"
+    assert [case.get("name") for case in failed] == ["some decision"]
+    assert properties(suite)["verdict"] == "VACUOUS"
 
 
 def test_hostile_names_are_escaped() -> None:
     prop = replace(agreement, name=HOSTILE, description=f"{HOSTILE}\nand on.")
     model = replace(paxos(nodes=1), name=HOSTILE, properties=(prop,))
-    suite = suite_of(HOSTILE, record_of(model, explore(model, max_states=1)))
-    content = junit([suite])
+    content = junit(check(model, reference=True, max_states=1))
     (root,) = read(content)
     (case, _) = root.iter("testcase")
     (error, _) = root.iter("error")
 
     assert root.get("name") == SHOWN
     assert case.get("name") == SHOWN
-    assert error.get("message") == f"holds so far: {SHOWN}\nand on."
+    assert error.get("message") == f"INCOMPLETE: not violated so far: {SHOWN}\nand on."
     assert all(byte >= 0x20 or byte == 0x0A for byte in content)
 
 
@@ -132,82 +130,72 @@ def test_a_suite_is_named_after_the_model_and_its_options(paxiom: Run) -> None:
     assert read(Path("report.xml").read_bytes())[0].get("name") == "paxos --nodes=1"
 
 
-def test_an_obligation_is_a_case(paxiom: Run) -> None:
-    ran = paxiom("prove", "consensus", "--audit", "--junit", "report.xml", "--json", "--quiet")
-    (spec,) = json.loads(ran.out)["specs"]
+@pytest.mark.parametrize("words", ["consensus --audit", "quorum"])
+def test_each_obligation_or_theorem_is_a_case(paxiom: Run, words: str) -> None:
+    ran = paxiom("prove", *words.split(), "--junit", "report.xml", "--json", "--quiet")
     (suite,) = read(Path("report.xml").read_bytes())
     names = [case.attrib["name"] for case in suite.iter("testcase")]
 
     assert ran.code == 0
-    assert names[: spec["obligations"]] == [each["name"] for each in spec["proofs"]]
-    assert len(names) == len(spec["proofs"]) + len(spec["checks"]) + len(spec["audit"])
+    assert len(names) > 1
+    assert names == [each["name"] for each in json.loads(ran.out)["parts"]]
     assert (suite.get("failures"), suite.get("errors"), suite.get("skipped")) == ("0", "0", "0")
-    assert properties(suite)["proved"] == str(spec["obligations"])
 
 
 @pytest.mark.parametrize(
-    ("verdict", "cross_check", "outcome"),
+    ("z3", "cvc5", "problems"),
     [
-        (ProofVerdict.PROVED, ProofVerdict.PROVED, CaseOutcome.PASSED),
-        (ProofVerdict.PROVED, None, CaseOutcome.PASSED),
-        (ProofVerdict.PROVED, ProofVerdict.UNKNOWN, CaseOutcome.UNKNOWN),
-        (ProofVerdict.PROVED, ProofVerdict.REFUTED, CaseOutcome.FAILED),
-        (ProofVerdict.UNKNOWN, None, CaseOutcome.UNKNOWN),
-        (ProofVerdict.REFUTED, None, CaseOutcome.FAILED),
+        (ProofOutcome.PROVED, SatResult.UNSAT, []),
+        (ProofOutcome.PROVED, None, []),
+        (ProofOutcome.PROVED, SatResult.UNKNOWN, ["error"]),
+        (ProofOutcome.PROVED, SatResult.SAT, ["failure"]),
+        (ProofOutcome.UNKNOWN, None, ["error"]),
+        (ProofOutcome.REFUTED, None, ["failure"]),
     ],
 )
 def test_a_proof_passes_only_if_every_solver_agrees(
-    verdict: ProofVerdict, cross_check: ProofVerdict | None, outcome: CaseOutcome
+    z3: ProofOutcome, cvc5: SatResult | None, problems: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    proof: Json = {
-        "name": "p",
-        "seconds": 0.1,
-        "verdict": verdict,
-        "cross_check": cross_check,
-        "reason": "",
-    }
-    proof |= {"resources": 1, "seeds": 0, "cycle": [], "counterexample": []}
-    spec: Json = {"name": "s", "verdict": verdict, "obligations": 2, "proved": 1, "seconds": 0.1}
-    spec |= {"seeds": 0, "cross_check": False, "complete": False, "proofs": [proof]}
-    suite = suite_of_spec(convert(spec, SpecProofs))
+    def answered(*arguments: Any) -> list[Proof]:
+        return [replace(next(iter(prove_all(*arguments))), outcome=z3, cross_check=cvc5)]
 
-    assert [case.outcome for case in suite.cases] == [outcome, CaseOutcome.UNKNOWN]
-    assert suite.cases[1].verdict == "interrupted"
+    monkeypatch.setattr(proofs, "prove_all", answered)
+    (suite,) = read(junit(prove("consensus")))
 
-
-@pytest.mark.thorough
-def test_a_theorem_about_quorums_is_a_case(
-    paxiom: Run,
-) -> None:
-    ran = paxiom("prove", "quorum", "--junit", "report.xml", "--json", "--quiet")
-    quorums = json.loads(ran.out)["quorums"]
-    (suite,) = read(Path("report.xml").read_bytes())
-    names = [case.attrib["name"] for case in suite.iter("testcase")]
-
-    assert ran.code == 0
-    assert names == [each["name"] for each in quorums["theorems"]]
-    assert (suite.get("failures"), suite.get("errors")) == ("0", "0")
+    assert [each.tag for each in next(suite.iter("testcase"))] == problems
 
 
 @pytest.mark.parametrize(
-    ("verdict", "outcome"),
+    ("own", "weakened", "problems"),
     [
-        ("proved", CaseOutcome.PASSED),
-        ("unknown", CaseOutcome.UNKNOWN),
-        ("refuted", CaseOutcome.FAILED),
-        ("not tight", CaseOutcome.FAILED),
+        (ProofOutcome.PROVED, ProofOutcome.REFUTED, []),
+        (ProofOutcome.UNKNOWN, ProofOutcome.REFUTED, ["error"]),
+        (ProofOutcome.REFUTED, ProofOutcome.REFUTED, ["failure"]),
+        (ProofOutcome.PROVED, ProofOutcome.PROVED, ["failure"]),
     ],
 )
 def test_a_theorem_passes_only_if_it_is_proved_and_tight(
-    verdict: str, outcome: CaseOutcome
+    own: ProofOutcome, weakened: ProofOutcome, problems: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    theorem: Json = {"name": "t", "description": "T.", "statement": "2 > 1", "outcome": "proved"}
-    theorem |= {"counterexample": "n = 1", "verdict": verdict, "seconds": 0.1, "cross_check": None}
-    theorem |= {"source": "this test", "looser": []}
-    quorums: Json = {"name": "quorum", "verdict": verdict, "seconds": 0.1, "cross_check": False}
-    quorums |= {"expected": 1, "complete": True, "theorems": [theorem]}
-    suite = suite_of_quorums(convert(quorums, QuorumProofs))
-    (case,) = suite.cases
+    theorem = next(iter(quorum.THEOREMS.values()))
+    refuted = quorum.prove(theorem.weakened(0))
 
-    assert case.outcome is outcome
-    assert ("n = 1" in case.detail) == (outcome is not CaseOutcome.PASSED)
+    def answered(statement: object, **_: object) -> object:
+        return replace(refuted, outcome=own if statement is theorem else weakened)
+
+    monkeypatch.setattr(quorum, "THEOREMS", {theorem.name: theorem})
+    monkeypatch.setattr(quorum, "prove", answered)
+    (case,) = read(junit(prove("quorum")))[0].iter("testcase")
+
+    assert [each.tag for each in case] == problems
+    assert all("refuted by" in (each.text or "") for each in case)
+
+
+def test_an_interrupted_proof_has_an_error() -> None:
+    def interrupted() -> Iterator[Report]:
+        yield Report(name="first", verdict=Verdict.PROVED)
+        raise KeyboardInterrupt
+
+    (suite,) = read(junit(all_of("spec", interrupted())))
+
+    assert (suite.get("tests"), suite.get("errors")) == ("2", "1")

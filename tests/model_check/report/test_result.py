@@ -8,14 +8,14 @@ import pytest
 from paxiom import Subject, check, eventually
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step
-from paxiom.model_check.analyses.record import record_of
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.layout import count, duration, hang, rate, size
-from paxiom.model_check.report.progress import progress
-from paxiom.model_check.view.text.result import result_lines
+from paxiom.model_check.report.progress import ProgressLine, progress
+from paxiom.model_check.report.report import lines as lines_of
+from paxiom.model_check.report.search import search_report
 from support.command import Run
 from support.fault_free import paxos
 from support.journal import Journal, Writer, journal
@@ -41,11 +41,12 @@ def result_of(model: Model, verdict: Verdict = Verdict.HOLDS, **changes: Any) ->
 
 
 def text_of(model: Model, result: Result, width: int = 80) -> str:
-    return "\n".join(line.plain for line in result_lines(record_of(model, result), width))
+    report = search_report(model, result)
+    return "\n".join(line.plain for line in lines_of(report, width, verbose=True))
 
 
-def warnings_of(model: Model, result: Result) -> list[str]:
-    return record_of(model, result).warnings
+def warnings_of(model: Model, result: Result) -> tuple[str, ...]:
+    return search_report(model, result).warnings
 
 
 # --- text --------------------------------------------------------------------------------------
@@ -56,7 +57,7 @@ def test_the_verdict_comes_first_and_names_its_bounds() -> None:
     lines = text_of(model, result_of(model, pruned={"ballots <= 2": 9})).splitlines()
 
     assert lines[0].startswith("HOLDS  paxos")
-    assert "within these bounds" in lines[0]
+    assert "within these bounds" in " ".join(" ".join(lines[:2]).split())
     assert any(line.split()[:4] == ["bound", "ballots", "<=", "2"] for line in lines)
     assert "pruned 9 transitions" in "\n".join(lines)
 
@@ -66,7 +67,7 @@ def test_every_property_is_listed_with_its_sentence() -> None:
     lines = text_of(model, result_of(model), width=120).splitlines()
 
     for prop in model.properties:
-        (line,) = [line for line in lines if line.strip().startswith(prop.name)]
+        (line,) = [line for line in lines if line.split(maxsplit=1)[-1].startswith(prop.name)]
         assert prop.description in line
 
 
@@ -95,9 +96,10 @@ def test_an_incomplete_search_claims_nothing() -> None:
 
     assert output.startswith("INCOMPLETE  paxos: reached 10 states")
     assert "HOLDS" not in output
-    verdicts = {each.name: each.verdict for each in record_of(model, result).properties}
-    assert verdicts["agreement"] == "holds so far"
-    assert verdicts["some decision"] == "not reached yet"
+    report = search_report(model, result)
+    assert {each.verdict for each in report.parts} == {Verdict.INCOMPLETE}
+    assert report["agreement"].summary == "not violated so far"
+    assert report["some decision"].summary == "not reached"
 
 
 def test_the_environment_is_described_in_words() -> None:
@@ -132,17 +134,18 @@ def test_hostile_names_reach_no_terminal() -> None:
 def test_a_result_without_gaps_has_no_warning() -> None:
     model = paxos()
 
-    assert warnings_of(model, result_of(model)) == []
+    assert warnings_of(model, result_of(model)) == ()
 
 
 def test_a_property_never_reached_is_the_verdict() -> None:
     model = paxos()
-    output = text_of(model, result_of(model, Verdict.UNREACHED, examples={"some decision": False}))
+    result = result_of(model, Verdict.VACUOUS, examples={"some decision": False})
+    output = text_of(model, result)
 
     assert output.startswith(
-        "UNREACHED  paxos: some decision, satisfied by no state within these bounds"
+        "VACUOUS  paxos: some decision: satisfied by no state within these bounds"
     )
-    assert "HOLDS" not in output
+    assert "HOLDS" not in str(search_report(model, result))
 
 
 @pytest.mark.parametrize(
@@ -169,7 +172,7 @@ def test_faults_that_happen_cause_no_warning() -> None:
     model = paxos(network=Network(lossy=True), faults=Faults(crashes=1))
     steps = EVERY_STEP | {"request, crash": 1, "recover": 1, "lose Prepare": 1}
 
-    assert warnings_of(model, result_of(model, actions=steps)) == []
+    assert warnings_of(model, result_of(model, actions=steps)) == ()
 
 
 def test_an_expected_step_that_no_node_survives_is_a_warning() -> None:
@@ -184,7 +187,7 @@ def test_an_incomplete_search_has_no_warning_about_coverage() -> None:
     model = paxos(faults=Faults(crashes=1))
     result = result_of(model, Verdict.INCOMPLETE, stopped="reached 1 second", actions={})
 
-    assert warnings_of(model, result) == []
+    assert warnings_of(model, result) == ()
 
 
 @dataclass(frozen=True)
@@ -205,7 +208,8 @@ def test_a_model_without_properties_is_a_warning() -> None:
     result = result_of(model, states=1, transitions=0, depth=0, actions={}, examples={})
 
     assert any("no property" in warning for warning in warnings_of(model, result))
-    assert "1 distinct state, depth 0\n  transitions   0\n" in text_of(model, result)
+    assert "1 distinct state, depth 0\n" in text_of(model, result)
+    assert "  transitions   0\n" in text_of(model, result)
 
 
 # --- numbers -----------------------------------------------------------------------------------
@@ -258,10 +262,10 @@ def test_compiling_is_announced_and_then_a_line_comes_every_ten_seconds(
 ) -> None:
     clock = Clock()
     with progress(quiet=False, clock=clock) as watch:
-        watch(SearchProgress("compiling"))
+        watch(Progress("compiling"))
         for second in range(1, 26):
             clock.now = float(second)
-            watch(SearchProgress("exploring", 1000 * second, 3, 50, memory=2_000_000))
+            watch(Progress("exploring", 1000 * second, 3, 50, memory=2_000_000))
     output = capsys.readouterr()
 
     lines = output.err.splitlines()
@@ -270,17 +274,33 @@ def test_compiling_is_announced_and_then_a_line_comes_every_ten_seconds(
     assert "compiling" in lines[0]
     assert "not yet cached" in lines[0]
     assert lines[1].split("  ") == [
-        "10.0 s", "10,000 states", "1k states/s", "depth 3", "frontier 50", "2.0 MB",
+        "11.0 s", "11,000 states", "1k states/s", "depth 3", "frontier 50", "2.0 MB",
     ]  # fmt: skip
-    assert "20,000 states" in lines[2]
+    assert "21,000 states" in lines[2]
+
+
+def test_no_rate_includes_compilation() -> None:
+    """A kernel may be compiled in the middle of a search."""
+    clock = Clock()
+    line = ProgressLine(clock)
+
+    def shown(second: int, snapshot: Progress) -> str:
+        clock.now = second
+        line.update(snapshot)
+        return line.text()
+
+    assert "/s" not in shown(0, Progress("exploring", 1))
+    assert "/s" not in shown(1, Progress("compiling", 8))
+    assert "/s" not in shown(60, Progress("exploring", 500))
+    assert "2k states/s" in shown(61, Progress("exploring", 2500))
 
 
 def test_quiet_suppresses_progress(capsys: pytest.CaptureFixture[str]) -> None:
     clock = Clock()
     with progress(quiet=True, clock=clock) as watch:
-        watch(SearchProgress("compiling"))
+        watch(Progress("compiling"))
         clock.now = 60.0
-        watch(SearchProgress("exploring"))
+        watch(Progress("exploring"))
 
     assert capsys.readouterr() == ("", "")
 
@@ -298,10 +318,10 @@ def test_quiet_suppresses_progress(capsys: pytest.CaptureFixture[str]) -> None:
 def test_holds_without_faults_says_so(paxiom: Run, command: str, *, has_note: bool) -> None:
     """The note is not a warning, so --strict accepts it."""
     ran = paxiom("check", *command.split(), "--reference", "--strict")
-    below_verdict = ran.out.splitlines()[1]
+    text = " ".join(ran.out.split())
 
     assert ran.code == 0
-    assert ("no node failed" in below_verdict and "--sweep" in below_verdict) is has_note
+    assert ("no node failed" in text and "--sweep" in text) is has_note
 
 
 def test_a_boolean_observation_is_shown_with_its_state() -> None:
@@ -309,7 +329,9 @@ def test_a_boolean_observation_is_shown_with_its_state() -> None:
 
     end = str(check(model, reference=True)).partition("Violation, after step 2")[2]
 
-    assert " ".join(end.split()) == "n1 True in state log = (7,) n2 True in state log = (7,)"
+    assert " ".join(end.split()).startswith(
+        "n1 True in state log = (7,) n2 True in state log = (7,)"
+    )
 
 
 def test_a_result_with_only_temporal_properties_counts_no_evaluations() -> None:
@@ -317,7 +339,7 @@ def test_a_result_with_only_temporal_properties_counts_no_evaluations() -> None:
     def written(state: Writer) -> bool:
         return bool(state.log)
 
-    text = str(check(Model(protocol=Journal(node_ids(1)), properties=(written,))))
+    text = check(Model(protocol=Journal(node_ids(1)), properties=(written,))).text(verbose=True)
 
     assert "handler call" in text
     assert "evaluation" not in text

@@ -13,10 +13,9 @@ import pytest
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.model_check.explore import reference
-from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report.export.state_graph import state_graph, to_dot, to_graphml
 from paxiom.spec.property import Subject, always
 from support.command import Run, refused

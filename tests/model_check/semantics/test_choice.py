@@ -30,17 +30,20 @@ from paxiom import (
     eventually,
     node_ids,
     reachable,
-    simulate,
 )
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import ChoiceError, Persist, at_most_one
 from paxiom.impl.service import Replicated
 from paxiom.model_check.explore import engine, reference
-from paxiom.model_check.explore.engine import search
+from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.engine import search as engine_search
 from paxiom.model_check.explore.engine.tables import steps
 from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.walks.schedule import Schedule
+from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.report.export.state_graph import state_graph
 from paxiom.model_check.report.layout import as_text
 from paxiom.model_check.report.trace.format import TraceDocument
@@ -198,7 +201,7 @@ def test_a_limit_stops_the_enumeration_of_initial_states(explore: Explore) -> No
 @pytest.fixture
 def gossip(monkeypatch: pytest.MonkeyPatch) -> Model:
     """Nine initial states in three batches, whose messages reach handlers between the batches."""
-    for module in (search, steps):
+    for module in (engine_search, steps):
         monkeypatch.setattr(module, "INITIAL_BATCH", 4)
     peer = {N1: N2, N2: N1}
     protocol = Chooser(
@@ -212,7 +215,7 @@ def test_a_search_resumes_among_its_initial_states(gossip: Model, tmp_path: Path
     result, stages = explore_in_stages(gossip, tmp_path, 1)
 
     assert stages > 3
-    assert (result.verdict, result.states) == (Verdict.HOLDS, check(gossip).states)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, search(gossip).states)
 
 
 @pytest.mark.thorough
@@ -277,13 +280,13 @@ def test_each_pruned_alternative_has_its_own_successor(explore: Explore, goal: i
     protocol = Chooser(then=lambda _: one_of(1, 2))
     model = model_of(protocol, reaches(goal), bounds=(Bound("zero", lambda s: s == 0),))
 
-    assert explore(model).verdict is Verdict.INCONCLUSIVE
+    assert explore(model).is_undecided
 
 
 def test_a_trace_keeps_its_alternatives_after_gst() -> None:
     """Both alternatives give the same state, and only the second sends the fatal message."""
     protocol = Chooser(then=lambda s: [Step(1, [Send(N1, n)]) for n in (2, 3) if s == 0])
-    violation = check(after_gst(model_of(protocol), reaches(2))).violation
+    violation = search(after_gst(model_of(protocol), reaches(2))).violation
 
     assert violation
     assert violation.trace.end.locals[0].state == 3
@@ -341,7 +344,7 @@ def test_a_sweep_keeps_the_choices_of_its_counterexample() -> None:
     def model(base: Annotated[int, Vary(6, 9, 8, 7)] = 6) -> Model:
         return digits(*range(5, base))
 
-    violation = check(model, sweep=True, workers=1).violation
+    violation = Sweep(Space(model), search).run(workers=1).violation
 
     assert violation
     assert violation.trace.end.locals[0].state == 276
@@ -417,7 +420,7 @@ def test_alternatives_may_be_the_values_of_a_dict() -> None:
         def start(self, node: NodeId) -> Iterable[Step[int]]:
             return {"low": Step(0), "high": Step(1)}.values()
 
-    assert check(Model(protocol=Table(), properties=()), reference=True).states == 2
+    assert search(Model(protocol=Table(), properties=()), reference=True).states == 2
 
 
 def test_the_runtime_does_not_drop_a_step_that_a_generator_returns() -> None:

@@ -1,4 +1,4 @@
-"""Connections and resets, against the definition in docs/reference/connections.md."""
+"""Connections and resets, against the definition in docs/how-to/modelling.md."""
 
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
@@ -34,8 +34,10 @@ from paxiom import (
     node_ids,
 )
 from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.walks.schedule import Move, Schedule
+from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace.causes import causes_of
 from paxiom.model_check.report.trace.messages import messages_of
 from paxiom.model_check.report.trace.recording import trace_document
@@ -269,10 +271,10 @@ def test_the_encoding_allows_exactly_the_same_orders_of_events() -> None:
 @pytest.mark.parametrize(("nodes", "resets", "crashes"), [(3, 1, 0), (3, 0, 1), (2, 1, 1)])
 def test_the_engine_agrees_with_and_without_symmetry(nodes: int, resets: int, crashes: int) -> None:
     model = replace(diarists(nodes, 0, resets, crashes), symmetry=(node_ids(nodes),))
-    unreduced = check(model, symmetry=False, reduce=False)
+    unreduced = search(model, symmetry=False, reduce=False)
 
     assert summary(unreduced) == summary(reference.explore(model))
-    assert check(model, reduce=False).states == canonical_orbit_count(
+    assert search(model, reduce=False).states == canonical_orbit_count(
         model, reachable_states(model)
     )
 
@@ -295,9 +297,9 @@ def test_all_searches_agree_on_random_protocols(model: Model, budgets: dict[str,
     model = replace(model, timer_budgets=budgets)
     oracle = reference.explore(model, max_states=2 * MAX_STATES)
     assume(exhausted(oracle))
-    reduced = check(model)
+    reduced = search(model)
 
-    assert summary(check(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert summary(search(model, symmetry=False, reduce=False)) == summary(oracle)
     assert preserved(reduced) == preserved(oracle)
     if reduced.violation is None:
         assert coverage(reduced) == coverage(oracle)
@@ -312,7 +314,7 @@ def test_both_explorers_agree_on_temporal_properties(model: Model) -> None:
     oracle = reference.explore(model, max_states=MAX_STATES)
     assume(exhausted(oracle))
 
-    assert summary(check(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert summary(search(model, symmetry=False, reduce=False)) == summary(oracle)
 
 
 # --- protocols that tell the networks apart ----------------------------------------------------
@@ -397,7 +399,7 @@ def test_unsupported_combinations_are_rejected() -> None:
 
 
 def test_a_trace_shows_both_ends_and_what_is_lost() -> None:
-    result = check(RESENDING)
+    result = search(RESENDING)
     assert result.violation
     document = trace_document(RESENDING, result.violation)
     messages, _ = messages_of(document)
@@ -412,7 +414,7 @@ def test_a_trace_shows_both_ends_and_what_is_lost() -> None:
     causes = causes_of(document, messages)
     assert number["reset connection"] in causes[number["notice disconnection"]]
     for phrase in ("up to 1 reset", "loses its connection", "notices that", "has drained"):
-        assert phrase in " ".join(str(result).split())
+        assert phrase in " ".join(str(search_report(RESENDING, result)).split())
 
 
 @pytest.mark.thorough
@@ -440,7 +442,7 @@ def test_a_resumed_search_visits_the_same_states(tmp_path: Path) -> None:
     result, stages = explore_in_stages(model, tmp_path, 5)
 
     assert stages > 1
-    assert (result.verdict, result.states) == (Verdict.HOLDS, check(model).states)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, search(model).states)
 
 
 MODEL_FILE = """

@@ -14,7 +14,7 @@ from hypothesis import assume, given, settings
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step, broadcast
 from paxiom.model_check.explore import engine, reference
-from paxiom.model_check.explore.check import check
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import INTERFACES, Model, after_gst
@@ -142,7 +142,7 @@ def test_a_timer_that_is_not_enabled_takes_no_turn_after_gst() -> None:
     elected = eventually(Subject.NODES)(lambda nodes: "leader" in nodes)
     model = Model(protocol=Sleeper(), properties=())
 
-    assert check(after_gst(model, elected, election_timers=("election",))).verdict is Verdict.HOLDS
+    assert search(after_gst(model, elected, election_timers=("election",))).verdict is Verdict.HOLDS
 
 
 class GuardedInFire(TableProtocol):

@@ -23,6 +23,7 @@ from paxiom import (
     eventually,
     node_ids,
 )
+from paxiom.model_check.explore.check import search
 from support.explorers import Explore, both_explorers
 from support.scripted import invariant
 
@@ -71,7 +72,7 @@ def test_each_node_has_its_own_budget(explore: Explore, budget: int) -> None:
 
 def test_symmetry_permutes_the_budgets() -> None:
     """The states are the multisets of two counts from 0 to 2."""
-    assert check(beating(symmetry=(node_ids(2),)), reduce=False).states == 6
+    assert search(beating(symmetry=(node_ids(2),)), reduce=False).states == 6
 
 
 @both_explorers
@@ -84,12 +85,12 @@ def test_the_verdict_states_the_budget_and_no_deadlock() -> None:
     result = check(beating(), reduce=False)
 
     assert "each node fires heartbeat at most 2 times" in str(result)
-    assert "deadlock" not in str(result)
+    assert "deadlock" not in result.text(verbose=True)
     assert not result.warnings
 
 
 def test_an_unknown_timer_gets_a_warning() -> None:
-    (warning,) = check(beating(properties=(), timer_budgets={"hartbeat": 1})).warnings
+    (warning,) = search(beating(properties=(), timer_budgets={"hartbeat": 1})).warnings
 
     assert "unknown timer 'hartbeat'" in warning
     assert "the timers are heartbeat" in warning

@@ -50,9 +50,7 @@ def run(pytester: pytest.Pytester, text: str, *words: str) -> pytest.RunResult:
 
 
 def test_a_model_that_holds_passes_and_returns_its_result(pytester: pytest.Pytester) -> None:
-    ran = run(
-        pytester, "def test_it(model_check):\n    assert model_check(SMALL).examples['three']\n"
-    )
+    ran = run(pytester, "def test_it(model_check):\n    assert model_check(SMALL)['three']\n")
 
     ran.assert_outcomes(passed=1)
     assert not (pytester.path / ".paxiom").exists()
@@ -67,7 +65,8 @@ def test_a_violation_fails_with_the_trace_and_without_internals(pytester: pytest
     ran.assert_outcomes(failed=1)
     assert shown.startswith("Shortest counterexample to tiny: 3 steps of counter\n")
     page = saved.with_suffix(".html")
-    assert f"\n{shown}\nSaved: paxiom show .paxiom/{saved.name}\n" in text
+    assert shown.partition("\n")[2] in text
+    assert f"\nSaved: paxiom show .paxiom/{saved.name}\n" in text
     assert f"\nIn the browser: .paxiom/{page.name}\n" in text
     assert page.read_text().startswith("<!doctype html>")
     assert "Traceback" not in text
@@ -106,9 +105,7 @@ class TestIt:
     run(pytester, text).assert_outcomes(passed=2)
 
 
-def test_warnings_name_the_line_of_the_call(
-    pytester: pytest.Pytester,
-) -> None:
+def test_warnings_name_the_line_of_the_call(pytester: pytest.Pytester) -> None:
     text = HOLDS.replace("SMALL", "replace(SMALL, properties=())")
     ran = run(pytester, text, "-W", "default")
     line = (HEAD + text).strip().count("\n") + 1
@@ -120,23 +117,32 @@ def test_warnings_name_the_line_of_the_call(
     run(pytester, text, "-W", "error").assert_outcomes(failed=1)
     strict = run(pytester, text.replace("())", "()), strict=True"))
     strict.assert_outcomes(failed=1)
-    strict.stdout.fnmatch_lines(["HOLDS  counter: *", "warning: there is no property to check*"])
+    strict.stdout.fnmatch_lines(
+        ["VACUOUS  counter: 1 warning, *", "warning: there is no property to check*"]
+    )
 
 
 def test_a_property_never_reached_fails(pytester: pytest.Pytester) -> None:
     ran = run(pytester, HOLDS.replace("SMALL", "replace(SMALL, bounds=(Bound('<', (2).__ge__),))"))
 
     ran.assert_outcomes(failed=1)
-    ran.stdout.fnmatch_lines(
-        ["UNREACHED  counter: three, satisfied by no state within these bounds"]
-    )
+    ran.stdout.fnmatch_lines(["VACUOUS  counter: three: satisfied by no state within these bounds"])
+
+
+def test_properties_can_be_selected_or_left_out(pytester: pytest.Pytester) -> None:
+    text = """
+@pytest.mark.parametrize("options", [dict(without=["tiny"]), dict(properties=["small"]), dict()])
+def test_it(model_check, options):
+    report = model_check(replace(SMALL, properties=(tiny, small)), **options)
+    assert dict(report.rows)["left out"] == "tiny"
+"""
+    run(pytester, text).assert_outcomes(passed=2, failed=1)
 
 
 def test_a_violation_can_be_expected(pytester: pytest.Pytester) -> None:
     run(pytester, "@pytest.mark.xfail(strict=True)\n" + FALLS).assert_outcomes(xfailed=1)
 
 
-@pytest.mark.thorough
 def test_ctrl_c_ends_the_session(pytester: pytest.Pytester) -> None:
     text = ENDLESS + "def test_it(model_check):\n    model_check(model, reference=True)\n"
     pytester.makepyfile(test_mine=text)
@@ -151,11 +157,17 @@ def test_ctrl_c_ends_the_session(pytester: pytest.Pytester) -> None:
 @pytest.mark.parametrize(
     ("text", "reasons"),
     [
-        ("    model_check(3)\n", ["takes a Model, not a value of type int"]),
-        ("    model_check(Counter)\n", ["takes a Model, not the class Counter"]),
+        (
+            "    model_check(3)\n",
+            ["a Model or a function that returns one, not a value of type int"],
+        ),
+        (
+            "    model_check(Counter)\n",
+            ["a Model or a function that returns one, not the class Counter"],
+        ),
         ("    model_check(SMALL, max_state=3)\n", ["no option max_state", "max_states"]),
         ("    model_check(SMALL, max_states=0)\n", ["max_states: expected a positive number"]),
-        ("    model_check(SMALL, workers=2, reference=True)\n", ["does not support --workers"]),
+        ("    model_check(SMALL, workers=2, reference=True)\n", ["--workers other than 1"]),
         (
             "    model_check(replace(SMALL, observe=lambda count: 1 / 0))\n",
             ["test_mine.py, line", "ZeroDivisionError"],
@@ -184,9 +196,7 @@ def test_a_marker_requires_keyword_arguments(pytester: pytest.Pytester) -> None:
 # --- what is kept ------------------------------------------------------------------------------
 
 
-def test_artifacts_are_deleted_when_the_test_passes(
-    pytester: pytest.Pytester,
-) -> None:
+def test_artifacts_are_deleted_when_the_test_passes(pytester: pytest.Pytester) -> None:
     ran = run(pytester, FALLS, "--paxiom-artifacts", "kept/here")
     saved, page = sorted((pytester.path / "kept" / "here").iterdir(), reverse=True)
 
@@ -196,9 +206,7 @@ def test_artifacts_are_deleted_when_the_test_passes(
     assert not page.exists()
 
 
-def test_each_search_has_its_own_file(
-    pytester: pytest.Pytester,
-) -> None:
+def test_each_search_has_its_own_file(pytester: pytest.Pytester) -> None:
     """Test names may be very long, or differ only in characters that file names exclude."""
     text = f"""
 @pytest.mark.parametrize("name", ["a/b", "a:b", "a b", "{"x" * 300}"])
@@ -217,7 +225,7 @@ def test_a_trace_that_cannot_be_saved_is_shown(pytester: pytest.Pytester) -> Non
     ran = run(pytester, FALLS, "--paxiom-artifacts", "file")
 
     ran.assert_outcomes(failed=1)
-    ran.stdout.fnmatch_lines(["Shortest counterexample to tiny*", "Not saved: *"])
+    ran.stdout.fnmatch_lines(["VIOLATED  counter: tiny*", "Not saved: *"])
 
 
 def test_counts_are_in_the_junit_file(pytester: pytest.Pytester) -> None:
@@ -245,16 +253,15 @@ def test_counts_are_compared_with_the_baseline(pytester: pytest.Pytester) -> Non
     words = ("--paxiom-baseline", "counts.json")
     ran = run(pytester, HOLDS, *words)
     ran.assert_outcomes(failed=1)
-    ran.stdout.fnmatch_lines(["*no counts of test_mine.py::test_it*--paxiom-update-baseline*"])
+    ran.stdout.fnmatch_lines(["*no counts of test_mine.py::test_it*", "*--paxiom-update-baseline*"])
 
     run(pytester, HOLDS, *words, "--paxiom-update-baseline").assert_outcomes(passed=1)
     run(pytester, HOLDS, *words).assert_outcomes(passed=1)
     ran = run(pytester, HOLDS.replace("SMALL", "model(nodes=1)"), *words)
     ran.assert_outcomes(failed=1)
     ran.stdout.fnmatch_lines(
-        ["test_mine.py::test_it differs from the baseline counts.json:", '*- "n2"*']
+        ["*the counts differ from those in*", '*- "n2"*', "*The claim has changed*"]
     )
-    ran.stdout.fnmatch_lines(["The claim has changed*"])
 
 
 def test_a_damaged_baseline_fails_and_is_left_unchanged(pytester: pytest.Pytester) -> None:
@@ -273,7 +280,6 @@ def test_updating_without_a_baseline_is_rejected(pytester: pytest.Pytester) -> N
     ran.stderr.fnmatch_lines(["*--paxiom-baseline FILE*"])
 
 
-@pytest.mark.thorough
 def test_xdist_workers_update_one_baseline_and_report_their_failures(
     pytester: pytest.Pytester,
 ) -> None:
@@ -291,7 +297,7 @@ def test_broken(model_check):
     models = json.loads((pytester.path / "counts.json").read_text())["models"]
 
     ran.assert_outcomes(passed=12, failed=1)
-    ran.stdout.fnmatch_lines(["Shortest counterexample to tiny: 3 steps of counter"])
+    ran.stdout.fnmatch_lines(["VIOLATED  counter: tiny, after 3 steps"])
     assert set(models) == {f"test_mine.py::test_it[{number}]" for number in range(12)}
     assert len({entry["found"]["states"] for entry in models.values()}) == 1
     assert properties((pytester.path / "report.xml").read_bytes())["paxiom.states"]
@@ -348,7 +354,7 @@ def test_a_sweep_fails_with_the_trace_and_its_configuration(pytester: pytest.Pyt
     ran = run(pytester, SWEEPS.format(limit=2))
 
     ran.assert_outcomes(failed=1)
-    ran.stdout.fnmatch_lines(["*counterexample to small*", "Configuration: the defaults"])
+    ran.stdout.fnmatch_lines(["VIOLATED  counter: small, *", "*configuration*(the defaults)"])
 
 
 def test_a_sweep_repeats_the_configurations_of_its_baseline(pytester: pytest.Pytester) -> None:
@@ -376,10 +382,10 @@ from support.adapted import election
 
 @pytest.mark.parametrize("options", [dict(holds=True), dict(), dict(live="Voter")])
 def test_it(model_check, options):
-    assert model_check(election(adapter={adapter!r}, **options)).audit_checks
+    assert "audit" in dict(model_check(election(adapter={adapter!r}, **options)).rows)
 """
     ran = run(pytester, tests)
 
     ran.assert_outcomes(passed=1, failed=2)
-    ran.stdout.fnmatch_lines(["*Confirmed on fresh live nodes.", "*live nodes do not confirm*"])
+    ran.stdout.fnmatch_lines(["*confirmed*on fresh live nodes", "*live nodes do not confirm*"])
     assert len([*(pytester.path / ".paxiom").glob("*.json")]) == 1

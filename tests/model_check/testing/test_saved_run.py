@@ -2,6 +2,7 @@
 
 import ast
 import json
+import re
 import subprocess
 import sys
 from dataclasses import dataclass, replace
@@ -10,12 +11,13 @@ from typing import Any
 
 import pytest
 
+from paxiom import Verdict, replay
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send, Step
-from paxiom.model_check.analyses.record import ModelCheckWarning
 from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.model.errors import ModelCheckWarning
 from paxiom.model_check.report.export.pytest_file import to_pytest
-from paxiom.model_check.testing.saved_run import check_saved_run, require_holds
+from paxiom.model_check.testing.saved_run import check_saved_run
 from support.command import Run, refused
 from support.counting import Count, Counter, counting, silence, violation_of
 from support.fault_free import paxos
@@ -24,8 +26,6 @@ from support.traces import read
 from support.zoo_runs import EACH_MUTANT, zoo_run
 
 pytestmark = pytest.mark.thorough
-
-fixed = pytest.mark.filterwarnings("ignore:.*If that is the fix")
 
 MINE = """
 from paxiom import Faults
@@ -46,18 +46,20 @@ def saved(name: str, folder: Path) -> Path:
     return file
 
 
-@fixed
 @pytest.mark.parametrize("mutant_name", EACH_MUTANT)
 def test_a_trace_fails_on_the_mutant_and_passes_on_the_original(
     mutant_name: str, tmp_path: Path
 ) -> None:
     mutant = mutant_named(mutant_name)
-    name = f'"{mutant.violates}"' if " " in mutant.violates else mutant.violates
 
-    with pytest.raises(AssertionError, match=f"Counterexample to {name}: {mutant.length} step"):
+    with pytest.raises(AssertionError, match="VIOLATED") as failed:
         check_saved_run(saved(mutant_name, tmp_path))
+    headline = " ".join(str(failed.value).partition("\n\n")[0].split())
+    assert f": {mutant.violates}" in headline
+    assert re.search(rf"\n *{mutant.length}\. ", str(failed.value))
     if mutant.length > 1:  # the fix may disable the only step of a shorter trace
-        require_holds(mutant.correct_model(), read(zoo_run(mutant_name)))
+        trace = read(zoo_run(mutant_name))
+        assert not replay(mutant.correct_model(), trace, skip_disabled=True).violated
 
 
 def test_a_trace_cannot_inject_code_into_the_generated_test() -> None:
@@ -78,7 +80,7 @@ def test_a_trace_without_an_enabled_step_is_rejected() -> None:
     document["property"]["name"] = "agreement"
 
     with pytest.raises(TraceMismatchError, match="none of 7 steps is enabled in paxos"):
-        require_holds(paxos(), read(document))
+        replay(paxos(), read(document), skip_disabled=True)
 
 
 @dataclass(frozen=True)
@@ -107,10 +109,9 @@ def test_a_trace_whose_message_is_no_longer_sent_fails() -> None:
     model = counting(silence)
     document = read(violation_of(model)[1])
 
-    with pytest.raises(AssertionError, match="Counterexample to silence"):
-        require_holds(model, document)
+    assert replay(model, document, skip_disabled=True).violated == "silence"
     with pytest.raises(TraceMismatchError, match="counter no longer sends hello x"):
-        require_holds(replace(model, protocol=Renamed()), document)
+        replay(replace(model, protocol=Renamed()), document, skip_disabled=True)
 
 
 def test_a_replay_that_diverges_warns_unless_expected() -> None:
@@ -118,9 +119,11 @@ def test_a_replay_that_diverges_warns_unless_expected() -> None:
     document = read(violation_of(model)[1])
     fixed = replace(model, protocol=Deaf())
 
-    with pytest.warns(ModelCheckWarning, match="step 2 of 2 is no longer enabled.* diverges_at=2"):
-        require_holds(fixed, document)
-    require_holds(fixed, document, diverges_at=2)
+    (warning,) = replay(fixed, document, skip_disabled=True).warnings
+    expected = replay(fixed, document, skip_disabled=True, diverges_at=2)
+
+    assert re.match("step 2 of 2 is no longer enabled.* diverges_at=2", warning)
+    assert (expected.verdict, expected.warnings) == (Verdict.PASSED, ())
 
 
 # --- the command -------------------------------------------------------------------------------
@@ -138,7 +141,6 @@ def run_pytest(file: Path) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.thorough
 def test_a_users_protocol_fails_its_test_until_it_is_fixed(paxiom: Run, tmp_path: Path) -> None:
     """The model file is found relative to the test, whatever the working directory."""
     Path("mine.py").write_text(MINE)
@@ -152,7 +154,7 @@ def test_a_users_protocol_fails_its_test_until_it_is_fixed(paxiom: Run, tmp_path
     failed = run_pytest(test)
     assert failed.returncode == 1, failed.stdout
     assert "def test_monotone_commit" in failed.stdout
-    assert 'Counterexample to "monotone commit": 8 steps of raft' in failed.stdout
+    assert "(raft): monotone commit, after 8 steps" in failed.stdout
 
     Path("mine.py").write_text(MINE.replace("bool = False", "bool = True"))
     assert run_pytest(test).returncode == 0
@@ -162,7 +164,7 @@ def test_a_built_in_model_is_built_with_its_options(paxiom: Run) -> None:
     words = ["paxos", "--nodes=2", "--ballots=2", "--phase1=1", "--phase2=1", "--lossy"]
     paxiom("check", *words, "--trace=found.json")
 
-    with pytest.raises(AssertionError, match="Counterexample to agreement"):
+    with pytest.raises(AssertionError, match="VIOLATED  paxos: agreement"):
         check_saved_run(Path("found.json"))
     with pytest.warns(ModelCheckWarning):
         check_saved_run(Path("found.json"), "paxos", "--phase1=2", "--phase2=2")

@@ -8,7 +8,6 @@ from collections.abc import Callable, Hashable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from io import BytesIO
 from pathlib import Path
 from random import Random
 from typing import Annotated
@@ -22,11 +21,10 @@ from hypothesis.database import InMemoryExampleDatabase
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore.rerun import rerun, steps_of
-from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.explore.walks.schedule import Move, Schedule
 from paxiom.model_check.model.environment import Delivery, Faults, Network, Requests
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.paxos.model import paxos
@@ -156,7 +154,7 @@ def test_a_mutant_is_found_and_its_trace_shrunk(name: str, tmp_path: Path) -> No
         assert rerun(found.model, fewer, "agreement").violation is None
     assert found.path is not None
     assert [found.path] == [*tmp_path.glob("paxos-*.json")]
-    assert trace_file.load(found.path, BytesIO()) == found.document()
+    assert trace_file.load(found.path) == found.document()
 
 
 @pytest.mark.thorough
@@ -243,11 +241,11 @@ def test_a_handler_that_raises_is_reported_with_its_trace() -> None:
 FIND = """
 import sys
 from paxiom.model_check.report.trace import files as trace_file
-from paxiom.model_check.targets.models import find
+from paxiom.model_check.target import find
 from paxiom.model_check.testing.stateful import Violated, run
 
 try:
-    run(find("paxos").model(["--mutant=IgnoresReportedVotes"]), runs=2000, seed=3)
+    run(find("paxos").given(["--mutant=IgnoresReportedVotes"]).model(), runs=2000, seed=3)
 except Violated as found:
     sys.stdout.write(trace_file.dumps(found.document()))
 """

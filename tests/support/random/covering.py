@@ -19,10 +19,9 @@ from hypothesis.internal.conjecture.data import ConjectureData
 
 from paxiom.impl.protocol import Step, Steps
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
-from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.model.model import Model, observe_nothing
+from paxiom.model_check.model.model import RAISED, Model, observe_nothing
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states
 from support.random.properties import TallyMonitor
 from support.random.protocols import (

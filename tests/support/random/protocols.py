@@ -23,7 +23,6 @@ from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import Label, NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Decide, Effect, Fairness, Persist, Send, Step, Steps
 from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import NoMonitor
@@ -465,7 +464,7 @@ def enlarged(model: Model, protocol: TableProtocol, most: int) -> Model:
     fitting = None
     for steps in range(1, STEPS_MAX + 1):
         tried = replace(model, protocol=replace(protocol, steps=steps))
-        if explore(tried, max_states=most).verdict is Verdict.INCOMPLETE:
+        if explore(tried, max_states=most).stopped:
             break
         fitting = tried
     assume(fitting is not None)

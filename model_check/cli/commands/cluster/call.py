@@ -21,10 +21,10 @@ from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.encoding.codec import Codec, Schema, UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates
-from paxiom.model_check.cli.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.report.exit_codes import INCOMPLETE, SUCCESS, VIOLATED
 
 
 @Parameter(name="*")

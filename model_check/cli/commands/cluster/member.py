@@ -13,9 +13,9 @@ from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.model_check.cli.commands.cluster.call import Connection
-from paxiom.model_check.cli.exit_codes import SUCCESS
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.report.exit_codes import SUCCESS
 
 POLL_SECONDS = 0.1
 

@@ -8,11 +8,11 @@ from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
 from paxiom.impl.runtime.disk.data_dir import RefusedError, read_initial_members
 from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.model_check.cli.commands.cluster.start import NodeOptions, ServiceName
-from paxiom.model_check.cli.exit_codes import SUCCESS
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.report.exit_codes import SUCCESS
 
 
 def recover(

@@ -7,21 +7,20 @@ from typing import Annotated
 
 from rich.console import Console
 from rich.progress import track
-from rich.text import Text
 
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.model_check.cli.commands.cluster.start import ServiceName
-from paxiom.model_check.cli.exit_codes import exit_code
+from paxiom.model_check.cli.options import within
 from paxiom.model_check.cli.output import show
 from paxiom.model_check.cli.replication import ProtocolName, find_mutant
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.report.layout import count, hang
-from paxiom.model_check.targets.search import within
+from paxiom.model_check.report.layout import count
+from paxiom.model_check.report.report import Report, Row, lines
 from paxiom.model_check.testing.cluster import schedules
-from paxiom.model_check.testing.cluster.history_text import non_linearizable_lines
+from paxiom.model_check.testing.cluster.history_text import non_linearizable_rows
 
 
 def simulate(
@@ -51,48 +50,41 @@ def simulate(
     mutated = find_mutant(mutant, protocol) if mutant else None
     target = cluster(instance, title, node_ids(3), protocol, mutated)
     logging.disable(logging.WARNING)
-    return _print(*_simulate(target, range(seed, seed + runs)))
+    report = _simulate(title, target, range(seed, seed + runs))
+    show(partial(lines, report))
+    return report.exit_code
 
 
-def _print(verdict: Verdict, summary: str, failure: schedules.SimulationResult | None) -> int:
-    """Print the verdict, and return the exit code."""
-    show(lambda width: hang("", Text(f"{verdict.value}  {summary}", "bold"), width))
-    if failure:
-        show(partial(_failure_lines, failure))
-    return exit_code(verdict.value)
-
-
-def _simulate(
-    target: Cluster, seeds: range
-) -> tuple[Verdict, str, schedules.SimulationResult | None]:
-    """Run one simulation per seed; return the verdict, a summary and the first failure, if any."""
+def _simulate(name: str, target: Cluster, seeds: range) -> Report:
+    """Run one simulation per seed, until one fails."""
     calls = faults = conclusive = undecided = 0
     for seed in track(seeds, console=Console(stderr=True), transient=True):
         result = schedules.run(target, seed)
         if result.has_failed:
-            return Verdict.VIOLATED, f"seed {seed}; repeat it with --seed {seed} --runs 1", result
+            summary = f"seed {seed}; repeat it with --seed {seed} --runs 1"
+            rows = tuple(_failure(result))
+            return Report(name=name, verdict=Verdict.VIOLATED, summary=summary, rows=rows)
         calls += len(result.simulation.recorder.calls)
         faults += len(result.faults)
         conclusive += result.has_failover_and_concurrency
         undecided += bool(result.linearizability.undecided)
     verdict = Verdict.PASSED if conclusive and not undecided else Verdict.INCOMPLETE
-    summary = [
+    totals = [
         count(len(seeds), "simulated run"),
         count(calls, "call"),
         count(faults, "fault"),
         f"{conclusive:,} with a leader failure and concurrent calls",
         *([f"{undecided:,} with too many calls to check"] if undecided else []),
     ]
-    return verdict, ", ".join(summary), None
+    return Report(name=name, verdict=verdict, summary=", ".join(totals))
 
 
-def _failure_lines(result: schedules.SimulationResult, width: int) -> Iterator[Text]:
-    """Show why a simulation failed."""
+def _failure(result: schedules.SimulationResult) -> Iterator[Row]:
     faults = ", ".join(f"{name} at {node} ({time:.3f} s)" for time, name, node in result.faults)
-    yield from hang("  faults  ", faults or "none", width)
+    yield "faults", faults or "none"
     for node, error in result.simulation.failures:
-        yield from hang("", f"{node} stopped with {type(error).__name__}: {error}", width)
+        yield "failed", f"{node} stopped with {type(error).__name__}: {error}"
     if result.is_stuck:
-        yield from hang("", "Calls still get no response after all faults have healed.", width)
+        yield "stuck", "Calls still get no response after all faults have healed."
     if violation := result.linearizability.violation:
-        yield from non_linearizable_lines(violation, result.simulation.recorder.when, width)
+        yield from non_linearizable_rows(violation, result.simulation.recorder.when)

@@ -28,12 +28,12 @@ from paxiom.impl.runtime.encoding.codec import UnsupportedTypeError
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig, new_event_loop
 from paxiom.impl.runtime.peers import RolledBackError
-from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
+from paxiom.model_check.cli.options import within
 from paxiom.model_check.cli.output import notify
 from paxiom.model_check.cli.replication import Replication
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.targets.search import within
+from paxiom.model_check.report.exit_codes import SUCCESS, VIOLATED
 
 HOST = "127.0.0.1"
 

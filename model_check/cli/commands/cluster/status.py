@@ -1,9 +1,12 @@
 """The command ``paxiom cluster status``."""
 
 import asyncio
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from typing import Annotated
 
+from cyclopts import Parameter
 from msgspec import to_builtins
 from rich.console import Console, Group
 from rich.live import Live
@@ -13,16 +16,19 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.messages import Status
 from paxiom.model_check.cli.commands.cluster.call import Connection
-from paxiom.model_check.cli.exit_codes import SUCCESS, VIOLATED
-from paxiom.model_check.cli.options import AsJson
-from paxiom.model_check.cli.output import show_result
+from paxiom.model_check.cli.output import show
+from paxiom.model_check.report.exit_codes import SUCCESS, VIOLATED
 from paxiom.model_check.report.layout import table
+from paxiom.model_check.report.trace.files import dumps
 
 HEADINGS = "node", "", "term", "applied", "lag", "pending", "last sync", "elections won", "uptime"
 UNREACHABLE = "unreachable"
 REFRESH_SECONDS = 1.0
 
 Statuses = Sequence[Mapping[NodeId, Status | None]]  # one mapping per group
+
+
+AsJson = Annotated[bool, Parameter(name="--json", help="Print the result as JSON.")]
 
 
 def status(*, as_json: AsJson = False, connection: Connection = Connection()) -> int:
@@ -36,8 +42,10 @@ def status(*, as_json: AsJson = False, connection: Connection = Connection()) ->
     """
     with connection.user_errors():
         statuses = asyncio.run(_poll(connection, watch=Console().is_terminal and not as_json))
-    plain = to_builtins(statuses, enc_hook=str)
-    show_result(plain, lambda _: lines(statuses), as_json=as_json)
+    if as_json:
+        sys.stdout.write(dumps(to_builtins(statuses, enc_hook=str)))
+    else:
+        show(lambda _: lines(statuses))
     leaders = [{each and each.leader for each in group.values()} for group in statuses]
     agree = all(len(each) == 1 and None not in each for each in leaders)
     return SUCCESS if agree and not any(map(problems, statuses)) else VIOLATED

@@ -20,7 +20,7 @@ from paxiom.model_check.explore.engine.covering.steps import GiveUp, LocalSteps,
 from paxiom.model_check.explore.engine.covering.witness import Witness
 from paxiom.model_check.explore.engine.kernel.encoding import operation_slot
 from paxiom.model_check.explore.engine.tables.guesses import MAX_TIMEOUTS, GuessTimeoutError
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.environment import BYZANTINE
@@ -50,7 +50,7 @@ class Covering:
 def cover(
     model: Model,
     symmetry: Symmetry | None,
-    must_stop: Callable[[SearchProgress], str | None],
+    must_stop: Callable[[Progress], str | None],
     take_turn: Callable[[], str | None],
 ) -> Covering:
     """Check the safety and ``@reachable`` properties of ``model`` by a covering search.
@@ -107,7 +107,7 @@ class _Search:
         self,
         model: Model,
         symmetry: Symmetry | None,
-        must_stop: Callable[[SearchProgress], str | None],
+        must_stop: Callable[[Progress], str | None],
         take_turn: Callable[[], str | None],
     ) -> None:
         self.model, self._must_stop, self._take_turn = model, must_stop, take_turn
@@ -115,7 +115,7 @@ class _Search:
         self.classes = MessageClasses(self.steps, self.poll)
         self.never_silent = set[int]()  # operations that some history ignores, but a later one not
         self.newly_visible = set[int]()  # those found in this pass, which must then be repeated
-        self.passes, self._work, self._progress = 0, count(), SearchProgress("scouting")
+        self.passes, self._work, self._progress = 0, count(), Progress("scouting")
         self.current = _Pass(self, scouting=1)
         self.examples = dict(self.current.checker.examples)  # only from passes without a split
 
@@ -132,7 +132,7 @@ class _Search:
                 raise _Stopped(reason)
             now = self.current
             phase = "scouting" if now.scouting else "exploring"
-            self._progress = SearchProgress(phase, now.visited, now.depth, len(now.frontier))
+            self._progress = Progress(phase, now.visited, now.depth, len(now.frontier))
             self._check_limits()
 
     def counts(self) -> dict[str, Any]:

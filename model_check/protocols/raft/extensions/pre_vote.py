@@ -42,6 +42,8 @@ class RaftPreVoteModel(RaftExtensionModel, fixed=("value_count", "batch")):
         require_counts(self.model_name, 1, self.nodes - 1, reachable_peers=self.reachable_peers)
         if (self.isolated or self.reachable_peers) and not self.liveness:
             raise ModelError(f"{self.model_name}: isolated and reachable_peers need liveness=True")
+        if (self.isolated or self.reachable_peers) and self.refinement:
+            raise ModelError(f"{self.model_name}: check a partition and refinement separately")
         model = super().build()
         if self.refinement:
             return model

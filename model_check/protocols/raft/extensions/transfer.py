@@ -5,6 +5,7 @@ from typing import Annotated
 
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.model_check.model.environment import Bound, Network, Requests
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.protocols.parameters import LowCapacityFirst
@@ -51,9 +52,9 @@ class RaftTransferModel(RaftExtensionModel, fixed=("batch",)):
         return replace(model, properties=properties, observe=observe_transfer)
 
     def with_liveness(self, model: Model) -> Model:
-        """Check that a transfer completes. A refinement check keeps the wider bounds instead."""
+        """Check that a transfer completes."""
         if self.refinement:
-            return model
+            raise ModelError(f"{self.model_name}: check liveness and refinement separately")
         no_transfer = Bound("no transfer before GST", lambda server: not server.leaving)
         bounds = (*model.bounds, restrict_candidates(self.names[0]), no_transfer)
         before_gst = replace(model, bounds=bounds, symmetry=())

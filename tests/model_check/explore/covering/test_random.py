@@ -10,7 +10,7 @@ import pytest
 from paxiom import Delivery, Roles
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.covering.classes import DEAD
-from paxiom.model_check.explore.result import RAISED
+from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.global_state import has_several_starts
 from support.covering import assert_same_combinations, assert_same_verdict
 from support.random.covering import Explored, explored_model

@@ -12,7 +12,7 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore, state_graph, store
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Graph, GraphResult
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Subject, always_eventually, stays_reachable
@@ -111,7 +111,7 @@ def test_ctrl_c_during_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr("paxiom.model_check.explore.engine.limits.POLL_SECONDS", 0)
     monkeypatch.setattr(state_graph, "POLL_STATES", 1)
 
-    def on_progress(progress: SearchProgress) -> None:
+    def on_progress(progress: Progress) -> None:
         if progress.phase == "liveness":
             signal.raise_signal(signal.SIGINT)
 

@@ -89,7 +89,7 @@ def test_stays_reachable_and_terminal_states() -> None:
     assert ended.behaviour == Behaviour(((0, "a"), (1, "a")), (), 2)
 
     leaving = graph_of("0a1 1b0 1aX", "")
-    assert graphs.stays_reachable(leaving, {0}).verdict is Verdict.INCONCLUSIVE
+    assert graphs.stays_reachable(leaving, {0}).verdict is Verdict.INCOMPLETE
     assert graphs.at_terminal_states(leaving, set()).verdict is Verdict.HOLDS
 
 

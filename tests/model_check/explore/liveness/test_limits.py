@@ -22,7 +22,6 @@ from paxiom import (
     eventually,
     node_ids,
 )
-from paxiom.model_check.analyses.record import record_of
 from paxiom.model_check.explore import breadth_first
 
 
@@ -105,4 +104,4 @@ def test_a_limit_ends_the_check(
 
     assert result.verdict is Verdict.INCOMPLETE
     assert reason in (result.stopped or "")
-    assert record_of(model, result).properties[0].verdict == "not checked yet"
+    assert (result.parts[0].verdict, result.parts[0].summary) == (Verdict.INCOMPLETE, "not checked")

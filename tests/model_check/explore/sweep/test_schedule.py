@@ -11,10 +11,13 @@ from typing import Any
 
 import pytest
 
-from paxiom import Model, Result, SweepResult, Verdict, check
+from paxiom import Model, Verdict, check
 from paxiom.impl.quorum import Threshold
 from paxiom.impl.raft import Raft
 from paxiom.model_check.explore import clock
+from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.sweep.tally import Tally
 from paxiom.model_check.explore.sweep.trials import Method, Trial, TrialOutcome, Workers
@@ -34,9 +37,7 @@ def model(a: Wide = 0, b: Annotated[int, Vary(3, 2, 9)] = 3, c: Wide = 0):
 
 
 def sweep(more: str) -> SweepResult:
-    result = check(functions(more)["model"], sweep=True, workers=1, max_seconds=600)
-    assert isinstance(result, SweepResult)
-    return result
+    return Sweep(Space(functions(more)["model"]), search, max_seconds=600).run(workers=1)
 
 
 @pytest.fixture
@@ -52,7 +53,7 @@ def time(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
 def trials_of(function: Callable[..., Model], workers: int, budget: float) -> list[Trial]:
     """Return the trials of a sweep in which each runs to its limit."""
-    trials, stopped = list[Trial](), check(function(), max_states=1, reference=True)
+    trials, stopped = list[Trial](), search(function(), max_states=1, reference=True)
 
     def submit(trial: Trial) -> Future[TrialOutcome | None]:
         trials.append(trial)
@@ -60,7 +61,7 @@ def trials_of(function: Callable[..., Model], workers: int, budget: float) -> li
         future.set_result(TrialOutcome(stopped, trial.max_seconds or 0, None, []))
         return future
 
-    Sweep(Space(function), check, max_seconds=budget)._drive(Workers(workers, None, submit))  # noqa: SLF001
+    Sweep(Space(function), search, max_seconds=budget)._drive(Workers(workers, None, submit))  # noqa: SLF001
     return trials
 
 
@@ -89,7 +90,7 @@ class FiveNeedTwo(Raft):
 @pytest.mark.thorough
 @pytest.mark.usefixtures("time")
 def test_a_wrong_quorum_size_is_found_in_the_first_trials() -> None:
-    sweep = Sweep(Space(partial(raft, protocol=FiveNeedTwo)), check, max_seconds=600)
+    sweep = Sweep(Space(partial(raft, protocol=FiveNeedTwo)), search, max_seconds=600)
 
     sweep.find(workers=1)
 
@@ -102,7 +103,7 @@ def test_the_result_names_the_values_that_no_trial_had(
 ) -> None:
     def one_trial(self: Sweep, **_: object) -> None:
         model = self.space.valid_model((1, 0))
-        self.tally.record((1, 0), model, check(model))
+        self.tally.record((1, 0), model, search(model))
 
     monkeypatch.setattr(Sweep, "find", one_trial)
     command = "check", ranged(), "--sweep"
@@ -110,7 +111,7 @@ def test_the_result_names_the_values_that_no_trial_had(
     untried = json.loads(paxiom(*command, "--json").out)["sweep"]["untried"]
 
     assert untried == {"top": ["1", "3"], "spare": ["True"]}
-    assert "Not tried: 3 values --top 1, 3 --spare True" in " ".join(paxiom(*command).out.split())
+    assert "not tried --top 1, 3 not tried --spare True" in " ".join(paxiom(*command).out.split())
 
 
 # --- CPU time ----------------------------------------------------------------------------------
@@ -126,11 +127,11 @@ def test_each_worker_spends_the_budget(workers: int) -> None:
 
 
 def test_a_busy_machine_does_the_same_work(time: SimpleNamespace) -> None:
-    def search(model: Model, **options: Any) -> Result:
+    def trial(model: Model, **options: Any) -> Result:
         time.cpu, time.wall = time.cpu + 0.125, time.wall + 2
-        return check(model, **options)
+        return search(model, **options)
 
-    result = Sweep(Space(functions()["model"]), search, max_seconds=1).run(workers=1)
+    result = Sweep(Space(functions()["model"]), trial, max_seconds=1).run(workers=1)
 
     assert (len(result.sweep.exhausted), result.seconds) == (6, 0.75)
 
@@ -197,7 +198,7 @@ def test_an_option_that_shows_in_no_model_is_tried() -> None:
 def test_a_sweep_that_exhausts_nothing_says_so() -> None:
     space = Space(functions("def model(top: Top = 1): return counter(top + 50)")["model"])
     model, tally = space.valid_model(space.origin), Tally(space)
-    tally.record(space.origin, model, check(model, reference=True, max_states=5))
+    tally.record(space.origin, model, search(model, reference=True, max_states=5))
 
     assert any("no configuration was exhausted" in each for each in tally.result(None).warnings)
 
@@ -212,7 +213,7 @@ def test_a_value_is_not_tried_where_it_has_no_effect() -> None:
     tally = Tally(Space(functions(FAULTY)["model"]))
     for point in (0, 1), (1, 0):
         model = tally.space.valid_model(point)
-        tally.record(point, model, check(model))
+        tally.record(point, model, search(model))
 
     assert tally.result(None).sweep.untried == {"victim": ["2"]}
 
@@ -281,6 +282,6 @@ def test_a_violation_has_the_default_number_of_nodes_if_possible(
         f"    return counter(top, below({limit}), protocol=lambda top: Count(top, node_ids(nodes)))"
     )["model"]
 
-    result = Sweep(Space(model), check, max_seconds=600, repeat=[(start - 1, 2)]).run(workers=1)
+    result = Sweep(Space(model), search, max_seconds=600, repeat=[(start - 1, 2)]).run(workers=1)
 
     assert result.sweep.violating == shrunk

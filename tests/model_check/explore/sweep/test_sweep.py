@@ -11,17 +11,19 @@ from typing import Any
 
 import pytest
 
-from paxiom import Model, Result, SweepResult, Verdict, check
+from paxiom import Model, Verdict, check
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine.explorer import interruptible
-from paxiom.model_check.explore.progress import SearchProgress
+from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.sweep.tally import Tally
 from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.protocols.raft.mutants.elections import ForgetsVote
 from paxiom.model_check.report.progress import ProgressLine
-from paxiom.model_check.targets.search import find, make
-from paxiom.model_check.view.display import ResultDisplay
+from paxiom.model_check.report.search import search_report
+from paxiom.model_check.target import find
 from paxiom.protocols import raft
 from support.command import Run, refused
 from support.junit_schema import properties
@@ -36,10 +38,8 @@ FIND = Sweep.find
 NEXT_LINE = RANGED.count("\n") + 1
 
 
-def sweep(more: str = "", **options: Any) -> SweepResult:
-    result = check(functions(more)["model"], sweep=True, workers=1, **options)
-    assert isinstance(result, SweepResult)
-    return result
+def sweep(more: str = "", **options: Any) -> Any:
+    return check(functions(more)["model"], sweep=True, workers=1, **options)
 
 
 def printed_command(out: str) -> list[str]:
@@ -56,7 +56,7 @@ def test_exhausting_every_configuration_is_passed_and_not_holds() -> None:
 
     assert result
     assert result.verdict is Verdict.PASSED
-    assert "holds" not in str(result).lower()
+    assert "holds" not in result.text(verbose=True).lower()
     assert {each.options: (each.states, each.maximal) for each in result.sweep.exhausted} == {
         "": (2, False),
         "--top 2": (3, False),
@@ -107,7 +107,7 @@ def test_a_rejected_value_fails_strict_even_if_another_option_is_fixed(
     ran = paxiom(*SWEEP, "--spare", "0", "--strict")
 
     assert ran.code == 1
-    assert error in " ".join(ran.out.partition("Invalid: ")[2].split())
+    assert error in " ".join(ran.out.partition("warning: ")[2].split())
 
 
 def test_a_rejected_combination_is_listed_and_a_constraint_is_not() -> None:
@@ -158,7 +158,7 @@ def test_ranges_without_a_valid_configuration_are_refused(paxiom: Run) -> None:
     assert "too few nodes" in refused(paxiom(*SWEEP))
 
 
-@pytest.mark.parametrize(("top", "verdict"), [(2, Verdict.UNREACHED), (3, Verdict.PASSED)])
+@pytest.mark.parametrize(("top", "verdict"), [(2, Verdict.VACUOUS), (3, Verdict.PASSED)])
 def test_a_reachable_property_needs_one_configuration(top: int, verdict: Verdict) -> None:
     assert sweep(f"Top = Annotated[int, Vary(1, {top})]\n{REACHING}").verdict is verdict
 
@@ -177,7 +177,7 @@ def test_a_temporal_property_that_is_never_decided_is_incomplete() -> None:
 def test_a_sweep_that_ends_before_a_reachable_property_is_satisfied_is_incomplete() -> None:
     model = functions(REACHING)["model"]
     tally = Tally(Space(model))
-    tally.record((0,), model(), check(model()))
+    tally.record((0,), model(), search(model()))
 
     result = tally.result(None)
 
@@ -187,7 +187,7 @@ def test_a_sweep_that_ends_before_a_reachable_property_is_satisfied_is_incomplet
 def test_progress_counts_the_configurations() -> None:
     line, texts = ProgressLine(lambda: 0), list[str]()
 
-    def watch(progress: SearchProgress) -> None:
+    def watch(progress: Progress) -> None:
         line.update(progress)
         texts.append(line.text())
 
@@ -198,6 +198,8 @@ def test_progress_counts_the_configurations() -> None:
 
 @pytest.mark.parametrize("option", [["--deadlock"], ["--checkpoint", "saved"]])
 def test_options_of_a_single_search_are_refused(paxiom: Run, option: list[str]) -> None:
+    ranged()
+
     assert f"does not support {option[0]}" in refused(paxiom(*SWEEP, *option))
 
 
@@ -213,7 +215,7 @@ def one_of_each(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> None:
         for point, limit in (((0,), None), ((1,), 5)):
             model = self.space.model(point)
             assert model is not None
-            self.tally.record(point, model, check(model, max_states=limit))
+            self.tally.record(point, model, search(model, max_states=limit))
 
     monkeypatch.setattr(Sweep, "find", two_trials)
     ranged(REACHING.replace("Top = 1", "Annotated[int, Vary(2, 50, 60, 70)] = 1"))
@@ -221,7 +223,7 @@ def one_of_each(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.usefixtures("one_of_each")
 def test_text_json_and_junit_have_the_three_lists(paxiom: Run) -> None:
-    text = paxiom(*SWEEP).out
+    text = " ".join(paxiom(*SWEEP, "--verbose").out.split())
     summary = json.loads(paxiom(*SWEEP, "--json", "--junit", "report.xml").out)["sweep"]
     junit = properties(Path("report.xml").read_bytes())
 
@@ -229,9 +231,12 @@ def test_text_json_and_junit_have_the_three_lists(paxiom: Run) -> None:
     assert [each["options"] for each in summary["sampled"]] == ["--top 50"]
     assert (summary["not_reached"], summary["smallest_not_reached"]) == (2, ["--top 60"])
     assert text.startswith("PASSED")
-    for title, top in (("Exhausted", 2), ("Only sampled", 50), ("Not reached", 60)):
-        assert text.partition(f"\n{title}: ")[2].splitlines()[1].endswith(f"--top {top}")
-        assert junit[title.lower()].splitlines()[1:] == [f"--top {top}"]
+    for label, listed in (("exhausted", "--top 2:"), ("only sampled", "--top 50:")):
+        assert listed in text.partition(f" {label} 1 configuration")[2].partition(" state")[0]
+        assert listed in junit[label]
+    assert "not reached 2 configurations" in text
+    assert "next --top 60" in text
+    assert (junit["not reached"], junit["next"]) == ("2 configurations", "--top 60")
 
 
 # --- violations --------------------------------------------------------------------------------
@@ -246,25 +251,26 @@ def test_the_printed_check_command_reproduces_a_violation(paxiom: Run) -> None:
 
     assert words == ["check", "ranged.py", "--limit", "2", "--top", "2"]
     assert ran.code == again.code == 1
-    assert "Shortest counterexample to small" in ran.out
-    assert "Shortest counterexample to small" in again.out
+    for each in ran, again:
+        assert each.out.startswith("VIOLATED  count: small, after 2 steps")
+    assert json.loads(paxiom(*SWEEP, "--limit", "2", "--json").out)["trace"]["shortest"]
 
 
 def test_every_axis_of_the_configuration_is_shrunk() -> None:
     space = Space(partial(functions()["model"], limit=2))
 
-    result = Sweep(space, check, repeat=[(2, 1)]).run(workers=1)
+    result = Sweep(space, search, repeat=[(2, 1)]).run(workers=1)
 
     assert not result
     assert result.sweep.violating == "--top 2"
-    assert ResultDisplay(result.instance).text(result).endswith("Configuration\n  --top 2")
+    assert dict(search_report(result.instance, result).rows)["configuration"] == "--top 2"
 
 
 def test_a_configuration_is_shrunk_by_search_if_the_trace_does_not_replay() -> None:
     """The smaller configurations have a longer counterexample."""
     model = functions("def model(top: Top = 3): return counter(9, below(5 - top))")["model"]
 
-    result = Sweep(Space(model), check, max_seconds=600, repeat=[(2,)]).run(workers=1)
+    result = Sweep(Space(model), search, max_seconds=600, repeat=[(2,)]).run(workers=1)
 
     assert result.violation is not None
     assert (result.sweep.violating, len(result.violation.trace)) == ("--top 1", 4)
@@ -280,19 +286,19 @@ def test_a_bug_beyond_every_search_is_found_by_walks_shrunk_and_replayed(paxiom:
     ran = paxiom(*SWEEP, "--max-states", "5", "--no-reduction")
     words = printed_command(ran.out)
     again = paxiom(*words)
-    trace = json.loads(Path(words[2]).read_text())
+    trace = json.loads(Path(words[1]).read_text())
 
-    assert words[:2] == ["replay"]
+    assert words[0] == "replay"
     assert ran.code == again.code == 1
-    assert "Shortest" not in ran.out
-    assert "Counterexample to small" in again.out
+    assert not trace["shortest"]
+    assert again.out.startswith("VIOLATED  count: small")
     assert len(trace["steps"]) == 8
     assert trace["origin"]["options"] == {"top": 8}
 
 
 @pytest.mark.parametrize("method", Method)
 def test_each_method_reports_a_violation_with_its_schedule(method: Method) -> None:
-    runner = Runner(Space(partial(functions()["model"], limit=2)), check)
+    runner = Runner(Space(partial(functions()["model"], limit=2)), search)
 
     outcome = runner.outcome(Trial((2, 0), None, None, method))
 
@@ -313,17 +319,16 @@ def test_a_sweep_finds_a_lasso(paxiom: Run) -> None:
 def test_a_raft_that_does_not_persist_its_vote_is_found_without_bounds() -> None:
     result = check(partial(raft, protocol=ForgetsVote), sweep=True, workers=1, max_seconds=600)
 
-    assert isinstance(result, SweepResult)
+    assert result.sweep
     assert result.verdict is Verdict.VIOLATED
     assert result.sweep.violating is not None
-    assert check(make(find("raft"), shlex.split(result.sweep.violating)))  # the mutant is to blame
+    assert check(find("raft").model(*shlex.split(result.sweep.violating)))  # the mutant is to blame
 
 
 def test_an_exception_in_a_handler_is_a_violation() -> None:
     result = sweep("Count.fire = lambda self, count, timer: Step(count + 1 + 0 // (2 - count))")
 
-    assert result.violation is not None
-    assert (result.violation.name, result.sweep.violating) == ("no handler raises", "--top 3")
+    assert (result.violated, result.sweep.violating) == ("no handler raises", "--top 3")
 
 
 @pytest.mark.parametrize(
@@ -372,7 +377,7 @@ def test_ctrl_c_reports_what_was_searched(paxiom: Run) -> None:
 
     assert ran.code == 130
     assert ran.out.startswith("INCOMPLETE  count: interrupted")
-    assert "Exhausted: 2 configurations" in ran.out
+    assert "exhausted 2 configurations" in " ".join(ran.out.split())
 
 
 def test_compilation_during_a_trial_is_not_charged_to_the_budget(
@@ -383,25 +388,25 @@ def test_compilation_during_a_trial_is_not_charged_to_the_budget(
     monkeypatch.setattr("paxiom.model_check.explore.sweep.sweep.time", clock)
     monkeypatch.setattr("paxiom.model_check.explore.clock.time", clock)
 
-    def search(model: Model, **options: Any) -> Result:
+    def trial(model: Model, **options: Any) -> Result:
         clock.now += 101
-        return replace(check(model, **options), compile_seconds=100)
+        return replace(search(model, **options), compile_seconds=100)
 
-    result = Sweep(
-        Space(functions()["model"]), search, repeat=[(0, 0), (1, 0)], max_seconds=60
-    ).run(workers=1)
+    result = Sweep(Space(functions()["model"]), trial, repeat=[(0, 0), (1, 0)], max_seconds=60).run(
+        workers=1
+    )
 
     assert len(result.sweep.exhausted) == 2
 
 
 def test_ctrl_c_at_the_end_of_a_search_still_stops_the_sweep() -> None:
-    def search(model: Model, **options: Any) -> Result:
-        result = check(model, **options)
+    def trial(model: Model, **options: Any) -> Result:
+        result = search(model, **options)
         with interruptible(SimpleNamespace(interrupted=False)):  # as in the last superstep
             signal.raise_signal(signal.SIGINT)
         return result
 
-    result = Sweep(Space(functions()["model"]), search).run(workers=1)
+    result = Sweep(Space(functions()["model"]), trial).run(workers=1)
 
     assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "interrupted")
 
@@ -423,7 +428,7 @@ def test_a_baseline_repeats_exactly_the_exhausted_configurations(
     assert [each["options"] for each in summary["exhausted"]] == ["--top 2"]
     assert summary["sampled"] == []
     assert ran.code == 0
-    assert "unchanged" in ran.err
+    assert "is unchanged" in dict(json.loads(ran.out)["rows"])["baseline"]
 
 
 @pytest.mark.parametrize(
@@ -444,7 +449,7 @@ def test_a_baseline_fails_on_a_change(paxiom: Run, change: str, code: int, messa
     ran = paxiom(*BASELINE)
 
     assert ran.code == code
-    assert message in " ".join(ran.err.split())
+    assert message in " ".join((ran.err if code == 2 else ran.out).split())
 
 
 @pytest.mark.parametrize(
@@ -469,7 +474,7 @@ def test_a_baseline_fails_if_the_claim_of_one_configuration_changes(
     ran = paxiom(*BASELINE)
 
     assert ran.code == 1
-    assert "The claim has changed" in ran.err
+    assert "The claim has changed" in ran.out
 
 
 def test_a_repetition_that_stops_at_a_limit_is_incomplete(paxiom: Run) -> None:

@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from paxiom import SweepResult, check
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.sweep.tally import Tally
 from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
 from paxiom.model_check.model.ranges import Space
@@ -49,7 +49,7 @@ WEAK = {
 
 def warnings_after(model: str, *trials: Trial) -> tuple[str, ...]:
     space = Space(functions(f"{PARTS}\ndef model(top: Top = 1): return {model}")["model"])
-    tally, runner = Tally(space), Runner(space, partial(check, max_states=4, reference=True))
+    tally, runner = Tally(space), Runner(space, partial(search, max_states=4, reference=True))
     for trial in trials:
         tally.record(trial.point, space.valid_model(trial.point), runner.result(trial))
     return tally.result(None).warnings
@@ -97,7 +97,7 @@ def test_an_incomplete_trial_disproves_a_warning(arguments: str, method: Method)
     assert not warnings_after(model, large, small)
 
 
-def test_an_inconclusive_configuration_is_listed_and_fails_strict(paxiom: Run) -> None:
+def test_an_undecided_configuration_is_listed_and_fails_strict(paxiom: Run) -> None:
     ranged(
         "def model(goal: Annotated[int, Vary(1, 3, 4)] = 1):\n"
         "    there = replace(two, predicate=lambda count: count == goal)\n"
@@ -108,9 +108,11 @@ def test_an_inconclusive_configuration_is_listed_and_fails_strict(paxiom: Run) -
 
     summary = json.loads(ran.out)["sweep"]
     assert ran.code == 1
-    assert {each["options"] for each in summary["inconclusive"]} == {"--goal 3", "--goal 4"}
+    assert {each["options"] for each in summary["undecided"]} == {"--goal 3", "--goal 4"}
     assert summary["sampled"] == []
-    assert "Inconclusive: 2 configurations" in paxiom("check", "ranged.py", "--sweep").out
+    assert "undecided 2 configurations" in " ".join(
+        paxiom("check", "ranged.py", "--sweep").out.split()
+    )
 
 
 @pytest.mark.thorough
@@ -120,6 +122,6 @@ def test_a_violated_quorum_axiom_is_a_warning() -> None:
     tally = Tally(space)
     assert space.model((*space.origin[:-1], 1)) is None  # with --refinement
 
-    result: SweepResult = tally.result(None)
+    result = tally.result(None)
 
     assert any("--refinement" in each and "not an instance" in each for each in result.warnings)

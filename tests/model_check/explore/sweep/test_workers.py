@@ -15,7 +15,8 @@ from typing import Annotated, Any
 import psutil
 import pytest
 
-from paxiom import Model, SweepResult, Vary, Verdict, check
+from paxiom import Model, Vary, Verdict, check
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.sweep import sweep as sweeping
 from paxiom.model_check.explore.sweep.trials import (
@@ -56,8 +57,8 @@ def test_workers_search_a_closure(monkeypatch: pytest.MonkeyPatch) -> None:
 
     result = check(model, sweep=True, workers=2, max_seconds=600)
 
-    assert isinstance(result, SweepResult)
-    assert (result.verdict, result.workers) == (Verdict.PASSED, 2)
+    assert result.sweep
+    assert result.verdict is Verdict.PASSED
     assert [each.states for each in result.sweep.exhausted] == [14, 13, 12]
 
 
@@ -106,7 +107,7 @@ def test_workers_share_the_memory_limit() -> None:
     limit = resident + 5 * WORKER_BYTES // 2
 
     assert (worker_count(8, limit), worker_count(8, 1)) == (2, 1)
-    with local_workers(Runner(Space(paxos), check), 2, limit) as workers:
+    with local_workers(Runner(Space(paxos), search), 2, limit) as workers:
         assert workers.max_memory is not None
         assert WORKER_BYTES < workers.max_memory < 3 * WORKER_BYTES // 2
 
@@ -114,12 +115,12 @@ def test_workers_share_the_memory_limit() -> None:
 def test_every_search_has_the_memory_limit() -> None:
     limits = set()
 
-    def search(model: Model, **options: Any) -> Result:
+    def trial(model: Model, **options: Any) -> Result:
         limits.add(options["max_memory"])
-        return check(model, **options)
+        return search(model, **options)
 
     space = Space(partial(functions()["model"], limit=3))
-    sweeping.Sweep(space, search, max_memory=10**12).run(workers=1)
+    sweeping.Sweep(space, trial, max_memory=10**12).run(workers=1)
 
     assert limits == {10**12}
 
@@ -181,7 +182,7 @@ def test_ctrl_c_ends_every_worker_quietly(moment: str) -> None:
 
     assert command.returncode == 130
     assert out.startswith("INCOMPLETE  count: interrupted")
-    assert "Not reached" in out
+    assert "not reached" in out
     assert [line for line in err.splitlines() if "configurations: " not in line] == []
     assert workers
     assert not any(each.is_running() for each in workers)

@@ -4,8 +4,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.analyses.record import warnings
-from paxiom.model_check.explore.engine import explore
+from paxiom import check
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.pbft.model import pbft
 
@@ -17,8 +16,6 @@ from paxiom.model_check.protocols.pbft.model import pbft
     ids=["one view", "a view change", "checkpoints"],
 )
 def test_it_holds_without_a_warning(bounds: dict[str, Any]) -> None:
-    model = pbft(**bounds)
-    result = explore(model)
+    report = check(pbft(**bounds))
 
-    assert result.verdict is Verdict.HOLDS
-    assert warnings(model, result) == []
+    assert (report.verdict, report.warnings) == (Verdict.HOLDS, ())

@@ -25,7 +25,7 @@ def test_the_majority_side_makes_progress(nodes: int, witnesses: int) -> None:
 def test_an_even_split_makes_no_progress(nodes: int) -> None:
     result = explore(raft_partition(nodes=nodes, partition_size=nodes // 2))
 
-    assert result.verdict is Verdict.UNREACHED
+    assert result.verdict is Verdict.VACUOUS
     assert [name for name, reached in result.examples.items() if reached] == ["a write is stuck"]
 
 

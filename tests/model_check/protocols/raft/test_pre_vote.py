@@ -50,7 +50,7 @@ class PlainRaft(PreVoteRaft):
 
 @pytest.mark.thorough
 def test_one_broken_link_prevents_a_stable_leader_in_plain_raft() -> None:
-    bounds: dict[str, Any] = {**mutant_named("raft-pre-vote.NoLeaderStickiness").arguments}
+    bounds = mutant_named("raft-pre-vote.NoLeaderStickiness").arguments
     plain, whole = (
         explore(raft_pre_vote(protocol=each, **bounds)) for each in (PlainRaft, PreVoteRaft)
     )
@@ -79,3 +79,9 @@ def test_raft_with_pre_votes_refines_the_spec_of_raft() -> None:
 def test_a_broken_link_without_liveness_is_rejected() -> None:
     with pytest.raises(ModelError, match="need liveness=True"):
         raft_pre_vote(reachable_peers=1)
+
+
+@pytest.mark.parametrize("partition", [{"isolated": True}, {"reachable_peers": 1}], ids=str)
+def test_a_partition_with_refinement_is_rejected(partition: dict[str, Any]) -> None:
+    with pytest.raises(ModelError, match="a partition and refinement separately"):
+        raft_pre_vote(liveness=True, refinement=True, **partition)

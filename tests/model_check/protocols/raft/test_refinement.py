@@ -53,9 +53,7 @@ def test_both_explorers_agree() -> None:
 def refining(mutant: KnownMutant) -> Model:
     """Return the mutant at its bounds, with refinement checking."""
     bounds = dict(mutant.arguments)
-    if (
-        mutant.protocol.__name__ == "ComparesLengthsOnly"
-    ):  # three terms with the state of the spec take too long otherwise
+    if mutant.name == "raft.ComparesLengthsOnly":  # three terms take too long otherwise
         bounds["network"] = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
     return mutant.model(protocol=mutant.protocol, refinement=True, **bounds)
 

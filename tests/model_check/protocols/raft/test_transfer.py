@@ -2,6 +2,7 @@
 
 import pytest
 
+from paxiom import ModelError
 from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.impl.raft.transfer import TransferRaft
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
@@ -37,3 +38,8 @@ def test_engine_and_reference_agree() -> None:
 @pytest.mark.thorough
 def test_raft_with_transfers_refines_the_spec_of_raft() -> None:
     assert_holds(raft_transfer(nodes=2, refinement=True))
+
+
+def test_liveness_with_refinement_is_rejected() -> None:
+    with pytest.raises(ModelError, match="liveness and refinement separately"):
+        raft_transfer(liveness=True, refinement=True)

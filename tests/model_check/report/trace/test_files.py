@@ -1,7 +1,6 @@
 """Counterexamples in files, and as text."""
 
 import re
-from io import BytesIO
 from pathlib import Path
 from typing import Any
 
@@ -200,8 +199,7 @@ def test_a_trace_from_a_file_looks_like_the_live_one(
     file = tmp_path / "trace.json"
     file.write_text(dumps(document))
 
-    assert text_of(load(file, BytesIO())) == text_of(document)
-    assert load(None, BytesIO(dumps(document).encode())) == load(file, BytesIO())
+    assert text_of(load(file)) == text_of(document)
 
 
 def test_a_trace_file_has_every_state_of_the_trace(stubborn: tuple[Result, dict[str, Any]]) -> None:

@@ -10,7 +10,7 @@ import pytest
 from paxiom.impl.names import NodeId
 from paxiom.impl.paxos import Accepted, Paxos, Server
 from paxiom.impl.protocol import Step
-from paxiom.model_check.analyses.record import record_of
+from paxiom.model_check import api
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.rerun import TraceMismatchError
@@ -20,11 +20,11 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.model_check.report.export.itf import to_itf
+from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace.files import parse
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.messages import messages_of
 from paxiom.model_check.report.trace.replay import replay
-from paxiom.model_check.testing.saved_run import require_holds
 from support.checkout import SOURCE
 from support.command import Run, write
 from support.fault_free import paxos
@@ -50,7 +50,7 @@ def models() -> dict[str, Any]:
 
 def shown(model: Model) -> TraceDocument:
     """Return the trace that a check reports."""
-    trace = record_of(model, explore(model)).trace
+    trace = search_report(model, explore(model)).trace
     assert trace is not None
     return trace
 
@@ -181,16 +181,13 @@ def test_a_cycle_that_omits_an_enabled_step_is_unfair(models: dict[str, Any]) ->
 @pytest.mark.parametrize(
     ("name", "code", "says"),
     [
-        ("reliable", 0, "HOLDS  asking: in every reachable state and fair behaviour"),
-        ("polite", 1, "VIOLATED  polite: somebody goes: steps 1 and 2 repeat forever (lasso)"),
-        ("asking", 1, "VIOLATED  asking: somebody goes: stuttering after step 1"),
+        ("reliable", 0, "HOLDS asking: 1 property, in every reachable state and fair behaviour"),
+        ("polite", 1, "VIOLATED polite: somebody goes: steps 1 and 2 repeat forever (lasso)"),
+        ("asking", 1, "VIOLATED asking: somebody goes: stuttering after step 1"),
         (
             "counting",
             3,
-            (
-                "INCONCLUSIVE  counting: somebody goes: still pending when a behaviour leaves the\n"
-                "              bounds"
-            ),
+            "INCOMPLETE counting: somebody goes: still pending when a behaviour leaves",
         ),
     ],
 )
@@ -200,7 +197,7 @@ def test_the_verdict_describes_how_the_behaviour_continues(
     ran = paxiom("check", f"{write('mine.py', FOR_EVER)}:{name}")
 
     assert ran.code == code
-    assert ran.out.startswith(says)
+    assert " ".join(ran.out.split()).startswith(says)
 
 
 def test_a_saved_lasso_is_shown_and_replayed(paxiom: Run) -> None:
@@ -223,9 +220,9 @@ def test_a_lasso_exports_as_a_test_that_fails_until_it_is_fixed(
     assert paxiom("show", "run.json", "-o", "test_it.py").code == 0
     document = parse("run.json", Path("test_it.json").read_bytes())
 
-    with pytest.raises(AssertionError, match="stuttering after step"):
-        require_holds(models["asking"](), document)
-    require_holds(models["asking"](patient=False), document)
+    assert "stuttering after step" in api.replay(models["asking"], document).summary
+    fixed = api.replay(models["asking"](patient=False), document, skip_disabled=True)
+    assert (fixed.violated, fixed.warnings) == (None, ())
 
 
 def test_a_trace_that_leaves_the_bounds_replays_with_exit_code_3(paxiom: Run) -> None:
@@ -233,7 +230,9 @@ def test_a_trace_that_leaves_the_bounds_replays_with_exit_code_3(paxiom: Run) ->
     paxiom("check", target, "--trace", "run.json")
     ran = paxiom("replay", "run.json", target)
 
-    assert (ran.code, ran.out) == (3, "somebody goes is still pending: 3 steps of counting\n")
+    assert ran.code == 3
+    assert ran.out == "INCOMPLETE  counting: somebody goes is still pending after these 3 steps\n"
+    assert paxiom("show", "run.json").out.startswith('Undecided trace for "somebody goes": 3 steps')
 
 
 @pytest.mark.parametrize(("name", "index"), [("polite", 1), ("asking", 1), ("counting", None)])
@@ -273,7 +272,7 @@ def test_messages_lost_at_gst_do_not_block_a_queue() -> None:
     )  # its trace begins with a message that is lost
     in_order = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
     model = mutant.model(protocol=mutant.protocol, **{**mutant.arguments, "network": in_order})
-    document = record_of(model, engine.explore(model)).trace
+    document = search_report(model, engine.explore(model)).trace
     assert document is not None
     again = replay(unbounded(model, len(document.steps)), document)
 

@@ -4,7 +4,6 @@ import copy
 import json
 import re
 from collections.abc import Callable
-from io import BytesIO
 from pathlib import Path
 from typing import Any
 
@@ -54,7 +53,7 @@ def written(document: object) -> bytes:
         (b'{"format": "paxiom trace", "version": "1"}', 'version "1"'),
         (b'{"format": "paxiom trace", "version": true}', "version true"),
         (b'{"format": "paxiom trace", "version": 5}', "missing required field `paxiom`"),
-        (b'{"format": "paxiom result", "version": 1, "verdict": "HOLDS", "trace": null}', "HOLDS"),
+        (b'{"format": "paxiom report", "version": 1, "verdict": "HOLDS", "trace": null}', "HOLDS"),
         (b"[" * 100_000, "nested too deeply"),
         (b"[" * 201 + b"]" * 201, "nested too deeply"),
         (b'{"a": 1, "a": 1}', "duplicate key 'a'"),
@@ -195,7 +194,7 @@ def test_a_file_too_large_for_a_trace_is_not_read_to_its_end(tmp_path: Path) -> 
         opened.truncate(50_000_000)
 
     with pytest.raises(TraceFileError, match="larger than 32 MB"):
-        load(file, BytesIO())
+        load(file)
 
 
 @pytest.mark.parametrize(
@@ -204,7 +203,7 @@ def test_a_file_too_large_for_a_trace_is_not_read_to_its_end(tmp_path: Path) -> 
 )
 def test_a_path_that_is_not_a_file_is_rejected(tmp_path: Path, name: str, reason: str) -> None:
     with pytest.raises(TraceFileError, match=reason):
-        load(tmp_path / name, BytesIO())
+        load(tmp_path / name)
 
 
 HOSTILE = "\x1b]0;owned\x07\x1b[2J[bold red]x[/]\u202e\r\n\ud800"

@@ -11,10 +11,10 @@ from hypothesis import assume, given
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.rerun import TraceMismatchError
-from paxiom.model_check.explore.result import RAISED, Result
+from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.trace.files import dumps, parse
 from paxiom.model_check.report.trace.format import TraceDocument
@@ -199,12 +199,11 @@ def test_the_command_takes_what_check_and_simulate_write(
         fixed = paxiom("replay", "found", mine, "--correct")
 
         assert told.code == again.code == 1
-        assert again.out.startswith('Counterexample to "monotone commit": ')
-        assert again.out.splitlines()[1:] == paxiom("show", "found").out.splitlines()[1:]
+        assert again.out.startswith("VIOLATED  CommitDecreases (raft): monotone commit, after ")
+        assert paxiom("show", "found").out.partition("\n")[2] in again.out
         assert fixed.code == 0
-        assert fixed.out.startswith("On the current model, ")
-        assert "\nmonotone commit holds: " in fixed.out
-        assert fixed.out.endswith(" steps of raft\n")
+        assert fixed.out.startswith("PASSED  raft: monotone commit is still true after these ")
+        assert "On the current model, " in fixed.out
 
 
 def test_it_reads_standard_input(paxiom: Run, mine: str) -> None:
@@ -217,7 +216,7 @@ def test_a_trace_of_another_model_is_rejected(paxiom: Run, mine: str) -> None:
     paxiom("check", mine, "--trace=found")
 
     message = refused(paxiom("replay", "found", "raft", "--nodes=1"))
-    assert message.startswith("On the current model, the initial state differs.")
+    assert "On the current model, the initial state differs." in message
     assert "step 2 of 8 is not enabled in raft: receive" in message
     message = refused(paxiom("replay", "found", "paxos"))
     assert "paxos has no property 'monotone commit'" in message
@@ -228,7 +227,7 @@ def test_a_trace_of_another_model_is_rejected(paxiom: Run, mine: str) -> None:
     [
         (["missing", "paxos"], "cannot read missing"),
         (["mine.py", "paxos"], "mine.py is not a trace"),
-        (["holds", "paxos"], "a result without a trace: its verdict is HOLDS"),
+        (["holds", "paxos"], "a report without a trace: its verdict is HOLDS"),
         (["found"], "the trace names 'mine.py:model', but paxiom never runs a"),
         (["found", "frobnicate"], "no built-in model 'frobnicate'"),
         (["found", "paxos", "--frobnicate=1"], "frobnicate"),
@@ -288,10 +287,10 @@ def test_a_departure_is_described(paxiom: Run) -> None:
     )
 
     assert ran.code == 2
-    assert " ".join(ran.err.splitlines()[:2]) == (
+    assert ran.err.startswith("error: step 3 of 7 is not enabled in raft")
+    assert ran.err.splitlines()[1] == (
         "On the current model, at step 1 timer ELECTION fires at n1, and disk.vote is n1, not None."
     )
-    assert "error: step 3 of 7 is not enabled in raft" in ran.err
 
 
 def test_a_message_that_a_node_ignores_now_is_a_departure() -> None:
@@ -326,7 +325,7 @@ def test_a_trace_names_its_built_in_model_or_mutant(paxiom: Run) -> None:
     for name in ("found", "mutant"):
         again = paxiom("replay", name)
         assert again.code == 1
-        assert again.out.startswith("Counterexample to ")
+        assert again.out.startswith("VIOLATED  ")
 
 
 def test_options_are_added_to_those_of_the_trace(paxiom: Run) -> None:
@@ -335,7 +334,8 @@ def test_options_are_added_to_those_of_the_trace(paxiom: Run) -> None:
 
     assert paxiom("replay", "found", "paxos", "--ballots=3").code == 1
     fixed = paxiom("replay", "found", "paxos", "--phase2=2")
-    assert (fixed.code, fixed.out.split()[0]) == (0, "On")
+    assert fixed.code == 0
+    assert "On the current model, " in fixed.out
 
 
 def test_a_file_that_only_the_trace_names_is_never_run(paxiom: Run) -> None:

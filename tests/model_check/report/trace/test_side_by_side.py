@@ -2,11 +2,8 @@
 
 import pytest
 
-from paxiom.model_check.report.layout import as_text
-from paxiom.model_check.report.trace.divergence import divergence_lines
-from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.divergence import divergence
 from paxiom.model_check.report.trace.replay import (
-    ReplayComparison,
     compare_replay,
 )
 from support.mutants import KILLED, KnownMutant, mutant_named
@@ -20,11 +17,6 @@ SHORT = [
     for mutant in KILLED
     if mutant.length <= 10 or mutant.name in SAMPLE
 ]
-
-
-def described(recorded: TraceDocument, second: ReplayComparison) -> str:
-    lines = divergence_lines("With the rule in place", recorded, second, 80)
-    return " ".join(as_text(lines).split())
 
 
 @pytest.mark.parametrize("mutant", SHORT)
@@ -72,9 +64,8 @@ def test_the_rule_prevents_the_violation(mutant: KnownMutant) -> None:
 def test_what_the_rule_does_instead_is_described(name: str, description: str) -> None:
     first = read(zoo_run(name))
     second = compare_replay(mutant_named(name).correct_model(), first)
-    text = described(first, second)
+    text = divergence(first, second)
 
-    assert text.startswith("With the rule in place, ")
     assert f"at step {second.diverges_at}" in text
     assert description in text
 
@@ -85,4 +76,4 @@ def test_a_trace_never_diverges_from_itself() -> None:
 
     assert second.diverges_at is None
     assert second.document.steps == first.steps
-    assert described(first, second) == "With the rule in place, the trace is the same."
+    assert divergence(first, second) == "the trace is the same."

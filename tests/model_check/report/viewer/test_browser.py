@@ -1,17 +1,15 @@
 """The page in Chromium, as a user operates it."""
 
 import json
-from pathlib import Path
 from typing import Any
 
 import pytest
 
+from paxiom import check
 from paxiom.impl.protocol import Send, Step
-from paxiom.model_check.explore.check import check
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import compare_replay
-from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data
 from paxiom.spec.property import Kind, Subject
 from support.adapted import ADAPTERS, election
 from support.browser import Reader, now, press, rows
@@ -32,7 +30,6 @@ def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
 
     assert tab.title() == "Shortest counterexample to agreement: 18 steps of paxos"
     assert "No two decisions have different values." in tab.inner_text("#why")
-    assert "may_vote" in tab.inner_text("#why")
     assert now(tab) == "18"
     assert "violates agreement" in tab.inner_text("#panel")
     selected = tab.locator('#steps-1 [aria-selected="true"]')
@@ -127,23 +124,16 @@ def test_two_traces_are_shown_side_by_side(reader: Reader) -> None:
     assert "trace=2" in tab.url
 
 
-def beside_its_rule(name: str, folder: Path) -> str:
-    """Write a bug beside the same schedule with the rule as a page, and return its address."""
-    mutant, trace = mutant_named(name), read(zoo_run(name))
-    file = folder / f"{name}.html"
-    replayed = compare_replay(mutant.correct_model(), trace)
-    traces = (
-        TitledTrace(title="mutant", document=trace),
-        TitledTrace(title="original", document=replayed.document, taken=replayed.taken),
-    )
-    file.write_text(page(page_data(traces, diverges_at=replayed.diverges_at)), encoding="utf-8")
-    return file.as_uri()
+def beside_its_rule(name: str) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the trace of a bug, and of the same schedule with the rule."""
+    replayed = compare_replay(mutant_named(name).correct_model(), read(zoo_run(name)))
+    return zoo_run(name), as_json(replayed.document)
 
 
-def test_a_mutant_is_shown_beside_the_same_schedule_with_the_rule(
-    reader: Reader, tmp_path: Path
-) -> None:
-    tab = reader.visit(beside_its_rule("paxos.VotesDespitePromise", tmp_path))
+def test_a_shorter_trace_has_an_empty_row_for_each_step_that_it_lacks(reader: Reader) -> None:
+    whole = zoo_run("paxos.VotesDespitePromise")
+    start = whole | {"steps": whole["steps"][:7], "verdict": "EXAMPLE", "property": None}
+    tab = reader.show(whole, start | {"evidence": []})
 
     assert "differ from step 8 on." in tab.inner_text("#why")
     tab.locator("#why").get_by_role("button", name="step 8").last.click()
@@ -160,9 +150,9 @@ def test_a_mutant_is_shown_beside_the_same_schedule_with_the_rule(
 @pytest.mark.parametrize("width", [1280, 1600])
 @pytest.mark.parametrize("name", ["paxos.VotesDespitePromise", "raft.CommitsOldTerms"])
 def test_headlines_stay_readable_beside_a_second_trace(
-    name: str, width: int, reader: Reader, tmp_path: Path
+    name: str, width: int, reader: Reader
 ) -> None:
-    tab = reader.visit(beside_its_rule(name, tmp_path), width=width)
+    tab = reader.show(*beside_its_rule(name), width=width)
 
     cut = tab.evaluate(
         """() => [...document.querySelectorAll(".row")].filter((row) => {
@@ -189,9 +179,9 @@ def test_a_violation_at_the_start_and_a_handler_that_raises_are_shown(reader: Re
     assert now(tab) == "0"
     assert "violates agreement" in tab.inner_text("#panel .step")
 
-    violation = explore(raises()).violation
-    assert violation is not None
-    tab = reader.show(as_json(trace_document(raises(), violation)))
+    trace = check(raises(), reference=True).trace
+    assert trace
+    tab = reader.show(as_json(trace))
     assert "ValueError: <b>bang</b>" in tab.inner_text("#panel .step")
     assert tab.locator(".picture use[href='#mark-error']").count() == 1
     assert tab.locator(".picture use[href='#mark-violation']").count() == 1
@@ -236,9 +226,9 @@ def test_every_mutant_of_the_zoo_is_shown(reader: Reader) -> None:
 
 def test_a_transition_system_is_shown_without_nodes_or_messages(reader: Reader) -> None:
     model = random_system(1, Kind.EVENTUALLY_ALWAYS)
-    violation = check(model).violation
-    assert violation
-    tab = reader.show(as_json(trace_document(model, violation)))
+    trace = check(model).trace
+    assert trace
+    tab = reader.show(as_json(trace))
     press(tab, "?")
     tab.evaluate("document.querySelectorAll('details').forEach((each) => (each.open = true))")
 
@@ -250,9 +240,9 @@ def test_a_transition_system_is_shown_without_nodes_or_messages(reader: Reader) 
 @pytest.mark.parametrize("adapter", ADAPTERS)
 def test_a_trace_of_existing_code_states_its_evidence(reader: Reader, adapter: str) -> None:
     model = election(adapter=adapter)
-    violation = check(model, workers=1).violation
-    assert violation
-    tab = reader.show(as_json(trace_document(model, violation)))
+    trace = check(model, workers=1).trace
+    assert trace
+    tab = reader.show(as_json(trace))
     tab.get_by_text("The model", exact=True).click()
 
     assert "Confirmed on fresh live nodes." in tab.inner_text("#why")

@@ -12,9 +12,8 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.explore.result import RAISED
 from paxiom.model_check.model.environment import Faults, Network
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report.viewer.find import GoalError, find
 from paxiom.model_check.report.viewer.server import Server
 from paxiom.model_check.report.viewer.session import PATH_MAX, PathError, Session

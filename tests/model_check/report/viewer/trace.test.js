@@ -1,11 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { ofMutant, records, traces } from "./fixtures.js";
-import { Trace, disjoint, leads } from "./trace.js";
+import { ofMutant, traces } from "./fixtures.js";
+import { disjoint, leads } from "./trace.js";
 import { same } from "./values.js";
-
-const recordOf = (name) => structuredClone(records.find(({ title }) => title === name));
 
 test("a node keeps the state that its latest step left", () => {
   for (const trace of traces) {
@@ -33,24 +31,6 @@ test("a leader is a node that is up and shows the progress of its peers", () => 
   const trace = ofMutant("raft.CountsVotesTwice");
   const leaders = trace.nodes.filter((node) => leads(trace.at(trace.last).locals.get(node)));
   assert.equal(leaders.length, 2);
-});
-
-test("a partial replay keeps the step numbers of the original schedule", () => {
-  const record = recordOf("raft.CommitsOldTerms");
-  record.document.steps = record.document.steps.slice(0, 4);
-  record.taken = [1, 2, 5, 6];
-  record.analysis.messages = [{ sent: [0, 2], ends: [{ step: 3, outcome: "lost" }] }];
-  const trace = new Trace(record);
-  assert.equal(trace.last, 6);
-  assert.deepEqual(
-    trace.until(9).map(({ number }) => number),
-    [0, 1, 2, 5, 6],
-  );
-  assert.deepEqual(
-    [0, 3, 4, 5, 9].map((number) => trace.at(number).number),
-    [0, 2, 2, 5, 6],
-  );
-  assert.deepEqual(trace.messages, [{ sent: [0, 2], ends: [{ step: 5, outcome: "lost" }] }]);
 });
 
 test("quorums are those found up to a step, each once", () => {

@@ -250,7 +250,7 @@ def test_a_stale_read_is_shown() -> None:
 
     shown = " ".join(re.sub(r"[\d.]+-[\d.]+ s", "later", str(found.value)).split())
     assert shown == (
-        "These calls on x are not linearizable "
+        "history These calls on x are not linearizable "
         "before the value is {x: c} "
         "later process 1: Get(x) returns a, which is impossible"
     )

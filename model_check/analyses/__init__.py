@@ -1,1 +1,0 @@
-"""Analyses of traces and results: replay, comparison and end-to-end verification."""

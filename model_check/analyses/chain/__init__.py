@@ -1,1 +1,0 @@
-"""End-to-end verification of an implementation: refinement, proofs and quorum theorems."""

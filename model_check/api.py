@@ -1,0 +1,414 @@
+"""The one way in: every verdict on a model or a spec is the Report of one of these functions.
+
+The explorers and the solvers are imported when they are needed, since each takes a second to load.
+"""
+# ruff: noqa: PLC0415
+
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from inspect import signature
+from itertools import islice
+from numbers import Real
+from pathlib import Path
+
+from paxiom.model_check import load
+from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.result import INTERRUPTED, Result
+from paxiom.model_check.explore.sweep.result import SweepResult
+from paxiom.model_check.model.errors import NoInstanceError, UserError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.ranges import REFINEMENT, ModelFunction
+from paxiom.model_check.model.selection import Selection
+from paxiom.model_check.protocols.mutant import built_in_base
+from paxiom.model_check.report.base_class import with_base_class
+from paxiom.model_check.report.layout import count
+from paxiom.model_check.report.replay import replay_report
+from paxiom.model_check.report.report import Report, all_of, incomplete
+from paxiom.model_check.report.search import search_report
+from paxiom.model_check.report.trace import files
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.target import Target, with_origin
+from paxiom.spec.abstract import SPECS
+from paxiom.spec.logic.structure import Scope
+from paxiom.spec.logic.system import Spec
+
+AnyModel = Model | ModelFunction | Target
+QUORUM = "quorum"  # the name under which `prove` knows the theorems about quorums
+MAX_PROBED = 1_000  # the smallest configurations of a sweep, in which property names are looked up
+
+
+def _ignore(_: Progress) -> None: ...
+
+
+def check(
+    model: AnyModel,
+    *,
+    properties: Sequence[str] = (),
+    without: Sequence[str] = (),
+    sweep: bool = False,
+    configurations: Sequence[str] | None = None,
+    symmetry: bool = True,
+    reduce: bool = True,
+    shortest: bool = False,
+    reference: bool = False,
+    deadlock: bool = False,
+    workers: int | None = None,
+    max_states: int | None = None,
+    max_seconds: float | None = None,
+    max_memory: int | None = None,
+    checkpoint: Path | str | None = None,
+    checkpoint_seconds: float = 60.0,
+    resume: Path | str | None = None,
+    ray: str | None = None,
+    on_progress: ProgressCallback = _ignore,
+) -> Report:
+    """Check the properties of a model in every reachable state.
+
+    Args:
+        model: A model, or a function that returns one.
+        properties: Check only the properties with these names.
+        without: Leave out the properties with these names.
+        sweep: Spend ``max_seconds`` (by default 60) of CPU time in each of ``workers`` processes on
+            searches and random walks of many configurations of a model function: see
+            :class:`~paxiom.Vary`. The best verdict is then PASSED.
+        configurations: In a sweep, exhaust exactly these, written as in ``Report.sweep``.
+        symmetry: Use symmetry reduction, if the model declares a symmetry.
+        reduce: Use state-space reduction where it is sound: partial-order reduction and, once the
+            search grows large, the covering search. The verdict stays the same.
+        shortest: Do not use the covering search, whose counterexamples may not be shortest.
+        reference: Use the reference explorer, which is plain Python and much slower.
+        deadlock: Also return a shortest trace to a deadlock, if there is one. A deadlock is not a
+            violation, unless it violates an :func:`~paxiom.at_terminal_states` property.
+        workers: The number of threads; by default, one per core. It does not affect the result.
+        max_states: Stop after about this many distinct states.
+        max_seconds: Stop after this many seconds.
+        max_memory: A limit on resident memory, in bytes; by default 90% of physical memory. The
+            engine first spills states to disk, and stops if that is not enough.
+        checkpoint: A directory in which to save the search periodically.
+        checkpoint_seconds: The interval between checkpoints.
+        resume: The directory of a checkpoint to resume from.
+        ray: The address of a Ray cluster to distribute the search over; "" starts a local one.
+        on_progress: Called a few times per second.
+
+    Raises:
+        ModelError: If the model is invalid, for example because a handler is impure.
+        UserError: If an option is invalid or unsupported, or a checkpoint is unusable.
+
+    Example:
+        >>> from paxiom import check
+        >>> from paxiom.protocols import paxos
+        >>> report = check(paxos(nodes=2, ballots=2, phase1=1, phase2=1))
+        >>> report.verdict.name, report.violated
+        ('VIOLATED', 'agreement')
+    """
+    _require_positive(max_states=max_states, max_seconds=max_seconds, max_memory=max_memory)
+    if reference and (workers not in (None, 1) or ray is not None):
+        raise UserError("the reference explorer does not support --ray, or --workers other than 1")
+    target = Target.of(model)
+    each_search = partial(
+        search,
+        symmetry=symmetry,
+        reduce=reduce,
+        shortest=shortest,
+        reference=reference,
+        max_states=max_states,
+    )
+    if not sweep:
+        if configurations is not None:
+            raise UserError("configurations= needs sweep=True")
+        explore = partial(
+            each_search,
+            deadlock=deadlock,
+            workers=workers,
+            max_seconds=max_seconds,
+            max_memory=max_memory,
+            checkpoint=checkpoint,
+            checkpoint_seconds=checkpoint_seconds,
+            resume=resume,
+            ray=ray,
+            on_progress=on_progress,
+        )
+        return _explored(target, explore, properties, without)
+    from paxiom.model_check.explore.sweep.sweep import Sweep
+
+    for name, value in {"deadlock": deadlock, "checkpoint": checkpoint, "resume": resume}.items():
+        if value:
+            raise UserError(f"a sweep runs many searches, so it does not support --{name}")
+    with target.locating_errors():
+        space = target.space()
+        models = filter(None, map(space.model, islice(space.by_size(), MAX_PROBED)))
+        probed = [*islice(models, len(space.values))] if properties or without else []
+        selection = Selection.of(probed, properties, without)
+        space.adjust = selection.applied_to
+        result = Sweep(
+            space,
+            each_search,
+            max_seconds=max_seconds,
+            max_memory=max_memory,
+            on_progress=on_progress,
+            repeat=None if configurations is None else [*map(space.point, configurations)],
+        ).run(workers=workers, ray=ray)
+        left_out = (name for each in probed for name in selection.left_out(each))
+        return _report(_instance(target, result), result, left_out)
+
+
+def simulate(  # noqa: D417 - the other arguments are those of check
+    model: AnyModel,
+    *,
+    properties: Sequence[str] = (),
+    without: Sequence[str] = (),
+    walks: int = 10_000,
+    depth: int = 100,
+    seed: int = 0,
+    fault_one_in: int = 20,
+    workers: int | None = None,
+    max_seconds: float | None = None,
+    max_memory: int | None = None,
+    on_progress: ProgressCallback = _ignore,
+) -> Report:
+    """Run random walks through a model without temporal properties, like TLC's simulation mode.
+
+    Each step is drawn from all enabled transitions, and a counterexample is shrunk. The best
+    verdict is PASSED. It is INCOMPLETE if no walk satisfies one of the ``reachable`` properties.
+
+    Args:
+        model: As for :func:`check`, like ``properties``, ``without``, ``workers``, the limits and
+            ``on_progress``.
+        walks: The number of walks.
+        depth: The maximum number of steps in a walk.
+        seed: The same seed gives the same walks, with any number of workers.
+        fault_one_in: Faults, message losses and stuttering steps are this many times less likely
+            than other steps; 1 gives a uniform choice.
+
+    Raises:
+        ModelError: If the model is invalid or has temporal properties.
+        UserError: If a number is out of range.
+    """
+    from paxiom.model_check.explore.walks import simulate as simulator
+
+    _require_positive(max_seconds=max_seconds, max_memory=max_memory)
+    explore = partial(
+        simulator.simulate,
+        walks=walks,
+        depth=depth,
+        seed=seed,
+        fault_one_in=fault_one_in,
+        workers=workers,
+        max_seconds=max_seconds,
+        max_memory=max_memory,
+        on_progress=on_progress,
+    )
+    return _explored(Target.of(model), explore, properties, without)
+
+
+def replay(
+    model: AnyModel,
+    trace: TraceDocument | Path | str,
+    *,
+    skip_disabled: bool = False,
+    diverges_at: int | None = None,
+) -> Report:
+    """Take the steps of a trace in a model, ignoring its bounds, and judge the trace's property.
+
+    The verdict is VIOLATED, PASSED, or INCOMPLETE if a temporal property is still pending.
+
+    Args:
+        model: A model, or a function that returns one.
+        trace: The ``trace`` of a report, or the file in which a trace or a report was saved.
+        skip_disabled: Skip the steps that are no longer enabled, as after a fix, with a warning.
+        diverges_at: The first step that is known to be skipped, to silence that warning.
+
+    Raises:
+        UserError: If a step is not enabled, or a lasso is no longer a fair cycle. With
+            ``skip_disabled``, only if the trace no longer tests anything: none of its steps is
+            enabled, or the protocol no longer sends its messages.
+    """
+    if isinstance(trace, Path | str):
+        trace = files.load(Path(trace))
+    if not isinstance(trace, TraceDocument):
+        raise UserError(f"replay takes a trace or its file, not {load.describe_value(trace)}")
+    target = Target.of(model)
+    with target.locating_errors():
+        instance = target.model()
+        report = replay_report(
+            instance, trace, skip_disabled=skip_disabled, diverges_at=diverges_at
+        )
+        return with_base_class(report, instance, built_in_base)
+
+
+def prove(
+    *specs: Spec | str,
+    infer: bool = False,
+    max_seconds: float | None = None,
+    seed: int = 0,
+    audit: bool = False,
+    cross_check: bool = False,
+    seeds: int = 0,
+    workers: int | None = None,
+    on_progress: ProgressCallback = _ignore,
+) -> Report:
+    """Prove that the invariants of specs are inductive for any number of nodes, and not vacuous.
+
+    Args:
+        specs: Instances of :class:`~paxiom.logic.Spec`, or names as on the command line. "quorum"
+            names the theorems that justify quorum axioms. By default, all that are built in.
+        infer: Search for the lemmas that one spec lacks, or for a trace that violates it. Its own
+            invariants serve as hints. The lemmas are in the report's ``snippet``; inference only
+            proposes them, and the verdict is that of the ordinary prover.
+        max_seconds: The time limit of inference.
+        seed: The seed of its random choices.
+        audit: Omit each guard, axiom and invariant in turn, and report which are needed.
+        cross_check: Check each proof with cvc5 as well.
+        seeds: Repeat each proof with this many additional random seeds for the solver.
+        workers: The number of threads; by default, one per core.
+        on_progress: Called from time to time.
+
+    Raises:
+        UserError: If a spec is not well formed or, with ``infer``, has no safety property,
+            contradictory axioms or no initial state.
+
+    Example:
+        >>> from paxiom import prove
+        >>> prove("paxos").verdict.name
+        'PROVED'
+    """
+    from paxiom.model_check.refinement import proofs
+
+    _require_positive(max_seconds=max_seconds)
+    options = proofs.proof_options(cross_check=cross_check, seeds=seeds, workers=workers)
+    selected = [each for at, each in enumerate(specs) if each not in specs[:at]] or [*SPECS, QUORUM]
+    found = [load.named_spec(each, other_names=(QUORUM,)) for each in selected if each != QUORUM]
+    if infer:
+        from paxiom.model_check.refinement.inference import inference_report
+
+        if len(selected) != 1 or not found:
+            raise UserError("--infer takes one spec, as in: paxiom prove my_spec.py:MySpec --infer")
+        return inference_report(
+            *found[0],
+            options,
+            on_progress,
+            with_origin,
+            max_seconds=max_seconds,
+            seed=seed,
+            audit=audit,
+        )
+    if max_seconds or seed:
+        raise UserError("--max-seconds and --seed apply only to --infer")
+
+    def reports() -> Iterable[Report]:
+        for name, spec in found:
+            report = proofs.spec_report(name, spec.system, options, on_progress, audit=audit)
+            prefix = f"{name}: " if len(selected) > 1 else ""
+            yield report.replace(warnings=tuple(prefix + each for each in report.warnings))
+        if QUORUM in selected:
+            yield proofs.quorum_report(QUORUM, options, on_progress)
+
+    whole = all_of(count(len(selected), "claim"), reports())
+    summary = f"{sum(map(bool, whole.parts))} proved"
+    return whole.parts[0] if len(selected) == 1 else whole.replace(summary=summary)
+
+
+def verify(  # noqa: D417 - the other arguments are those of check
+    model: AnyModel,
+    *,
+    cross_check: bool | None = None,
+    symmetry: bool = True,
+    reduce: bool = True,
+    shortest: bool = False,
+    reference: bool = False,
+    workers: int | None = None,
+    max_states: int | None = None,
+    max_seconds: float | None = None,
+    max_memory: int | None = None,
+    on_progress: ProgressCallback = _ignore,
+) -> Report:
+    """Check that the code of a model refines a spec, and prove the spec for any number of nodes.
+
+    The report has one part for each link of that chain. The options of :func:`check` apply to each
+    search.
+
+    Args:
+        model: A model made by :func:`paxiom.logic.refined`, or a function that returns one,
+            possibly when given ``refinement=True``. If the function has a parameter ``nodes``, the
+            spec's axioms are also checked with one and two nodes more.
+        cross_check: Check each proof with cvc5 as well; by default, if it is installed.
+
+    Raises:
+        UserError: If the model refines no spec.
+    """
+    from paxiom.model_check.refinement.chain import chain_report
+    from paxiom.model_check.refinement.proofs import proof_options
+
+    target = Target.of(model)
+    options = proof_options(cross_check=cross_check, workers=workers)
+
+    def checked(instance: Model) -> Report:
+        return check(
+            Target.of(instance, target.path),
+            symmetry=symmetry,
+            reduce=reduce,
+            shortest=shortest,
+            reference=reference,
+            workers=workers,
+            max_states=max_states,
+            max_seconds=max_seconds,
+            max_memory=max_memory,
+            on_progress=on_progress,
+        )
+
+    refining: Model | NoInstanceError
+    scope: Scope | None
+    try:
+        refining = target.refining().model()
+    except NoInstanceError as error:
+        refining, scope, unrefined = error, error.scope, None
+    else:
+        scope, unrefined = refining._refines, target.refining(is_on=False).model().unrefined()
+    if scope is None:
+        able = (
+            x for x, each in load.built_in().items() if REFINEMENT in signature(each).parameters
+        )
+        raise UserError(
+            f"{target.label} refines no spec; the built-in models that do are {', '.join(able)}. "
+            "To make one of your own, use paxiom.logic.refined"
+        )
+    name = target.name or (unrefined.name if unrefined else scope.system.name)
+    sizes = target.refining().sizes(scope)
+    return chain_report(name, refining, unrefined, sizes, checked, options, on_progress)
+
+
+def _require_positive(**limits: object) -> None:
+    for name, limit in limits.items():
+        if limit is not None and not (isinstance(limit, Real) and float(limit) > 0):
+            raise UserError(f"--{name.replace('_', '-')} must be a number above 0, not {limit!r}")
+
+
+def _explored(
+    target: Target, explore: Callable[[Model], Result], only: Sequence[str], without: Sequence[str]
+) -> Report:
+    with target.locating_errors():
+        whole = target.model()
+        selection = Selection.of([whole], only, without)
+        model = selection.applied_to(whole)
+        assert model is not None
+        try:
+            result = explore(model)
+        except KeyboardInterrupt:  # from the reference explorer, or a second Ctrl-C
+            return incomplete(model.name, INTERRUPTED)
+        except MemoryError:
+            return incomplete(model.name, "out of memory")
+        return _report(model, result, selection.left_out(whole))
+
+
+def _instance(target: Target, result: SweepResult) -> Model:
+    """Return the model that the report of a sweep describes, with the origin of its trace."""
+    if result.sweep.violating is None:
+        return result.instance
+    return target.as_configuration(result.instance, result.sweep.violating)
+
+
+def _report(model: Model, result: Result, left_out: Iterable[str]) -> Report:
+    report = with_base_class(search_report(model, result), model, built_in_base)
+    names = ", ".join(dict.fromkeys(left_out))
+    return report.replace(rows=(("left out", names), *report.rows)) if names else report

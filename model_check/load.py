@@ -1,0 +1,287 @@
+"""Find what a name stands for: a built-in model or spec, or ``FILE.py:NAME`` in the user's file."""
+
+import importlib
+import inspect
+import re
+import sys
+import traceback
+from collections.abc import Callable
+from importlib.machinery import PathFinder
+from pathlib import Path
+from types import ModuleType
+from typing import Any, cast
+
+from paxiom.impl.protocol import Protocol
+from paxiom.model_check import protocols
+from paxiom.model_check.model.errors import ModelError, UserError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.options import (
+    suggestion,
+)
+from paxiom.model_check.model.parameters import Parameters
+from paxiom.model_check.model.ranges import ModelFunction
+from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.semantics.purity.calls import describe_error
+from paxiom.spec.abstract import SPECS
+from paxiom.spec.logic.system import Spec
+
+DEFAULT_NAME = "model"
+TARGET = re.compile(r"(?P<path>.+?)(?::(?P<name>[^\W\d]\w*))?", re.DOTALL)
+
+
+def _reject_malformed(target: str) -> None:
+    """Raise UserError if ``target`` has the form ``FILE.py:...`` but no valid name after the colon.
+
+    Call this only for a target in which ``split_target`` found no path.
+    """
+    file, colon, name = target.rpartition(":")
+    if colon and file.endswith(".py"):
+        problem = f"{name!r} is not a Python name" if name else f"{target!r} ends with a colon"
+        raise UserError(f"{problem}; write {file}:NAME or just {file}")
+
+
+def recorded_name(target: str) -> str:
+    """Return the name under which ``target`` is recorded in the ``origin`` of a model.
+
+    To make the name portable, a file's path is made relative to the current directory. For a file
+    outside that directory, only the file name is kept.
+    """
+    path, name = split_target(target)
+    if path is None:
+        return target
+    absolute, cwd = path.resolve(), Path.cwd()
+    relative = absolute.relative_to(cwd) if absolute.is_relative_to(cwd) else Path(path.name)
+    return f"{relative}:{name or DEFAULT_NAME}"
+
+
+def shortest_name(target: str) -> str:
+    """Return one spelling for all of ``FILE.py``, ``./FILE.py`` and ``FILE.py:model``."""
+    path, name = split_target(target)
+    if path is None:
+        return target
+    return path.as_posix() + ("" if name in (None, DEFAULT_NAME) else f":{name}")
+
+
+def split_target(target: str) -> tuple[Path | None, str | None]:
+    """Split PATH:NAME or PATH into a path and a name; the path of a built-in target is None."""
+    match = TARGET.fullmatch(target)
+    path, name = (match["path"], match["name"]) if match else (target, None)
+    if name or path.endswith(".py") or "/" in path or "\\" in path:
+        return Path(path), name
+    return None, target
+
+
+# --- models ------------------------------------------------------------------------------------
+
+
+def built_in() -> dict[str, Callable[..., Model]]:
+    """Return the functions that build the built-in models, by name."""
+    return {name: _factory(name) for name in MODELS}
+
+
+def _factory(name: str) -> Callable[..., Model]:
+    module = importlib.import_module(f"{protocols.__name__}.{MODELS[name]}")
+    factory: Callable[..., Model] = getattr(module, name.replace("-", "_"))
+    return factory
+
+
+def named_model(target: str) -> tuple[str, Model | ModelFunction, Path | None]:
+    """Return the full name of a model, the model or its function, and the user's file, if any."""
+    if target.startswith("-"):
+        raise UserError(f"the model must precede its options: paxiom check MODEL {target} ...")
+    path, name = split_target(target)
+    if path:
+        return f"{path}:{name or DEFAULT_NAME}", _model_in(path, name or DEFAULT_NAME), path
+    if target.replace("_", "-") in MODELS:
+        return target, _factory(target.replace("_", "-")), None
+    _reject_malformed(target)
+    raise UserError(
+        f"there is no built-in model {target!r}{suggestion(target, MODELS)}; the built-in models "
+        f"are {', '.join(MODELS)}. To check your own, give its file: my_protocol.py:{DEFAULT_NAME}"
+    )
+
+
+def _model_in(path: Path, name: str) -> Model | ModelFunction:
+    module = import_file(path)
+    label = f"{path}:{name}"
+    if not hasattr(module, name):
+        candidates = [
+            each
+            for each, value in vars(module).items()
+            if isinstance(value, Model)
+            or (inspect.isfunction(value) and value.__module__ == module.__name__)
+        ]
+        hint = (
+            f"it defines {', '.join(candidates)}"
+            if candidates
+            else "it defines no Model and no function"
+        )
+        raise UserError(f"{path} has no {name!r}; {hint}")
+    source = getattr(module, name)
+    if isinstance(source, Model) or (callable(source) and not isinstance(source, type | Protocol)):
+        return cast("Model | ModelFunction", source)
+    if isinstance(source, type) and issubclass(source, Parameters):
+        raise UserError(
+            f"{label} is a class: add `{DEFAULT_NAME} = paxiom.model_function({name})` to the "
+            f"file, and name {path}:{DEFAULT_NAME}"
+        )
+    raise UserError(
+        f"{label} is {describe_value(source)}, not a Model or a function that returns one"
+    )
+
+
+def import_mutant(path: Path, model_file: Path | None) -> ModuleType:
+    """Import a mutant's file. A second copy of ``model_file`` would define other classes."""
+    if model_file is None:
+        return import_file(path)
+    name, loaded = model_file.stem, sys.modules[_module_name(model_file)]
+    if _is_same_file(path, model_file):
+        return loaded
+    spec = PathFinder.find_spec(name)
+    if spec and _is_same_file(spec.origin, model_file):
+        sys.modules[name] = loaded
+    return import_file(path)
+
+
+def subclass_in(module: ModuleType, path: Path, name: str | None, base: type) -> type:
+    """Return the user's mutant ``path:name``."""
+    subclasses = {
+        each: value
+        for each, value in vars(module).items()
+        if isinstance(value, type) and issubclass(value, base) and value is not base
+    }
+    if name is None or name not in subclasses:
+        problem = f"{path} has no subclass of {base.__name__} named {name!r}"
+        remedy = f"it has {', '.join(subclasses)}" if subclasses else "derive one from that class"
+        raise UserError(f"{problem if name else f'write --mutant {path}:CLASS'}; {remedy}")
+    return subclasses[name]
+
+
+# --- specs -------------------------------------------------------------------------------------
+
+
+def named_spec(spec: Spec | str, other_names: tuple[str, ...] = ()) -> tuple[str, Spec]:
+    """Return a well-formed spec with its name; an error also lists ``other_names``."""
+    given: object = spec
+    if isinstance(given, Spec):
+        return _name_of(given), _built(type(given).__name__, lambda: given, None)
+    if not isinstance(given, str):
+        raise UserError(f"expected an instance of a Spec, or its name, not {describe_value(given)}")
+    path, name = split_target(given)
+    if path:
+        return given, _built(given, _spec_in(path, name), path)
+    if given not in SPECS:
+        _reject_malformed(given)
+        names = (*SPECS, *other_names)
+        raise UserError(
+            f"there is no spec {given!r}{suggestion(given, names)}; the built-in specs are "
+            f"{', '.join(names)}. To use your own, specify its file: my_spec.py:MySpec"
+        )
+    return given, SPECS[given]()
+
+
+def _name_of(spec: Spec) -> str:
+    """Return the name of a spec on the command line, or that of its class if it has no file."""
+    kind = type(spec)
+    file = getattr(sys.modules.get(kind.__module__), "__file__", None)
+    in_file = recorded_name(f"{file}:{kind.__name__}") if file else kind.__name__
+    return next((name for name, each in SPECS.items() if each is kind), in_file)
+
+
+def _spec_in(path: Path, name: str | None) -> type[Spec]:
+    module = import_file(path)
+    candidates = [
+        each
+        for each in vars(module).values()
+        if isinstance(each, type) and issubclass(each, Spec) and each.__module__ == module.__name__
+    ]
+    if name is None and len(candidates) == 1:
+        return candidates[0]
+    names = ", ".join(each.__name__ for each in candidates)
+    if name is None or not hasattr(module, name):
+        prefix = (
+            f"specify a spec, as in {path}:NAME; the file"
+            if name is None
+            else f"{path} has no {name!r}; it"
+        )
+        raise UserError(f"{prefix} defines {names}" if candidates else f"{prefix} defines no Spec")
+    spec_class = getattr(module, name)
+    if not (isinstance(spec_class, type) and issubclass(spec_class, Spec)):
+        raise UserError(f"{path}:{name} is {describe_value(spec_class)}, not a subclass of Spec")
+    return spec_class
+
+
+def _built(name: str, build: Callable[[], Spec], path: Path | None) -> Spec:
+    try:
+        spec = build()
+        _ = spec.system  # raises if the spec is not well formed
+    except KeyboardInterrupt:
+        raise
+    except BaseException as error:
+        raise UserError(f"{name} is not well formed: {explain(error, path)}") from error
+    return spec
+
+
+# --- the user's files --------------------------------------------------------------------------
+
+
+def describe_value(value: object) -> str:
+    """Describe a value of an unexpected type, for an error message."""
+    if isinstance(value, type):
+        return f"the class {value.__name__}"
+    if isinstance(value, Protocol):
+        return f"the protocol {type(value).__name__}"
+    return "None" if value is None else f"a value of type {type(value).__name__}"
+
+
+def import_file(path: Path) -> ModuleType:
+    """Import a file, bypassing the import cache, under a name that shadows no other module."""
+    try:
+        source = path.read_bytes()
+    except (OSError, ValueError) as error:
+        raise UserError(f"cannot read {path}: {getattr(error, 'strerror', error)}") from None
+    module = ModuleType(_module_name(path))
+    module.__file__ = str(path.resolve())
+    sys.modules[module.__name__] = module  # @dataclass looks up a class's module here
+    directory = str(path.resolve().parent)
+    if directory not in sys.path:
+        sys.path.append(directory)  # at the end, so that it shadows nothing that paxiom imports
+    try:
+        exec(compile(source, module.__file__, "exec"), vars(module))  # noqa: S102 - this is an import
+    except ModelError as error:
+        raise ModelError(f"{path}, line {line_in(error, path)}: {error}") from None
+    except KeyboardInterrupt:
+        raise
+    except BaseException as error:  # noqa: BLE001 - the user's file may raise anything
+        raise UserError(f"cannot import {path}: {explain(error, path)}") from None
+    return module
+
+
+def _module_name(path: Path) -> str:
+    return f"paxiom_user_{path.stem}"
+
+
+def explain(error: BaseException, path: Path | None) -> str:
+    """Describe an error and the line of the user's file where it occurred, without a traceback."""
+    if isinstance(error, SyntaxError) and error.lineno:
+        text = (error.text or "").rstrip("\n")
+        stripped = text.lstrip()
+        caret = " " * max((error.offset or 1) - 1 - (len(text) - len(stripped)), 0) + "^"
+        location = "" if path and _is_same_file(error.filename, path) else f"{error.filename}, "
+        excerpt = f"\n  {stripped}\n  {caret}" if stripped else ""
+        return f"{location}line {error.lineno}: {error.msg}{excerpt}"
+    line = line_in(error, path)
+    return f"line {line}: {describe_error(error)}" if line else describe_error(error)
+
+
+def line_in(error: BaseException, path: Path | None) -> int | None:
+    """Return the innermost line of ``path`` in the traceback of ``error``, if any."""
+    if path is None:
+        return None
+    frames = traceback.extract_tb(error.__traceback__)
+    lines = [frame.lineno for frame in frames if _is_same_file(frame.filename, path)]
+    return lines[-1] if lines else None
+
+
+def _is_same_file(filename: Any, path: Path) -> bool:
+    return bool(filename) and Path(filename).resolve() == path.resolve()

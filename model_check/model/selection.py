@@ -1,0 +1,57 @@
+"""Choose some of a model's properties by name: ``--property`` and ``--without``."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import RAISED, Model
+from paxiom.model_check.model.options import suggestion
+
+
+@dataclass(frozen=True, slots=True)
+class Selection:
+    """The properties to check: those in ``only``, or all if it is empty, except ``without``."""
+
+    only: frozenset[str] = frozenset()
+    without: frozenset[str] = frozenset()
+
+    @classmethod
+    def of(
+        cls, models: Iterable[Model], only: Sequence[str] | str, without: Sequence[str] | str
+    ) -> "Selection":
+        """Look up names, which may have underscores or hyphens for spaces, in ``models``."""
+        if not (only or without):
+            return cls()
+        known = [*dict.fromkeys(prop.name for each in models for prop in each.all_properties)]
+        selection = cls(_find(only, [*known, RAISED]), _find(without, [*known, RAISED]))
+        if RAISED in selection.without:
+            raise UserError(f"{RAISED!r} cannot be left out: an exception ends a behaviour")
+        for name in sorted(selection.only & selection.without):
+            raise UserError(f"the property {name!r} is both selected and left out")
+        return selection
+
+    def left_out(self, model: Model) -> list[str]:
+        """Return the names of the model's properties that are not checked."""
+        names = (each.name for each in model.all_properties)
+        return [x for x in names if x in self.without or (self.only and x not in self.only)]
+
+    def applied_to(self, model: Model) -> Model | None:
+        """Return the model with the chosen properties, or None if it has none of ``only``."""
+        if self.only and self.only.isdisjoint([RAISED, *(x.name for x in model.all_properties)]):
+            return None
+        return model.without(names) if (names := self.left_out(model)) else model
+
+
+def _find(names: Sequence[str] | str, known: Sequence[str]) -> frozenset[str]:
+    spellings = {_spelling(each): each for each in known}
+    found = set()
+    for name in (names,) if isinstance(names, str) else names:
+        if name not in known and _spelling(name) not in spellings:
+            hint, listed = suggestion(str(name), known), ", ".join(map(repr, known))
+            raise UserError(f"there is no property {name!r}{hint}; the model has {listed}")
+        found.add(name if name in known else spellings[_spelling(name)])
+    return frozenset(found)
+
+
+def _spelling(name: str) -> str:
+    return str(name).replace("_", " ").replace("-", " ")

@@ -1,0 +1,232 @@
+"""Proofs of specs and of quorum theorems, as reports."""
+
+import shlex
+import time
+from collections.abc import Iterable, Iterator
+
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.result import Verdict, worst
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.report.layout import count, duration
+from paxiom.model_check.report.report import Report, Row, all_of
+from paxiom.proofs import audit as auditing
+from paxiom.proofs import quorum, vacuity
+from paxiom.proofs.abstraction import abstraction_obligations
+from paxiom.proofs.counterexample import rows_of
+from paxiom.proofs.cross_check import Cvc5MissingError, require_cvc5
+from paxiom.proofs.obligations import obligations
+from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove, prove_all
+from paxiom.proofs.quorum.counting import Statement, format_conjunction
+from paxiom.proofs.solving import LIMITS, SatResult, in_parallel
+from paxiom.spec.logic.abstraction import Abstraction
+from paxiom.spec.logic.system import INITIALLY, System
+from paxiom.spec.logic.text import text
+
+SAT, UNSAT, UNKNOWN = SatResult.SAT, SatResult.UNSAT, SatResult.UNKNOWN
+BY_Z3 = {"proved": Verdict.PROVED, "refuted": Verdict.VIOLATED, "unknown": Verdict.INCOMPLETE}
+VALID = {UNSAT: Verdict.PROVED, SAT: Verdict.VIOLATED, UNKNOWN: Verdict.INCOMPLETE}
+POSSIBLE = "possible: "  # begins the name of a vacuity check
+INDUCTION = "induction over steps, which is done outside the solver"
+SOLVERS = "the solvers and our SMT encoding are sound"
+UNREACHABLE = (
+    "Possibly unreachable: this is a counterexample to induction, whose pre-state need only "
+    "satisfy the axioms and invariants. Either the protocol is wrong or an invariant is missing."
+)
+FALSE_INITIALLY = (
+    "This is an initial state, so no further invariant can help. Correct the formula, the axioms "
+    "or initial(), in which a variable without an update starts arbitrary."
+)
+NO_EXAMPLE = "Z3 reports sat, but found no model that is small enough to show"
+
+
+def proof_options(*, cross_check: bool | None, seeds: int = 0, workers: int | None) -> Options:
+    """If ``cross_check`` is None, cvc5 is used if it is installed."""
+    try:
+        if cross_check is not False:
+            require_cvc5()
+    except Cvc5MissingError as error:
+        if cross_check:
+            raise UserError(str(error)) from None
+        cross_check = False
+    return Options(cross_check=cross_check is not False, seeds=seeds, workers=workers)
+
+
+def counted(name: str, parts: Iterable[Report], on_progress: ProgressCallback) -> Report:
+    """Combine claims that take time to compute, and report progress after each."""
+
+    def watched() -> Iterator[Report]:
+        for number, part in enumerate(parts, start=1):
+            yield part
+            on_progress(Progress(f"proving {name}: {number:,} done"))
+
+    start = time.perf_counter()
+    report = all_of(name, watched())
+    seconds = time.perf_counter() - start
+    return report.replace(seconds=seconds, details=(("time", duration(seconds)),))
+
+
+# --- specs -------------------------------------------------------------------------------------
+
+
+def spec_report(
+    name: str, system: System, options: Options, on_progress: ProgressCallback, *, audit: bool
+) -> Report:
+    """Prove a spec and check it for vacuity; with ``audit``, then omit each formula in turn."""
+    proofs, warnings, blamed = list[Proof](), list[str](), list[str]()
+
+    def claims() -> Iterator[Report]:
+        yield from _recording(prove_all(system, options), proofs)
+        warnings.extend((*system.warnings, *vacuity.singleton_warnings(system)))
+        for check in vacuity.checks(system, LIMITS, options.workers):
+            blamed.extend([check.reason] if check.answer is UNSAT and check.reason else [])
+            yield _possibility(check)
+        if audit and all(proofs):
+            yield from map(_omission, auditing.audit(system, LIMITS, options.workers))
+
+    report = counted(name, claims(), on_progress)
+    if blamed:  # initial() is at fault, so counterexamples may lie in instances without a behaviour
+        parts = (x.replace(verdict=Verdict.VACUOUS) if _is_refuted(x) else x for x in report.parts)
+        report = report.replace(parts=tuple(parts), verdict=Verdict.VACUOUS)
+    guards = (f"the guard of initial() {text(each)}" for each in system.initial.guards)
+    rows = [
+        ("actions", ", ".join(system.actions)),
+        ("assumed", "; ".join(["the axioms", *guards, INDUCTION, SOLVERS])),
+    ]
+    if not all(each.outcome is ProofOutcome.PROVED for each in proofs):
+        command = f"paxiom prove {shlex.quote(name)} --infer"
+        rows.append(("try", f"{command} searches for the missing invariants, or for a bug"))
+    report = report.replace(rows=tuple(rows), warnings=tuple(warnings))
+    return _summarized(report, proofs, len([*obligations(system)]), options)
+
+
+def abstraction_report(
+    system: System, abstraction: Abstraction, options: Options, on_progress: ProgressCallback
+) -> Report:
+    """Prove that a spec refines a more abstract one."""
+    goals, proofs = tuple(abstraction_obligations(system, abstraction)), list[Proof]()
+    attempts = in_parallel(lambda each: prove(system, each, options), goals, options.workers)
+    report = counted(abstraction.abstract.name, _recording(attempts, proofs), on_progress)
+    return _summarized(report, proofs, len(goals), options)
+
+
+def _recording(attempts: Iterable[Proof], proofs: list[Proof]) -> Iterator[Report]:
+    for each in attempts:
+        proofs.append(each)
+        yield _obligation(each)
+
+
+def _is_refuted(report: Report) -> bool:
+    return report.verdict is Verdict.VIOLATED
+
+
+def _summarized(report: Report, proofs: list[Proof], total: int, options: Options) -> Report:
+    summary = f"{sum(map(bool, proofs))} of {count(total, 'obligation')} proved{_by(options)}"
+    if all(proofs) and not report:  # the other failures have to be named
+        first = next(each for each in report.parts if each.verdict is report.verdict)
+        summary += f", but {first.name.removeprefix(POSSIBLE)}: {first.summary}"
+    rows = report.rows
+    if cyclic := next((each for each in proofs if each.cycle), None):
+        cycle = ", ".join(map(str, cyclic.cycle))
+        rows += (("not in EPR", f"for example {cyclic.obligation.name}: {cycle}"),)
+    details = [("decidable", f"{sum(not x.cycle for x in proofs)} of {total:,} in EPR")]
+    details += [("seeds", f"{options.seeds:,} more for each proof")] if options.seeds else []
+    return report.replace(summary=summary, rows=rows, details=(*details, *report.details))
+
+
+def _by(options: Options) -> str:
+    return " by Z3 and cvc5" if options.cross_check else " by Z3"
+
+
+def _obligation(proof: Proof) -> Report:
+    name, rows, summary = proof.obligation.name, list[Row](), ""
+    if proof.outcome is ProofOutcome.UNKNOWN:
+        summary, rows = "unknown", [("reason", proof.reason or "the solver gave none")]
+    elif proof.outcome is ProofOutcome.REFUTED:
+        is_initial = name.startswith(f"{INITIALLY}:")
+        summary = "false initially" if is_initial else "not inductive"
+        rows = [("", proof.reason or NO_EXAMPLE)]
+        if proof.counterexample:
+            meaning = FALSE_INITIALLY if is_initial else UNREACHABLE
+            rows = [("", meaning), *rows_of(proof.counterexample)]
+    report = Report(name=name, verdict=BY_Z3[proof.outcome], summary=summary, rows=tuple(rows))
+    return _cross_checked(report.replace(seconds=proof.seconds), proof.cross_check)
+
+
+def _cross_checked(report: Report, cvc5: SatResult | None) -> Report:
+    if cvc5 in (None, UNSAT):
+        return report
+    assert cvc5 is not None
+    answer = "cvc5", f"reports {cvc5.name.lower()}"
+    return report.replace(verdict=worst(report.verdict, VALID[cvc5]), rows=(*report.rows, answer))
+
+
+def _possibility(check: vacuity.Check) -> Report:
+    report = Report(name=POSSIBLE + check.name, verdict=Verdict.PROVED)
+    if check.answer is SAT:
+        return report.replace(description="; ".join(check.trace.lines()) if check.trace else "")
+    if check.answer is UNKNOWN:
+        verdict, summary, reason = Verdict.INCOMPLETE, "unknown", "the solver could not decide it"
+    else:
+        verdict, summary, reason = Verdict.VACUOUS, "impossible", "the proofs do not cover it"
+    return report.replace(verdict=verdict, summary=summary, rows=(("", check.reason or reason),))
+
+
+def _omission(omission: auditing.Omission) -> Report:
+    verdict, summary = Verdict.PROVED, f"{omission.breaks} needs it"
+    rows: tuple[Row, ...] = (("formula", omission.formula),)
+    if omission.answer is UNSAT:
+        summary = "no other proof assumes it" if omission.kind == "safety" else "no proof needs it"
+    if omission.answer is UNKNOWN:
+        verdict, summary = Verdict.INCOMPLETE, "the solver could not decide if a proof needs it"
+    elif not omission.as_declared:
+        verdict, rows = Verdict.VIOLATED, (*rows, ("", "Correct the spec's `unneeded` list."))
+    elif omission.answer is SAT:
+        rows = ()
+    name = f"audit of {omission.kind} {omission.name}"
+    return Report(name=name, verdict=verdict, summary=summary, rows=rows)
+
+
+# --- quorums -----------------------------------------------------------------------------------
+
+
+def quorum_report(name: str, options: Options, on_progress: ProgressCallback) -> Report:
+    """Prove each theorem, and that it is tight: weakening any hypothesis by 1 falsifies it."""
+
+    def tight(statement: Statement) -> Report:
+        report = theorem_report(statement, options)
+        weaker = [_weakened(statement, index) for index in range(len(statement.hypotheses))]
+        verdict = worst(report.verdict, *(each for each, _ in weaker))
+        rows = (*report.rows, *report.details, *(row for _, row in weaker))
+        shown = () if verdict is Verdict.PROVED else rows
+        return report.replace(verdict=verdict, rows=shown, details=() if shown else rows)
+
+    theorems = quorum.THEOREMS.values()
+    report = counted(name, in_parallel(tight, theorems, options.workers), on_progress)
+    proved = f"{sum(map(bool, report.parts))} of {count(len(theorems), 'theorem')}"
+    return report.replace(
+        summary=f"{proved} proved{_by(options)}, and tight", rows=(("assumed", SOLVERS),)
+    )
+
+
+def theorem_report(statement: Statement, options: Options) -> Report:
+    """Prove a theorem about quorums, for any number of nodes."""
+    proof = quorum.prove(statement, cross_check=options.cross_check)
+    report = Report(
+        name=statement.name,
+        verdict=BY_Z3[proof.outcome],
+        description=statement.description,
+        rows=(("refuted by", str(proof.counterexample)),) if proof.counterexample else (),
+        details=(("statement", str(statement)), ("source", statement.source)),
+        seconds=proof.seconds,
+    )
+    return _cross_checked(report, proof.cross_check)
+
+
+def _weakened(statement: Statement, index: int) -> tuple[Verdict, Row]:
+    weaker = statement.weakened(index)
+    proof = quorum.prove(weaker)
+    old, new = (format_conjunction(each.hypotheses[index]) for each in (statement, weaker))
+    if proof.outcome is ProofOutcome.REFUTED:
+        return Verdict.PROVED, ("tight", f"{new} is not enough: {proof.counterexample}")
+    verdict = Verdict.VIOLATED if proof.outcome is ProofOutcome.PROVED else Verdict.INCOMPLETE
+    return verdict, ("not tight", f"with {new} for {old} it is {proof.outcome}")

@@ -1,0 +1,50 @@
+"""Relate the report on a protocol's subclass to the class that it changes."""
+
+from collections.abc import Callable
+from dataclasses import fields, replace
+from pathlib import Path
+from typing import Any
+
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.source import layers, location_of_rules, map_layers, overrides
+from paxiom.model_check.report.report import Report
+from paxiom.model_check.report.trace.divergence import divergence
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.replay import compare_replay
+
+
+def with_base_class(report: Report, model: Model, base_of: Callable[[type], type | None]) -> Report:
+    """Name and locate the subclass, and say where its counterexample leaves the base class.
+
+    ``base_of`` returns the built-in protocol that a class changes, if any.
+    """
+    kinds = [type(each) for each in layers(model.protocol)]
+    changed = [(kind, base) for kind in kinds if (base := base_of(kind))]
+    kind, base = changed[0] if changed else (kinds[0], None)
+    report = report.replace(location=location_of_rules(kind, Path.cwd()))
+    if base is None:
+        return report
+    if kind.__name__ not in model.name:
+        report = report.replace(name=f"{kind.__name__} ({model.name})")
+    rules = [each.name for each in overrides(kind) if not issubclass(base, each.owner)]
+    if not (report.violated and report.trace and rules):
+        return report
+    restored = f"{base.__name__}.{rules[0]}" if len(rules) == 1 else base.__name__
+    difference = f"With {restored}, {_difference(model, kind, base, report.trace)}"
+    return report.replace(rows=(("base class", difference), *report.rows))
+
+
+def _difference(model: Model, kind: type, base: type, trace: TraceDocument) -> str:
+    def restore(layer: Any) -> Any:
+        if type(layer) is not kind:
+            return layer
+        return base(**{each.name: getattr(layer, each.name) for each in fields(base) if each.init})
+
+    def restored(phase: Model) -> Model:
+        after = phase.after_gst and restored(phase.after_gst)
+        return replace(phase, protocol=map_layers(phase.protocol, restore), after_gst=after)
+
+    try:
+        return divergence(trace, compare_replay(restored(model), trace))
+    except Exception:  # noqa: BLE001 - the properties may read what only the subclass has
+        return "these steps cannot be replayed in this model."

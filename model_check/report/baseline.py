@@ -1,0 +1,224 @@
+"""Baselines: snapshot tests of the size of a state space.
+
+A change to a protocol usually changes its state space, even if every property still holds. A
+baseline file records the counts of each search together with the search's *claim*, which consists
+of the model's bounds and properties. Any difference fails the check until the baseline is updated.
+Only exhaustive searches are recorded. For a sweep, these are the exhausted configurations, which
+later runs repeat.
+"""
+
+import json
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from difflib import unified_diff
+from pathlib import Path
+from typing import Literal
+
+import msgspec
+
+from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.json_values import Json, plain, read_json
+from paxiom.model_check.report.report import Report
+from paxiom.model_check.report.trace.format import paxiom_version
+
+VERSION = 3
+COUNT_FIELDS = (
+    "states",
+    "transitions",
+    "states_after_gst",
+    "depth",
+    "local_states",
+    "actions",
+    "pruned",
+)
+EXHAUSTED, DIGESTS = "exhausted", "digests"
+UPDATE = "--update-baseline (with pytest: --paxiom-update-baseline)"
+SAME_CLAIM = "The claim is the same, so the protocol or its model has changed."
+OTHER_CLAIM = "The claim has changed, so these are the counts of a different search."
+
+
+class Entry(msgspec.Struct, frozen=True):
+    """One search: the version of paxiom, the claim that was checked, and the counts."""
+
+    paxiom: str
+    claim: dict[str, Json]
+    found: dict[str, Json]
+
+
+class BaselineFile(msgspec.Struct, frozen=True):
+    """A baseline file; entries are keyed by a model with its options, such as "paxos --nodes 3"."""
+
+    format: Literal["paxiom baseline"]
+    version: int
+    models: dict[str, Entry]
+
+
+@dataclass(frozen=True, slots=True)
+class Baseline:
+    """The entry ``name`` of the file ``path``; with ``update``, it is written instead of compared.
+
+    Raises:
+        UserError: If the file is invalid, so that a command fails before it searches.
+    """
+
+    path: Path
+    name: str
+    update: bool = False
+
+    def __post_init__(self) -> None:
+        _read(self.path)
+
+    def configurations(self) -> list[str] | None:
+        """Return the options of each configuration that a sweep has to repeat, if recorded."""
+        if self.update or (entry := _read(self.path).get(self.name)) is None:
+            return None
+        exhausted = entry.found.get(EXHAUSTED)
+        if not isinstance(exhausted, dict) or not exhausted:
+            raise UserError(
+                f"{self.path} has no exhausted configuration of {self.name}. To sweep: {UPDATE}"
+            )
+        return list(exhausted)
+
+    def applied_to(self, report: Report) -> Report:
+        """Add the claim that the counts are unchanged, or record them."""
+        if report.verdict is Verdict.VIOLATED or report.stopped:
+            return _with_row(report, "not compared: the search was incomplete")
+        new = _entry(report)
+        if self.update:
+            old = _record(self.path, self.name, new)
+            changes = _differences(old, new) if old else ["not recorded before"]
+            return _with_row(
+                report, f"{self.path} is {'updated' if changes else 'unchanged'}", changes
+            )
+        entries = _read(self.path)
+        if (old := entries.get(self.name)) is None:
+            summary = f"{self.path} has no counts of {self.name}"
+            problems = [f"It has {', '.join(entries) or 'none'}. To add them, use {UPDATE}"]
+        elif problems := _differences(old, new):
+            summary = f"the counts differ from those in {self.path}"
+            problems += _advice(old, new)
+        else:
+            return _with_row(report, f"{self.path} is unchanged")
+        rows = tuple(("", each) for each in problems)
+        return report.with_part(
+            Report(name="baseline", verdict=Verdict.VIOLATED, summary=summary, rows=rows)
+        )
+
+
+def _with_row(report: Report, outcome: str, changes: Sequence[str] = ()) -> Report:
+    rows = ("baseline", outcome), *(("", each) for each in changes)
+    return report.replace(rows=(*report.rows, *rows))
+
+
+def _advice(old: Entry, new: Entry) -> Iterator[str]:
+    yield SAME_CLAIM if old.claim == new.claim else OTHER_CLAIM
+    if old.paxiom != new.paxiom:
+        yield f"The baseline is from paxiom {plain(old.paxiom)}, which may count differently."
+    yield f"If this is intended, use {UPDATE}"
+
+
+def _entry(report: Report) -> Entry:
+    if sweep := report.sweep:
+        checked = sorted({name for each in sweep.exhausted for name in each.properties})
+        exhausted = {
+            each.options: f"{each.states} states, {each.transitions} transitions"
+            + (f", {each.states_after_gst} states after GST" if each.states_after_gst else "")
+            for each in sweep.exhausted
+        }
+        digests = {each.options: each.claim for each in sweep.exhausted}
+        claim = {"ranges": sweep.ranges, "properties": checked, DIGESTS: digests}
+        reached = sorted({name for each in sweep.exhausted for name in each.reached})
+        return Entry(paxiom_version(), claim, {EXHAUSTED: exhausted, "reached": reached})
+    assert report.counts
+    counts = {name: getattr(report.counts, name) for name in COUNT_FIELDS}
+    verdicts = {each.name: each.verdict.name for each in report.parts}
+    model = msgspec.to_builtins(report.model)
+    model["assumptions"].pop("audit", None)  # the number of checks is not part of the claim
+    return Entry(
+        paxiom=paxiom_version(),
+        claim={
+            **model,
+            "properties": list(verdicts),
+            "permutations": report.counts.symmetry,
+            "reduced": "covering" if report.counts.covering else report.counts.reduced,
+        },
+        found={**counts, "verdict": report.verdict.name, "properties": verdicts},
+    )
+
+
+def _differences(old: Entry, new: Entry) -> list[str]:
+    """Diff two entries. The local-state count is ignored if either entry has a count of 0.
+
+    The reference explorer does not count local states.
+    """
+    if 0 in (old.found.get("local_states"), new.found.get("local_states")):
+        old.found["local_states"] = new.found.get("local_states")
+    before, after = (
+        _text({"claim": each.claim, "found": each.found}).splitlines() for each in (old, new)
+    )
+    return [
+        f"{line[0]} {line[1:].strip(' ,')}"
+        for line in list(unified_diff(before, after, n=0, lineterm=""))[2:]
+        if not line.startswith("@@")
+    ]
+
+
+def _text(value: object) -> str:
+    return json.dumps(msgspec.to_builtins(value), indent=1, sort_keys=True)
+
+
+# --- the file ----------------------------------------------------------------------------------
+
+
+def _read(path: Path) -> dict[str, Entry]:
+    """Read the entries; a missing file has none."""
+    try:
+        baseline = msgspec.convert(read_json(path.read_bytes()), BaselineFile)
+    except FileNotFoundError:
+        return {}
+    except OSError as error:
+        raise UserError(f"cannot read {path}: {error.strerror}") from None
+    except ValueError as error:  # includes msgspec's errors
+        raise UserError(
+            f"{path} is not a valid baseline, and was left unchanged: {error}"
+        ) from None
+    if baseline.version != VERSION:
+        raise UserError(
+            f"{path} has baseline format version {baseline.version}, not {VERSION}, and was left "
+            f"unchanged. Delete it and record the counts again with {UPDATE}"
+        )
+    for entry in baseline.models.values():  # a user may delete a slow configuration from a sweep
+        digests, exhausted = entry.claim.get(DIGESTS), entry.found.get(EXHAUSTED)
+        if isinstance(digests, dict) and isinstance(exhausted, dict):
+            entry.claim[DIGESTS] = {key: digests[key] for key in digests if key in exhausted}
+    return baseline.models
+
+
+def _record(path: Path, name: str, new: Entry) -> Entry | None:
+    """Record an entry, and return the one that it replaces."""
+    with _locked(path.resolve()) as target:
+        entries = _read(path)
+        if entries.get(name) != new:
+            baseline = BaselineFile("paxiom baseline", VERSION, entries | {name: new})
+            temporary = target.with_name(f".{target.name}.new")
+            temporary.write_text(f"{_text(baseline)}\n", encoding="ascii")
+            temporary.replace(target)
+    return entries.get(name)
+
+
+@contextmanager
+def _locked(path: Path) -> Iterator[Path]:
+    """Exclude other writers, with a lock file that is removed afterwards."""
+    from filelock import SoftFileLock, Timeout  # noqa: PLC0415 - slow to import
+
+    lock = path.with_name(f".{path.name}.lock")
+    try:
+        path.parent.stat()  # fail if the directory is missing; SoftFileLock would create it
+        with SoftFileLock(lock, timeout=60):
+            yield path
+    except Timeout:
+        raise UserError(f"cannot write {path}: remove {lock} if no check is running") from None
+    except OSError as error:
+        raise UserError(f"cannot write {path}: {error.strerror}") from None

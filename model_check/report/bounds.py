@@ -1,0 +1,121 @@
+"""The rows that state the environment, the bounds and the assumptions of a search."""
+
+from collections.abc import Iterator
+
+from paxiom.model_check.explore.result import DIRECT, Result
+from paxiom.model_check.explore.sweep.result import SweepSummary
+from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Delivery
+from paxiom.model_check.model.json_values import Json, short
+from paxiom.model_check.model.options import spelling
+from paxiom.model_check.report.layout import count
+from paxiom.model_check.report.report import Row
+from paxiom.model_check.report.trace.format import ModelSummary, NetworkSummary
+
+
+def bound_rows(model: ModelSummary, result: Result, *, can_restart: bool) -> Iterator[Row]:
+    """Describe the model that was searched."""
+    yield from (("scope", line) for line in model.scope)
+    # If a single node models the entire system, there is no network to describe.
+    if not model.scope or len(model.nodes) > 1:
+        yield from _environment(model, result)
+    elif can_restart or any(model.faults.values()):
+        yield "faults", _faults(model.faults)
+    yield from model.assumptions.items()
+    if result.explorer == DIRECT:
+        yield "purity", "checked in a sample of states and along traces; --reference checks all"
+
+
+def fixed_rows(model: ModelSummary, sweep: SweepSummary) -> Iterator[Row]:
+    """List the faults of a sweep that its ranges do not show, and what it assumes of adapters."""
+    fixed = {name: n for name, n in model.faults.items() if spelling(name) not in sweep.ranges}
+    is_shown = "faults" in sweep.ranges or (fixed != model.faults and not any(fixed.values()))
+    if not (is_shown or model.transition_system):
+        yield "faults", f"{_faults(fixed)} (first configuration)"
+    yield from (row for row in model.assumptions.items() if row[0] in ("assumed", "audit"))
+
+
+def is_fault_free(model: ModelSummary) -> bool:
+    """Whether a distributed protocol runs in an environment in which nothing fails."""
+    network = model.network
+    loses_messages = (network.lossy and network.drops != 0) or network.partitioned or network.newest
+    return len(model.nodes) > 1 and not (
+        loses_messages or network.resets or any(model.faults.values())
+    )
+
+
+def symmetry_rows(model: ModelSummary, result: Result) -> Iterator[Row]:
+    """Describe the declared symmetry, if any."""
+    if sets := "; ".join(_names(each) for each in model.symmetry if each):
+        used = f"{sets} interchangeable: {result.symmetry:,} permutations"
+        yield "symmetry", used if result.symmetry > 1 else f"not used ({sets})"
+
+
+def _nodes(model: ModelSummary) -> Iterator[Row]:
+    for role in model.roles:
+        yield "role", f"{role.name}: {role.protocol} on {_names(role.nodes)}"
+    if not model.roles:
+        yield "protocol", f"{model.protocol} on {_names(model.nodes)}"
+    yield "network", _network(model.network)
+    only = (
+        f"only {_names(model.fallible)}: " if model.fallible and any(model.faults.values()) else ""
+    )
+    yield "faults", only + _faults(model.faults)
+
+
+def _environment(model: ModelSummary, result: Result) -> Iterator[Row]:
+    if model.transition_system:
+        yield "system", model.protocol
+    else:
+        yield from _nodes(model)
+    if skew := model.skew:
+        yield "clocks", f"one for each node, none more than {count(skew, 'tick')} ahead of another"
+    for requests in model.requests:
+        limit = requests.per_node
+        each = "any number of requests" if limit is None else f"up to {count(limit, 'request')}"
+        nodes = ("each of " if len(requests.nodes) > 1 else "") + _names(requests.nodes)
+        yield "requests", f"{nodes}: {each} for {_names(requests.commands, 'or')}"
+    for name in model.bounds:
+        steps = result.pruned.get(name, 0)
+        effect = f"pruned {count(steps, 'transition')}" if steps else "pruned nothing"
+        effect = "pruned transitions" if steps and result.reduced else effect
+        yield "bound", f"{name} ({effect})"
+
+
+def _names(values: list[Json], last: str = "and") -> str:
+    *others, final = map(short, values)
+    return f"{', '.join(others)} {last} {final}" if others else final
+
+
+def _network(network: NetworkSummary) -> str:
+    if network.newest:
+        return (
+            "in any order; a message is lost if its receiver would ignore it, or if a later one "
+            "differs from it only in round numbers"
+        )
+    delivery = {
+        Delivery.ONCE: "in any order, each message at most once",
+        Delivery.DUPLICATING: "in any order, each message any number of times",
+        Delivery.FIFO: "in order between each pair of nodes, each message at most once",
+    }[network.delivery]
+    drops = network.drops
+    lost = "none" if not network.lossy else "any" if drops is None else f"up to {drops}"
+    senders = "" if network.senders else "; senders are anonymous"
+    partitions = "".join(f"; no link between {_names(pair)}" for pair in network.partitioned)
+    if network.resets is not None:
+        resets = f"up to {count(network.resets, 'reset')}" if network.resets else "no resets"
+        return f"{delivery}, over connections that a crash breaks; {resets}{partitions}"
+    kept = "; an ignored message waits until it is handled" if network.keeps_ignored else ""
+    return f"{delivery}, {lost} lost{senders}{partitions}{kept}"
+
+
+def _faults(faults: dict[str, int]) -> str:
+    allowed = {each: limit for each in FAULTS if (limit := faults.get(each.plural, 0))}
+    byzantine = allowed.pop(BYZANTINE, 0)
+    parts = [f"up to {count(byzantine, 'Byzantine node')}"] if byzantine else []
+    if allowed:
+        limits = (
+            count(limit, each.label, each.plural.replace("_", " "))
+            for each, limit in allowed.items()
+        )
+        parts.append(f"up to {', '.join(limits)}, between steps or between two effects of a step")
+    return "; ".join(parts) or "none"

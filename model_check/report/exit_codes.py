@@ -1,0 +1,4 @@
+"""The exit codes of ``paxiom``."""
+
+SUCCESS, VIOLATED, USAGE, INCOMPLETE = 0, 1, 2, 3
+INTERNAL_ERROR, INTERRUPTED, BROKEN_PIPE = 70, 130, 141

@@ -1,0 +1,85 @@
+"""A report as JUnit XML, following the schema of Jenkins's xunit plugin (junit-10.xsd).
+
+Non-printable characters, including those that XML forbids, are escaped.
+"""
+
+from collections.abc import Iterator
+from xml.etree import ElementTree as ET
+
+from msgspec import structs
+
+from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.model.json_values import plain_lines
+from paxiom.model_check.report.report import Report
+
+TOTALS = {"tests": "testcase", "failures": "*/failure", "errors": "*/error", "skipped": "*/skipped"}
+
+
+def suites(report: Report) -> Iterator[Report]:
+    """Flatten a report into reports whose parts have no parts. The first has the warnings."""
+    cases = tuple(each for each in report.parts if not each.parts)
+    if cases or not report.parts:
+        yield report.replace(parts=cases)
+    warnings = () if cases else report.warnings
+    for part in report.parts:
+        if part.parts:
+            yield from suites(part.replace(name=f"{report.name}: {part.name}", warnings=warnings))
+            warnings = ()
+
+
+def metadata(report: Report) -> dict[str, str]:
+    """Return the verdict, the rows and the counts of a report, by name."""
+    rows: dict[str, list[str]] = {"verdict": [report.verdict.name]}
+    name = "note"
+    for label, text in (*report.rows, *report.details):
+        name = label or name  # a row without a label continues the one before
+        rows.setdefault(name, []).append(text)
+    if report.stopped:
+        rows["stopped"] = [report.stopped]
+    if report.location:
+        rows["source"] = [f"{report.location.file}:{report.location.line}"]
+    counts = structs.asdict(report.counts) if report.counts else {}
+    return {label: "; ".join(texts) for label, texts in rows.items()} | {
+        name: str(each) for name, each in counts.items() if not isinstance(each, dict)
+    }
+
+
+def junit(report: Report) -> bytes:
+    """Return a document with a test case for each property, proof obligation and axiom."""
+    root = ET.Element("testsuites", name="paxiom", time=f"{report.seconds:.3f}")
+    root.extend([_suite(each) for each in suites(report)])
+    for name in ("tests", "failures", "errors"):
+        root.set(name, str(len(root.findall(f"*/{TOTALS[name]}"))))
+    ET.indent(root)
+    content: bytes = ET.tostring(root, encoding="utf-8", xml_declaration=True)
+    return content + b"\n"
+
+
+def _suite(suite: Report) -> ET.Element:
+    element = ET.Element("testsuite", name=plain_lines(suite.name), time=f"{suite.seconds:.3f}")
+    properties = ET.SubElement(element, "properties")
+    for name, value in metadata(suite).items():
+        ET.SubElement(properties, "property", name=plain_lines(name), value=plain_lines(value))
+    element.extend([_case(suite, each) for each in suite.parts or (suite,)])
+    for name, path in TOTALS.items():
+        element.set(name, str(len(element.findall(path))))
+    if suite.warnings:
+        text = "\n".join(f"warning: {each}" for each in suite.warnings)
+        ET.SubElement(element, "system-out").text = plain_lines(text)
+    return element
+
+
+def _case(suite: Report, case: Report) -> ET.Element:
+    """An undecided case is an error, so that no dashboard counts it, unless another one failed."""
+    names = {"name": plain_lines(case.name), "classname": plain_lines(suite.name)}
+    element = ET.Element("testcase", names, time=f"{case.seconds:.3f}")
+    if case:
+        return element
+    tag = "failure"
+    if case.verdict is Verdict.INCOMPLETE:
+        tag = "error" if suite.verdict is Verdict.INCOMPLETE else "skipped"
+    message = ": ".join(filter(None, (case.verdict.name, case.summary, case.description)))
+    problem = ET.SubElement(element, tag, type=case.verdict.name, message=plain_lines(message))
+    if tag != "skipped":
+        problem.text = plain_lines(str(case if case.rows else suite))
+    return element

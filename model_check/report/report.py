@@ -1,0 +1,266 @@
+"""The one form of every answer: a tree of claims with verdicts."""
+
+from collections.abc import Iterable, Iterator
+from html import escape
+from typing import Any
+
+from msgspec import Struct, structs
+from rich.text import Text
+
+from paxiom.model_check.explore.result import INTERRUPTED, Verdict, worst
+from paxiom.model_check.explore.sweep.result import SweepSummary
+from paxiom.model_check.model.json_values import plain
+from paxiom.model_check.model.source import SourceLocation
+from paxiom.model_check.report import exit_codes, layout
+from paxiom.model_check.report.trace.files import REPORT_FORMAT, dumps
+from paxiom.model_check.report.trace.format import (
+    VERSION,
+    ModelSummary,
+    TraceDocument,
+    paxiom_version,
+)
+from paxiom.model_check.report.trace.text import DEFAULT, View, step_lines
+from paxiom.model_check.report.viewer.page import page_of
+
+EXIT_CODES = {
+    Verdict.VIOLATED: exit_codes.VIOLATED,
+    Verdict.VACUOUS: exit_codes.VIOLATED,
+    Verdict.INCOMPLETE: exit_codes.INCOMPLETE,
+}
+STYLES = {
+    Verdict.VIOLATED: layout.BAD,
+    Verdict.VACUOUS: layout.BAD,
+    Verdict.INCOMPLETE: "bold yellow",
+    Verdict.PASSED: "bold",
+    Verdict.HOLDS: "bold green",
+    Verdict.PROVED: "bold green",
+}
+FRAME_STYLE = "width: 100%; height: 640px; border: 0; resize: vertical"
+
+Row = tuple[str, str]  # a label and its text
+
+
+class Counts(Struct, frozen=True, kw_only=True):
+    """The statistics of a search, of random walks, or of all trials of a sweep.
+
+    Attributes:
+        states: Distinct states, up to symmetry. Random walks estimate a large number.
+        transitions: Steps taken.
+        depth: The distance in steps to the farthest state. A step of the covering search stands for
+            several of the model.
+        actions: How often each action was taken.
+        pruned: The steps that each bound pruned.
+        deadlocks: States without a successor; counted only by a complete search without reduction.
+        states_after_gst: The distinct states of the search after GST.
+        local_states: Distinct states of single nodes; the reference explorer does not count them.
+        handler_calls: Calls of the protocol's handlers.
+        symmetry: The order of the symmetry group that was used.
+        reduced: Whether state-space reduction was used; see docs/explanation/reduction.md.
+        covering: Whether these are the counts of the covering search.
+        explorer: The name of the explorer.
+        memory: The size of the visited set, in bytes.
+    """
+
+    states: int
+    transitions: int
+    depth: int
+    actions: dict[str, int]
+    pruned: dict[str, int]
+    deadlocks: int
+    states_after_gst: int
+    local_states: int
+    handler_calls: int
+    symmetry: int
+    reduced: bool
+    covering: bool
+    explorer: str
+    memory: int
+
+
+class Report(Struct, frozen=True, kw_only=True):
+    """A claim, its verdict, the facts that qualify it, and the claims that it consists of.
+
+    A report is true if its verdict is PROVED, HOLDS or PASSED, so ``assert check(model)`` is a
+    test. It prints as the command does, and a notebook shows its trace in the viewer.
+
+    Attributes:
+        name: The model, spec, property, proof obligation or link.
+        verdict: If there are parts, the worst of theirs.
+        summary: The reason for the verdict, in a few words.
+        description: What is claimed.
+        rows: Pairs of a label and a text: the bounds and assumptions, and what went wrong.
+        details: Further rows, which ``--verbose`` prints.
+        snippet: Text to copy: inferred lemmas, or a command.
+        warnings: Why the result is weaker than it appears, including the warnings of all parts.
+        parts: One for each property, proof obligation or link; ``report[name]`` finds one.
+        stopped: What ended the attempt early, such as a limit, or "interrupted" after Ctrl-C.
+        seconds: The duration, without compilation.
+        trace: The counterexample, or the trace to a deadlock or out of the bounds.
+        counts: The statistics of a search.
+        model: The environment and the bounds of a search, as data.
+        sweep: The configurations that a sweep exhausted, sampled and did not reach.
+        location: The source code that CI systems should annotate.
+    """
+
+    name: str
+    verdict: Verdict
+    summary: str = ""
+    description: str = ""
+    rows: tuple[Row, ...] = ()
+    details: tuple[Row, ...] = ()
+    snippet: str = ""
+    warnings: tuple[str, ...] = ()
+    parts: tuple["Report", ...] = ()
+    stopped: str | None = None
+    seconds: float = 0.0
+    trace: TraceDocument | None = None
+    counts: Counts | None = None
+    model: ModelSummary | None = None
+    sweep: SweepSummary | None = None
+    location: SourceLocation | None = None
+
+    def __bool__(self) -> bool:
+        return self.exit_code == exit_codes.SUCCESS
+
+    def __getitem__(self, name: str) -> "Report":
+        return {each.name: each for each in self.parts}[name]
+
+    def __repr__(self) -> str:
+        return f"<{self.headline}>"
+
+    def __str__(self) -> str:
+        return self.text()
+
+    def _repr_html_(self) -> str:
+        if self.trace is None:
+            return f"<pre>{escape(self.text())}</pre>"
+        return (
+            f"<pre>{escape(self.replace(trace=None).text())}</pre>"
+            f'<iframe title="Trace viewer" sandbox="allow-scripts" style="{FRAME_STYLE}" '
+            f'srcdoc="{escape(page_of(self.trace))}"></iframe>'
+        )
+
+    @property
+    def exit_code(self) -> int:
+        """0 if the report is true, 1 if VIOLATED or VACUOUS, 3 if INCOMPLETE, 130 after Ctrl-C."""
+        if self.verdict is Verdict.INCOMPLETE and self.stopped == INTERRUPTED:
+            return exit_codes.INTERRUPTED
+        return EXIT_CODES.get(self.verdict, exit_codes.SUCCESS)
+
+    @property
+    def violated(self) -> str | None:
+        """The name of the first part that is VIOLATED, if any."""
+        return next((each.name for each in self.parts if each.verdict is Verdict.VIOLATED), None)
+
+    @property
+    def headline(self) -> str:
+        """The first line of the text."""
+        return f"{self.verdict.name}  {_title(self)}"
+
+    def text(self, *, verbose: bool = False) -> str:
+        """Return what the command prints."""
+        return layout.as_text(lines(self, layout.WIDTH_PIPED, verbose=verbose))
+
+    def json(self) -> str:
+        """Return what the command prints with ``--json``: the attributes, after a header."""
+        header = {"format": REPORT_FORMAT, "version": VERSION, "paxiom": paxiom_version()}
+        return dumps(header | structs.asdict(self))
+
+    def walk(self) -> Iterator["Report"]:
+        """Yield this report and all that it contains, depth first."""
+        yield self
+        for part in self.parts:
+            yield from part.walk()
+
+    def replace(self, **changes: Any) -> "Report":
+        """Return a copy with other attributes."""
+        return structs.replace(self, **changes)
+
+    def with_part(self, part: "Report") -> "Report":
+        """Add a claim. If it fails and the rest does not, the headline is about it."""
+        parts = self.parts or (Report(name=self.name, verdict=self.verdict, summary=self.summary),)
+        if worst(self.verdict, part.verdict) is self.verdict:
+            return self.replace(parts=(*parts, part))
+        otherwise = "otherwise", f"{self.verdict.name}: {self.summary}. {self.description}".strip()
+        return self.replace(
+            verdict=part.verdict,
+            summary=part.summary,
+            description=part.description,
+            rows=(*part.rows, otherwise, *self.rows),
+            parts=(*parts, part.replace(rows=())),
+        )
+
+    def strict(self) -> "Report":
+        """Return the report as with ``--strict``: a success that has warnings becomes VACUOUS."""
+        if not (self and self.warnings):
+            return self
+        summary = f"{layout.count(len(self.warnings), 'warning')}, which --strict does not accept"
+        return self.with_part(Report(name="no warnings", verdict=Verdict.VACUOUS, summary=summary))
+
+
+def all_of(name: str, parts: Iterable[Report]) -> Report:
+    """Combine claims, which may be computed lazily. After Ctrl-C, keep those that are finished."""
+    done: list[Report] = []
+    try:
+        for part in parts:
+            done.append(part)
+            if part.stopped == INTERRUPTED:
+                break
+    except KeyboardInterrupt:
+        done.append(incomplete("the rest", INTERRUPTED))
+    return Report(
+        name=name,
+        verdict=worst(*(each.verdict for each in done)),
+        warnings=tuple(dict.fromkeys(text for each in done for text in each.warnings)),
+        parts=tuple(done),
+        stopped=next((each.stopped for each in reversed(done) if each.stopped), None),
+        seconds=sum(each.seconds for each in done),
+    )
+
+
+def incomplete(name: str, stopped: str) -> Report:
+    """Return the report of an attempt that ended without any result."""
+    summary = f"{stopped}; nothing is claimed"
+    return Report(name=name, verdict=Verdict.INCOMPLETE, summary=summary, stopped=stopped)
+
+
+# --- as text -----------------------------------------------------------------------------------
+
+
+def lines(
+    report: Report, width: int, view: View = DEFAULT, *, verbose: bool = False
+) -> Iterator[Text]:
+    """Render a report. Unless ``verbose``, omit details, and parts that have only a verdict."""
+    yield from _claim(report, width, view, verbose=verbose)
+    for warning in report.warnings:
+        yield from layout.hang(Text("warning: ", "yellow"), plain(warning), width)
+
+
+def _claim(report: Report, width: int, view: View, *, verbose: bool) -> Iterator[Text]:
+    yield from layout.hang(_styled(report.verdict) + "  ", plain(_title(report)), width)
+    if report.description:
+        yield from layout.hang("  ", Text(plain(report.description), "italic"), width)
+    if report.trace:
+        yield from (Text(), *step_lines(report.trace, width, view), Text())
+    rows: list[layout.Row] = [*report.rows, *(report.details if verbose else ())]
+    sections = []
+    for part in report.parts:
+        if any(each.rows or each.trace or (verbose and each.details) for each in part.walk()):
+            sections.append(part)
+        elif verbose:
+            summary = f" ({part.summary})" if part.summary else ""
+            description = f": {part.description}" if part.description else ""
+            rows.append((_styled(part.verdict), part.name + summary + description))
+    yield from layout.rows(rows, width)
+    if report.snippet:  # never wrapped
+        yield from (Text(), *(Text(plain(line)) for line in report.snippet.splitlines()))
+    for part in sections:
+        yield from (Text(), *_claim(part, width, view, verbose=verbose))
+
+
+def _title(report: Report) -> str:
+    return f"{report.name}: {report.summary}" if report.summary else report.name
+
+
+def _styled(verdict: Verdict) -> Text:
+    return Text.assemble((verdict.name, STYLES[verdict]))

@@ -1,0 +1,272 @@
+"""The result of a search, of random walks or of a sweep, as a report."""
+
+from collections.abc import Iterator
+
+from msgspec import convert, structs
+
+from paxiom.impl.protocol import Protocol
+from paxiom.model_check.explore.gaps import gaps_in
+from paxiom.model_check.explore.result import Result, Verdict, Violation
+from paxiom.model_check.explore.simulation import RandomWalkResult
+from paxiom.model_check.explore.sweep.result import SweepResult
+from paxiom.model_check.model.model import RAISED, Model
+from paxiom.model_check.report import bounds
+from paxiom.model_check.report.layout import count, duration, rate, size
+from paxiom.model_check.report.report import Counts, Report, Row
+from paxiom.model_check.report.sweep import DEFAULTS, sweep_details, sweep_rows
+from paxiom.model_check.report.trace.causal_analysis import ending
+from paxiom.model_check.report.trace.format import ModelSummary, TraceDocument
+from paxiom.model_check.report.trace.recording import (
+    behaviour_document,
+    pending_document,
+    summary_of,
+    trace_document,
+)
+from paxiom.model_check.semantics.assumptions import TIMER_BOUND
+from paxiom.spec.property import Kind
+
+PER_STATE_THRESHOLD = 10_000  # with fewer states, fixed costs dominate the memory per state
+PENDING = "still pending when a behaviour leaves the bounds"
+UNSATISFIED = "satisfied by no state within these bounds"
+
+
+def search_report(model: Model, result: Result) -> Report:
+    """Return a report with one part for each property."""
+    summary = summary_of(model, result.liveness.timers if result.liveness else None)
+    if (checks := result.audit_checks) is not None:
+        audit = f"no hidden state found in {count(checks, 'check')}"
+        summary = structs.replace(summary, assumptions=summary.assumptions | {"audit": audit})
+    trace, parts = _trace(model, result), tuple(_properties(model, result))
+    reason, description = _conclusion(model, result, summary, trace, parts)
+    return Report(
+        name=model.name,
+        verdict=result.verdict,
+        summary=reason,
+        description=description,
+        rows=tuple(_rows(model, result, summary, trace)),
+        details=tuple(_details(result, summary)),
+        warnings=tuple(_warnings(model, result)),
+        parts=parts,
+        stopped=result.stopped,
+        seconds=result.seconds,
+        trace=trace and structs.replace(trace, model=summary),
+        counts=convert(result, Counts, from_attributes=True),
+        model=summary,
+        sweep=result.sweep if isinstance(result, SweepResult) else None,
+    )
+
+
+def violation_summary(trace: TraceDocument) -> str:
+    """Name the property that a counterexample violates, and say when."""
+    assert trace.property is not None
+    if end := ending(trace):
+        return f"{trace.property.name}: {end}"
+    when = f"after {count(len(trace.steps), 'step')}" if trace.steps else "in the initial state"
+    return f"{trace.property.name}, {when}"
+
+
+def _trace(model: Model, result: Result) -> TraceDocument | None:
+    if result.violation:
+        is_shortest = not isinstance(result, RandomWalkResult)
+        if isinstance(result, SweepResult):
+            is_shortest = result.sweep.is_reproduced
+        return trace_document(model, result.violation, shortest=is_shortest and not result.covering)
+    if result.deadlock is not None:
+        return behaviour_document(model, result.deadlock)
+    if result.liveness and result.liveness.exit is not None:
+        pending = next(
+            prop
+            for prop in model.all_properties
+            if (checked := result.liveness.properties.get(prop.name))
+            and checked.verdict is Verdict.INCOMPLETE
+        )
+        return pending_document(model, Violation.of(pending, result.liveness.exit))
+    return None
+
+
+def _properties(model: Model, result: Result) -> Iterator[Report]:
+    """Yield the strongest verdict on each property that this search justifies."""
+    is_sampled = isinstance(result, RandomWalkResult | SweepResult)
+    success = Verdict.PASSED if is_sampled or result.inexact else Verdict.HOLDS
+    temporal = result.liveness.properties if result.liveness else {}
+    # Temporal properties are checked only after every state is visited. With GST, only the second
+    # search counts.
+    is_complete = not (result.violation or result.stopped) or any(
+        each.name in temporal for each in (model.after_gst or model).temporal_properties
+    )
+
+    def judge(name: str, kind: Kind) -> tuple[Verdict, str]:
+        if result.violation and result.violation.name == name:
+            return Verdict.VIOLATED, ""
+        if kind is Kind.REACHABLE and result.examples.get(name):
+            return success, "reached"
+        if kind is Kind.REACHABLE and result.verdict is Verdict.VACUOUS:
+            return Verdict.VACUOUS, UNSATISFIED
+        if kind is Kind.REACHABLE:  # a sweep that repeats a baseline need not reach it
+            return success if result else Verdict.INCOMPLETE, "not reached"
+        if (outcome := temporal.get(name)) and outcome.verdict is Verdict.HOLDS:
+            return success, f"pending in {count(outcome.pending, 'state')}"
+        if outcome:
+            return outcome.verdict, PENDING if result.is_undecided else ""
+        if kind.is_temporal and not (is_sampled and is_complete):
+            return Verdict.INCOMPLETE, "not checked"
+        return (success, "") if is_complete else (Verdict.INCOMPLETE, "not violated so far")
+
+    checked = result.checked if isinstance(result, SweepResult) else model.all_properties
+    claims = [(each.name, each.kind, each.description) for each in checked]
+    for name, kind, description in (
+        *claims,
+        (RAISED, Kind.STEP, "No handler raises an exception."),
+    ):
+        verdict, summary = judge(name, kind)
+        yield Report(name=name, verdict=verdict, summary=summary, description=description)
+
+
+def _conclusion(
+    model: Model,
+    result: Result,
+    summary: ModelSummary,
+    trace: TraceDocument | None,
+    parts: tuple[Report, ...],
+) -> tuple[str, str]:
+    """Return the reason for the verdict, and a sentence that explains it."""
+    if result.violation and trace and trace.property:
+        return violation_summary(trace), trace.property.description
+    if result.stopped:
+        undecided = [each.name for each in parts if each.verdict is Verdict.INCOMPLETE]
+        if RAISED in undecided:
+            return f"{result.stopped}; nothing is claimed about the states not visited", ""
+        claim = f"all states were visited, but nothing is claimed about {', '.join(undecided)}"
+        return f"{result.stopped}; {claim}", ""
+    if failed := [each for each in parts if each.summary in (PENDING, UNSATISFIED)]:
+        names = ", ".join(each.name for each in failed)
+        return f"{names}: {failed[0].summary}", " ".join(each.description for each in failed)
+    if isinstance(result, SweepResult):
+        tried = result.sweep.exhausted + result.sweep.undecided + result.sweep.sampled
+        return (
+            f"no violation in {count(len(tried), 'configuration')}",
+            "Nothing is claimed about the configurations that were not exhausted.",
+        )
+    if isinstance(result, RandomWalkResult):
+        walks = count(result.walks, "random walk")
+        return f"no violation in {walks}; nothing is claimed about the states not visited", ""
+    if result.inexact:
+        return "no violation within these bounds, but the stored states are inexact", ""
+    is_liveness = any(each.kind.is_liveness for each in model.all_properties)
+    where = "every reachable state" + " and fair behaviour" * is_liveness
+    limits = "bounds and assumptions" if summary.assumptions else "bounds"
+    properties = count(len(model.all_properties), "property", "properties")
+    return f"{properties}, in {where} within these {limits}", ""
+
+
+def _rows(
+    model: Model, result: Result, summary: ModelSummary, trace: TraceDocument | None
+) -> Iterator[Row]:
+    if result.violation and trace:
+        yield from trace_rows(trace)
+        if not (trace.shortest or trace.cycle):
+            remedy = "; --shortest searches for one that is" if result.covering else ""
+            yield "note", f"this trace may not be the shortest{remedy}"
+    elif result.deadlock is not None:
+        yield "deadlock", "this shortest trace leads to a state with no enabled step"
+    if result.inexact and not result.violation:
+        yield "inexact", result.inexact
+    if isinstance(result, SweepResult) and not trace:
+        yield from bounds.fixed_rows(summary, result.sweep)
+        yield from sweep_rows(result.sweep)
+        return
+    can_restart = type(model.protocol).recover is not Protocol.recover
+    yield from bounds.bound_rows(summary, result, can_restart=can_restart)
+    if isinstance(result, SweepResult):
+        yield "configuration", result.sweep.violating or DEFAULTS
+    elif isinstance(result, RandomWalkResult):
+        limit = count(result.limit, "step")
+        yield "walks", f"{result.walks:,} of up to {limit}, with seed {result.seed}"
+    else:
+        yield "visited", _states(result)
+    if result.verdict is Verdict.HOLDS and bounds.is_fault_free(summary):
+        yield "note", "no node failed and no message was lost; use --sweep to try faults"
+
+
+def trace_rows(trace: TraceDocument) -> Iterator[Row]:
+    """Say that existing code reproduced a counterexample, if it did."""
+    if trace.confirmed:
+        yield "confirmed", "on fresh live nodes"
+
+
+def _states(result: Result) -> str:
+    orbits = " (up to symmetry)" if result.symmetry > 1 else ""
+    return f"{count(result.states, 'distinct state')}{orbits}, depth {result.depth:,}"
+
+
+def _details(result: Result, summary: ModelSummary) -> Iterator[Row]:
+    loading = f", after {duration(result.compile_seconds)} to load the kernel"
+    yield "time", duration(result.seconds) + (loading if result.compile_seconds else "")
+    if isinstance(result, SweepResult):
+        yield from sweep_details(result.sweep)
+        return
+    yield from bounds.symmetry_rows(summary, result)
+    if result.actions:
+        counts = [f"{name}: {taken:,}" for name, taken in result.actions.items()]
+        yield "actions", "; ".join(result.actions if result.reduced else counts)
+    if isinstance(result, RandomWalkResult):
+        yield from _walk_statistics(result)
+    else:
+        yield from _search_statistics(result, summary)
+    calls = {
+        "handler call": result.handler_calls,
+        "property evaluation": result.evaluations,  # temporal properties are not counted
+        "local state": result.local_states,
+    }
+    if result.handler_calls:
+        yield "python", ", ".join(count(n, noun) for noun, n in calls.items() if n)
+    where = f" on {count(result.machines, 'machine')}" if result.machines > 1 else ""
+    yield "explorer", f"{result.explorer}, {count(result.workers, 'worker')}{where}"
+
+
+def _search_statistics(result: Result, summary: ModelSummary) -> Iterator[Row]:
+    states, seconds = result.states, max(result.seconds, 1e-3)
+    yield "transitions", f"{result.transitions:,}"
+    if result.reduced:
+        yield "reduction", "covering search" if result.covering else "partial-order"
+    if result.unreduced_reason:
+        yield "not reduced", result.unreduced_reason
+    if result.states_after_gst:
+        yield "after GST", count(result.states_after_gst, "state")
+    if result.deadlocks:
+        deadlocks = count(result.deadlocks, "state")
+        yield "deadlocks", f"{deadlocks} with no enabled step; --deadlock shows one"
+    elif result.reduced and TIMER_BOUND not in summary.assumptions:
+        yield "deadlocks", "not counted; --deadlock looks for one"
+    speeds = rate(states / seconds, "states"), rate(result.transitions / seconds, "transitions")
+    yield "rate", ", ".join(speeds)
+    if memory := result.memory:
+        share = f", {memory / states:.1f} bytes per state" if states >= PER_STATE_THRESHOLD else ""
+        on_disk = f", and {size(result.disk)} on disk" if result.disk else ""
+        yield "memory", f"{size(memory)}{share}{on_disk}; {size(result.tables)} for tables"
+
+
+def _walk_statistics(result: RandomWalkResult) -> Iterator[Row]:
+    yield "steps", f"{result.transitions:,}; the longest walk took {result.depth:,}"
+    if result.terminal_walks:
+        yield "terminal", f"{count(result.terminal_walks, 'walk')} ended in a terminal state"
+    yield "states", f"{'' if result.exact else 'about '}{result.states:,} distinct"
+    rarer = f", faults, losses and stuttering steps {result.fault_one_in:,} times rarer"
+    yield "choice", f"uniform among all enabled steps{rarer if result.fault_one_in > 1 else ''}"
+    yield "rate", rate(result.transitions / max(result.seconds, 1e-3), "steps")
+
+
+def _warnings(model: Model, result: Result) -> list[str]:
+    """List the reasons that a result is weaker than it appears, with remedies."""
+    if result.violation:
+        return []
+    if result.stopped:
+        return list(result.warnings)
+    messages = [] if __debug__ else ["Python skips the model's assertions: run it without -O"]
+    if not isinstance(result, SweepResult):  # a sweep has combined the gaps of its trials
+        messages += [gap.text for gap in gaps_in(model, result) if gap.is_open]
+    messages += result.warnings
+    if not (result.transitions or result.actions or messages):
+        reason = f": all were pruned ({', '.join(result.pruned)})" if result.pruned else ""
+        messages.append(f"no step was ever taken, so only the initial state was checked{reason}")
+    return messages

@@ -1,0 +1,43 @@
+"""The rows of a sweep's report: its ranges, and the configurations that were searched or not."""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from paxiom.model_check.explore.sweep.result import Searched, SweepSummary
+from paxiom.model_check.report.layout import count
+from paxiom.model_check.report.report import Row
+
+MAX_ROWS = 3  # for each kind of configuration; the JSON has all
+DEFAULTS = "(the defaults)"
+
+
+def range_rows(ranges: Mapping[str, list[str]]) -> list[Row]:
+    """List the values of each option that varies."""
+    return [(f"--{name}", ", ".join(each)) for name, each in ranges.items()]
+
+
+def sweep_rows(sweep: SweepSummary) -> Iterator[Row]:
+    """Say what a sweep without a violation covered."""
+    yield from range_rows(sweep.ranges)
+    yield from _searched("exhausted", sweep.exhausted)
+    yield from _searched("undecided", sweep.undecided) if sweep.undecided else ()
+    yield from _searched("only sampled", sweep.sampled)
+    yield "not reached", count(sweep.not_reached, "configuration")
+    for name, values in sweep.untried.items():
+        yield "not tried", f"--{name} {', '.join(values)}"
+
+
+def sweep_details(sweep: SweepSummary) -> Iterator[Row]:
+    """List the smallest configurations that were not reached, and those that are invalid."""
+    for options in sweep.smallest_not_reached[:MAX_ROWS]:
+        yield "next", options or DEFAULTS
+    for error, options in sweep.invalid.items():
+        yield "invalid", f"{options or DEFAULTS}: {error}"
+
+
+def _searched(label: str, searched: Sequence[Searched]) -> Iterator[Row]:
+    maximal = [each for each in searched if each.maximal]
+    some = f", among {len(maximal):,} maximal ones" if len(maximal) > MAX_ROWS else ""
+    largest = f"; the largest{some}:"
+    yield label, count(len(searched), "configuration") + (largest if maximal else "")
+    for each in maximal[:MAX_ROWS]:
+        yield "", f"{each.options or DEFAULTS}: {count(each.states, 'state')}"

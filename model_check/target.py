@@ -1,0 +1,359 @@
+"""What to check: a model or its function, with the options and the mutant that the user gave."""
+
+import inspect
+import shlex
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from functools import cache, partial
+from inspect import Parameter, Signature
+from itertools import product
+from pathlib import Path
+from typing import Any, get_args, get_origin
+
+from paxiom.impl.protocol import Protocol
+from paxiom.model_check import load
+from paxiom.model_check.model.errors import ModelError, NoInstanceError, UserError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.options import (
+    REQUIRED,
+    Option,
+    defaults,
+    flags,
+    instantiate,
+    option_args,
+    option_values,
+    options_of,
+    parse_options,
+    suggestion,
+    type_hints,
+    without_defaults,
+)
+from paxiom.model_check.model.ranges import NODES, REFINEMENT, ModelFunction, Point, Setting, Space
+from paxiom.model_check.model.source import overrides
+from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.protocols.mutant import MUTANTS, Mutant, all_mutants
+from paxiom.model_check.refinement.instance import (
+    instance,
+    instance_parameters,
+    interpretation_of,
+    interpreted,
+    set_sorts,
+)
+from paxiom.model_check.refinement.spec_model import PREFIX, spec_model
+from paxiom.model_check.report.layout import count
+from paxiom.model_check.report.trace.format import Origin
+from paxiom.spec.abstract import SPECS
+from paxiom.spec.logic.structure import Scope
+
+MUTANT = "mutant"  # the name of the option
+PROTOCOL = "protocol"  # the parameter of the model function that it sets
+INTERPRETATION = "interpretation"  # the option that gives a whole instance, in place of its sizes
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """A model or a function that builds one.
+
+    Attributes:
+        name: Its name on the command line, or empty if it was given in Python.
+        path: The user's file with the model or its mutant, or None if both are built in.
+        mutant: The mutant that replaces the protocol, which the user called ``mutant_name``.
+        args: The model's options, as on the command line.
+    """
+
+    name: str
+    source: Model | Callable[..., Model]
+    path: Path | None = None
+    mutant: Mutant | None = None
+    mutant_name: str = ""
+    args: tuple[str, ...] = ()
+
+    @classmethod
+    def of(cls, model: object, path: Path | None = None) -> "Target":
+        """Wrap what was given in Python; raise UserError unless it is a model or a function."""
+        if isinstance(model, Target):
+            return model
+        if isinstance(model, Model) or (callable(model) and not isinstance(model, type | Protocol)):
+            return cls("", model, path)
+        given = load.describe_value(model)
+        raise UserError(f"expected a Model or a function that returns one, not {given}")
+
+    @property
+    def label(self) -> str:
+        """What error messages call it."""
+        return self.name or getattr(self.source, "__name__", "the model")
+
+    def function(self) -> ModelFunction:
+        """Return the model function, whose defaults are those of the mutant if there is one."""
+        assert not isinstance(self.source, Model)
+        if self.mutant is None:
+            return self.source
+        return partial(self.source, protocol=self.mutant.protocol, **self.mutant.arguments)
+
+    def options(self) -> tuple[Option, ...]:
+        """List the options of this model."""
+        if isinstance(self.source, Model):
+            return ()
+        try:
+            return options_of(self.function())
+        except UserError as error:
+            raise UserError(f"{self.label} cannot be called: {error}") from None
+
+    def protocol_class(self) -> type | None:
+        """Return the class that a mutant must derive from, or None if the model takes no mutant."""
+        if isinstance(self.source, Model):
+            return None
+        parameter = inspect.signature(self.source).parameters.get(PROTOCOL)
+        hint = type_hints(self.source).get(PROTOCOL)
+        if get_origin(hint) is type and isinstance(base := get_args(hint)[0], type) and base != Any:
+            return base
+        default = parameter.default if parameter else REQUIRED
+        return default if isinstance(default, type) and default is not REQUIRED else None
+
+    def mutants(self) -> dict[str, Mutant]:
+        """Return the mutants declared for this model, by class name."""
+        return {x.protocol.__name__: x for x in all_mutants() if x.model is self.source}
+
+    def given(self, args: Sequence[str]) -> "Target":
+        """Return the target with these options, among which may be ``--mutant``."""
+        name, others = split_mutant(args)
+        if name is None or any(each.name == MUTANT for each in self.options()):
+            return replace(self, args=tuple(args))
+        if name == "none":
+            return replace(self, args=tuple(others))
+        base = self.protocol_class()
+        if base is None or isinstance(self.source, Model):
+            raise UserError(
+                f"{self.name} takes no --mutant: its model function needs a parameter such as "
+                "'protocol: type[MyProtocol] = MyProtocol'"
+            )
+        path, class_name = load.split_target(name)
+        if path:
+            cls = load.subclass_in(load.import_mutant(path, self.path), path, class_name, base)
+        else:
+            cls = self._mutant_named(name)
+        mutant = MUTANTS.get(cls)
+        if mutant is None or mutant.model is not self.source:
+            mutant = Mutant(cls, self.source, None, {})
+        return Target(self.name, self.source, path or self.path, mutant, name, tuple(others))
+
+    def _mutant_named(self, name: str) -> type:
+        known = self.mutants()
+        if name in known:
+            return known[name].protocol
+        owners = [each.model_name for each in all_mutants() if each.protocol.__name__ == name]
+        hint = f" (it is a mutant of {', '.join(owners)})" if owners else suggestion(name, known)
+        listing = f"its mutants are {', '.join(known)}" if known else "it has none"
+        raise UserError(
+            f"{self.name} has no mutant {name!r}{hint}; {listing}. "
+            "To check your own, give its file: --mutant my_mutant.py:CLASS"
+        )
+
+    def space(self) -> Space:
+        """Return the configurations to sweep, in which the given options are fixed.
+
+        A mutant fixes only its class, unless it overrides nothing: its arguments are then the bug.
+        """
+        mutant, swept = self.mutant, self
+        if mutant and any(overrides(mutant.protocol)):
+            swept = replace(self, mutant=replace(mutant, arguments={}))
+        fixed = parse_options(self.label, swept.options(), self.args, allow_missing=True)
+        return _MutantSpace(swept.function(), fixed, self) if mutant else Space(self.source, fixed)
+
+    def model(self, *changes: str) -> Model:
+        """Build the model; ``changes`` are further options, which take precedence."""
+        try:
+            values = parse_options(self.label, self.options(), (*self.args, *changes))
+            model = self.source
+            if not isinstance(model, Model):
+                model = instantiate(self.function(), values)
+        except (UserError, KeyboardInterrupt):
+            raise
+        except BaseException as error:
+            if self.path is None and not isinstance(error, ValueError):
+                raise  # a bug in paxiom, or in the caller's own code
+            problem = load.explain(error, self.path)
+            raise UserError(f"cannot instantiate {self.label}: {problem}") from None
+        if not isinstance(model, Model):
+            raise UserError(f"{self.label} returned {load.describe_value(model)}, not a Model")
+        return self._with_origin(model, values)
+
+    def as_configuration(self, model: Model, options: str) -> Model:
+        """Record that ``model`` is the configuration of a sweep that has these options."""
+        args = shlex.split(options)
+        args = split_mutant(args)[1] if self.mutant else args
+        return self._with_origin(model, parse_options(self.label, self.options(), args))
+
+    def _with_origin(self, model: Model, values: Setting) -> Model:
+        if not self.name:
+            return model
+        mutant = {MUTANT: load.recorded_name(self.mutant_name)} if self.mutant else {}
+        options = mutant | option_values(values)
+        return replace(model, _origin={"target": load.recorded_name(self.name), "options": options})
+
+    @contextmanager
+    def locating_errors(self) -> Iterator[None]:
+        """Prefix an error with the innermost line in its traceback that is in the user's file."""
+        try:
+            yield
+        except ModelError as error:
+            if line := load.line_in(error.__cause__ or error, self.path):
+                raise ModelError(f"{self.path}, line {line}: {error}") from error
+            raise
+        except (UserError, KeyboardInterrupt):
+            raise
+        except BaseException as error:
+            if load.line_in(error, self.path) is None:
+                raise  # a bug in paxiom
+            raise UserError(f"{self.path}, {load.explain(error, self.path)}") from error
+
+    def refining(self, *, is_on: bool = True) -> "Target":
+        """Return the target with its option ``--refinement`` on or off, if it has one."""
+        if not any(each.name == REFINEMENT and each.kind is bool for each in self.options()):
+            return self
+        return replace(self, args=(*self.args, f"--{REFINEMENT}={is_on}"))
+
+    def sizes(self, scope: Scope) -> dict[str, Scope | str]:
+        """Return the spec's instance ``scope``, and those with the next two numbers of nodes.
+
+        In place of an instance, there may be the reason why there is none.
+        """
+        given = parse_options(self.label, self.options(), self.args)
+        values = {each: each.default for each in self.options()} | given
+        nodes = next((value for each, value in values.items() if each.name == NODES), None)
+        if not isinstance(nodes, int):
+            return {"the model's own nodes": scope, "more": "it has no option --nodes"}
+        members = [each.name for each in set_sorts(scope.system).values()]
+        unbound = self.source.func if isinstance(self.source, partial) else self.source
+        usual = {each.name: each.default for each in Target("", unbound).options()} | {NODES: nodes}
+        numbers = {x: n for x, n in values.items() if type(n) is int and n != usual.get(x.name)}
+
+        def other(*changes: str) -> Scope | str:
+            try:
+                found = self.model(*changes)._refines
+            except NoInstanceError as error:
+                found = error.scope
+            except UserError as error:
+                return f"the model rejects that ({error})"
+            is_same = found and found.system.theorems == scope.system.theorems
+            return found if found and is_same else "the model then refines another spec, or none"
+
+        def larger(size: int) -> Scope | str:
+            found = other(f"--{NODES}={size}")
+            for (option, value), change in product(numbers.items(), (-1, 1)):
+                varied = other(f"--{NODES}={size}", f"{option}={value + change}")
+                if (
+                    isinstance(found, Scope)
+                    and isinstance(varied, Scope)
+                    and any(found.rigid.get(each) != varied.rigid.get(each) for each in members)
+                ):
+                    return f"{option} fixes the quorums"
+            return found
+
+        more = {f"{size} nodes": larger(size) for size in (nodes + 1, nodes + 2)}
+        return {count(nodes, "node"): scope} | more
+
+
+class _MutantSpace(Space):
+    """The configurations of a mutant, written as options that select them beside ``--mutant``."""
+
+    def __init__(self, function: ModelFunction, fixed: Setting, target: Target) -> None:
+        super().__init__(function, fixed)
+        self.prefix = flags({MUTANT: target.mutant_name})
+        changed = (each for each in target.options() if each not in self.options)
+        self.declared = {each.name: each.default for each in changed}  # the mutant's own defaults
+
+    def flags(self, point: Point) -> str:
+        """Omit an option only if its value is the default both with and without the mutant."""
+        setting = self.setting(point)
+        reset = {
+            option: value
+            for option, value in (defaults(self.function, setting) | setting).items()
+            if option.name in self.declared and value != self.declared[option.name]
+        }
+        needed = without_defaults(self.function, setting) | reset
+        return f"{self.prefix} {flags(option_values(needed))}".rstrip()
+
+    def parse(self, text: str) -> dict[Option, object]:
+        return super().parse(text.removeprefix(self.prefix))
+
+
+def split_mutant(args: Sequence[str]) -> tuple[str | None, list[str]]:
+    """Return the value of the last ``--mutant`` in ``args``, if any, and the other arguments."""
+    name, others, remaining = None, [], iter(args)
+    for arg in remaining:
+        flag, equals, value = arg.partition("=")
+        if flag != f"--{MUTANT}":
+            others.append(arg)
+            continue
+        name = value if equals else next(remaining, "")
+        if not name or name.startswith("--"):
+            raise UserError("--mutant needs a value: --mutant CLASS, or --mutant FILE.py:CLASS")
+    return name, others
+
+
+def find(name: str) -> Target:
+    """Find the model with this name, or the model of a spec if it starts with ``PREFIX``."""
+    if not name.startswith(PREFIX):
+        return Target(*load.named_model(name))
+    system = load.named_spec(name.removeprefix(PREFIX))[1].system
+    sizes = instance_parameters(system)
+
+    @cache  # a model recognizes only its own states, and shrinking builds the same one repeatedly
+    def source(**options: Any) -> Model:
+        given = None if INTERPRETATION in sizes else options.pop(INTERPRETATION, None)
+        if given is None:
+            return spec_model(instance(system, **options), name)
+        if changed := [sort for sort, size in options.items() if size != sizes[sort]]:
+            raise UserError(f"--{INTERPRETATION} fixes the instance: omit --{changed[0]}")
+        return spec_model(interpreted(system, given), name)
+
+    source.__doc__ = system.doc
+    source.__annotations__ = {INTERPRETATION: str | None} | dict.fromkeys(sizes, int | None)
+    unset = sizes | {INTERPRETATION: sizes.get(INTERPRETATION)}
+    vars(source)["__signature__"] = Signature(  # so that each size is an option
+        [Parameter(key, Parameter.KEYWORD_ONLY, default=each) for key, each in unset.items()]
+    )
+    return Target(name, source)
+
+
+def with_origin(model: Model, scope: Scope) -> Model:
+    """Record how :func:`find` rebuilds the model of ``scope``, so that its traces replay."""
+    options = {INTERPRETATION: interpretation_of(scope)}
+    return replace(model, _origin={"target": load.recorded_name(model.name), "options": options})
+
+
+def recorded_target(origin: Origin | None, args: Sequence[str] = ()) -> Target:
+    """Return the model of a trace, or the one that ``args`` name; their options take precedence.
+
+    Traces are untrusted input, so a file that one names is executed only if the user names it too.
+    """
+    has_model = bool(args) and not args[0].startswith("-")
+    name, given = args[0] if has_model else _built_in_name(origin), args[has_model:]
+    if origin is None or origin.target != load.recorded_name(name):
+        return find(name).given(given)
+    recorded = option_args(origin.options)
+    mutant, _ = split_mutant(recorded)
+    if mutant and load.split_target(mutant)[0] and split_mutant(given)[0] is None:
+        raise UserError(
+            f"the trace names the mutant {mutant!r}, but paxiom never runs a file just because a "
+            "trace names it: to run it, pass it with --mutant"
+        )
+    return find(name).given([*recorded, *given])  # only the last --mutant is loaded
+
+
+def _built_in_name(origin: Origin | None) -> str:
+    """Return the built-in model that a trace was recorded from."""
+    target = origin.target if origin else None
+    if target is None:
+        raise UserError(
+            "the trace does not identify its model: specify one after the trace file, "
+            f"either your own or one of {', '.join(MODELS)}"
+        )
+    if target not in {*MODELS, *(PREFIX + each for each in SPECS)}:
+        raise UserError(
+            f"the trace names {target!r}, but paxiom never runs a file just "
+            "because a trace names it: to run it, pass it after the trace file"
+        )
+    return target

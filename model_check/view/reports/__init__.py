@@ -1,1 +1,0 @@
-"""Reports for CI: JUnit XML, GitHub annotations, and baselines of state counts."""

@@ -1,1 +1,0 @@
-"""Results and traces as text for a terminal."""
