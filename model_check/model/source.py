@@ -127,12 +127,6 @@ def with_rules(protocol: Any, kind: type) -> Any:
     return map_layers(protocol, change)
 
 
-def overriding_layer(protocol: Any) -> Any:
-    """Return the first layer that overrides a rule, or else the very first layer."""
-    found = [*layers(protocol)]
-    return next((layer for layer in found if overridden(type(layer))), found[0])
-
-
 def _named_layers(protocol: Any) -> dict[str, Any]:
     if isinstance(protocol, Roles):
         return dict(protocol.roles)
