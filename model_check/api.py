@@ -7,7 +7,7 @@ The explorers and the solvers are imported when they are needed, since each take
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from inspect import signature
-from itertools import islice
+from itertools import chain, islice
 from numbers import Real
 from pathlib import Path
 
@@ -18,7 +18,7 @@ from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.errors import NoInstanceError, UserError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.ranges import REFINEMENT, ModelFunction
+from paxiom.model_check.model.ranges import REFINEMENT, ModelFunction, with_index
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.protocols.mutant import built_in_base
 from paxiom.model_check.report.base_class import with_base_class
@@ -35,7 +35,7 @@ from paxiom.spec.logic.system import Spec
 
 AnyModel = Model | ModelFunction | Target
 QUORUM = "quorum"  # the name under which `prove` knows the theorems about quorums
-MAX_PROBED = 1_000  # the smallest configurations of a sweep, in which property names are looked up
+MAX_PROBED = 200  # the smallest configurations of a sweep, in which property names are looked up
 
 
 def _ignore(_: Progress) -> None: ...
@@ -135,12 +135,21 @@ def check(
     for name, value in {"deadlock": deadlock, "checkpoint": checkpoint, "resume": resume}.items():
         if value:
             raise UserError(f"a sweep runs many searches, so it does not support --{name}")
+    if configurations is not None and not configurations:
+        raise UserError("configurations= is empty, so nothing would be checked")
     with target.locating_errors():
         space = target.space()
-        models = filter(None, map(space.model, islice(space.by_size(), MAX_PROBED)))
-        probed = [*islice(models, len(space.values))] if properties or without else []
-        selection = Selection.of(probed, properties, without)
-        space.adjust = selection.applied_to
+        single_changes = (with_index(space.origin, *value) for value in space.values)
+        largest = tuple(size - 1 for size in space.shape)
+        points = chain(single_changes, [largest], islice(space.by_size(), MAX_PROBED))
+        selection = Selection.of(filter(None, map(space.model, points)), properties, without)
+        left_out: dict[str, None] = {}  # in any configuration that the sweep considers
+
+        def select(configuration: Model) -> Model | None:
+            left_out.update(dict.fromkeys(selection.left_out(configuration)))
+            return selection.applied_to(configuration)
+
+        space.adjust = select
         result = Sweep(
             space,
             each_search,
@@ -149,7 +158,6 @@ def check(
             on_progress=on_progress,
             repeat=None if configurations is None else [*map(space.point, configurations)],
         ).run(workers=workers, ray=ray)
-        left_out = (name for each in probed for name in selection.left_out(each))
         return _report(_instance(target, result), result, left_out)
 
 
@@ -293,6 +301,8 @@ def prove(
             seed=seed,
             audit=audit,
         )
+    if (audit or seeds) and not found:
+        raise UserError("--audit and --seeds apply only to specs")
     if max_seconds or seed:
         raise UserError("--max-seconds and --seed apply only to --infer")
 

@@ -30,7 +30,7 @@ from paxiom.model_check.model.options import (
     without_defaults,
 )
 from paxiom.model_check.model.ranges import NODES, REFINEMENT, ModelFunction, Point, Setting, Space
-from paxiom.model_check.model.source import overrides
+from paxiom.model_check.model.source import layers, overrides
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import MUTANTS, Mutant, all_mutants
 from paxiom.model_check.refinement.instance import (
@@ -159,7 +159,11 @@ class Target:
         if mutant and any(overrides(mutant.protocol)):
             swept = replace(self, mutant=replace(mutant, arguments={}))
         fixed = parse_options(self.label, swept.options(), self.args, allow_missing=True)
-        return _MutantSpace(swept.function(), fixed, self) if mutant else Space(self.source, fixed)
+        if mutant is None:
+            return Space(self.source, fixed)
+        space = _MutantSpace(swept.function(), fixed, self)
+        self._require_mutant_in(space.model(space.origin))
+        return space
 
     def model(self, *changes: str) -> Model:
         """Build the model; ``changes`` are further options, which take precedence."""
@@ -177,7 +181,15 @@ class Target:
             raise UserError(f"cannot instantiate {self.label}: {problem}") from None
         if not isinstance(model, Model):
             raise UserError(f"{self.label} returned {load.describe_value(model)}, not a Model")
+        self._require_mutant_in(model)
         return self._with_origin(model, values)
+
+    def _require_mutant_in(self, model: Model | None) -> None:
+        kind = self.mutant and self.mutant.protocol
+        if model and kind and not any(isinstance(each, kind) for each in layers(model.protocol)):
+            raise UserError(
+                f"{self.label} ignores its parameter {PROTOCOL}, so {kind.__name__} would never run"
+            )
 
     def as_configuration(self, model: Model, options: str) -> Model:
         """Record that ``model`` is the configuration of a sweep that has these options."""

@@ -305,4 +305,6 @@ class PartialSynchrony:
     empty_at_gst: bool
     undeliverable: Undeliverable
     backlog: int | None
+    # The protocols before and after GST, as they were when after_gst() was called.
+    protocols: tuple[object, object] = field(default=(None, None), compare=False, repr=False)
     limited: frozenset[NodeId] = frozenset()  # nodes whose limit on requests a replay has lifted

@@ -140,7 +140,26 @@ class Model:
         """Validate the model."""
         if not self.name:
             object.__setattr__(self, "name", self.protocol_name)
+        self._follow_protocol()
         validate(self)
+
+    def _follow_protocol(self) -> None:
+        """If the protocol was replaced after ``after_gst`` was called, replace it after GST too."""
+        after = self.after_gst
+        if not (isinstance(after, Model) and after.synchrony):
+            return
+        before, given = after.synchrony.protocols
+        if after.protocol is not given or self.protocol is before:
+            return
+        if given is before:
+            synchrony = replace(after.synchrony, protocols=(self.protocol, self.protocol))
+            after = replace(after, protocol=self.protocol, synchrony=synchrony)
+            object.__setattr__(self, "after_gst", after)
+        elif self.protocol != before:
+            raise ModelError(
+                f"model {self.name!r}: its protocol was replaced, but the one that it gives "
+                "after_gst() was not: choose the protocol first, as with the parameter protocol="
+            )
 
     @cached_property
     def nodes(self) -> tuple[NodeId, ...]:
@@ -489,6 +508,7 @@ def after_gst(
             empty_at_gst=empty_at_gst,
             undeliverable=undeliverable,
             backlog=changes.pop("backlog", model.network.capacity),
+            protocols=(model.protocol, changes.get("protocol", model.protocol)),
         ),
     }
     return replace(model, after_gst=replace(model, **defaults | changes))

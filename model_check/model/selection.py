@@ -22,7 +22,12 @@ class Selection:
         """Look up names, which may have underscores or hyphens for spaces, in ``models``."""
         if not (only or without):
             return cls()
-        known = [*dict.fromkeys(prop.name for each in models for prop in each.all_properties)]
+        only, without = ((each,) if isinstance(each, str) else each for each in (only, without))
+        wanted, known = {*map(_spelling, (*only, *without))}, dict[str, None]()
+        for model in models:  # which may be many, and slow to build
+            known |= dict.fromkeys(prop.name for prop in model.all_properties)
+            if wanted <= {*map(_spelling, (*known, RAISED))}:
+                break
         selection = cls(_find(only, [*known, RAISED]), _find(without, [*known, RAISED]))
         if RAISED in selection.without:
             raise UserError(f"{RAISED!r} cannot be left out: an exception ends a behaviour")
@@ -42,10 +47,10 @@ class Selection:
         return model.without(names) if (names := self.left_out(model)) else model
 
 
-def _find(names: Sequence[str] | str, known: Sequence[str]) -> frozenset[str]:
+def _find(names: Sequence[str], known: Sequence[str]) -> frozenset[str]:
     spellings = {_spelling(each): each for each in known}
     found = set()
-    for name in (names,) if isinstance(names, str) else names:
+    for name in names:
         if name not in known and _spelling(name) not in spellings:
             hint, listed = suggestion(str(name), known), ", ".join(map(repr, known))
             raise UserError(f"there is no property {name!r}{hint}; the model has {listed}")

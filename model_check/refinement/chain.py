@@ -65,7 +65,10 @@ def chain_report(
         if abstraction := _abstraction_of(system):
             yield _abstraction_link(system, abstraction, options, on_progress)
         if unrefined and unrefined.properties:
-            yield _link("the model's own properties hold", search(unrefined), ("assumed", SEARCHED))
+            names = ", ".join(each.name for each in unrefined.all_properties)
+            claim = f"{unrefined.protocol_name} satisfies {names}."
+            title = "the model's own properties hold"
+            yield _link(title, search(unrefined), ("assumed", SEARCHED), claim=claim)
 
     numbered = enumerate(links(), start=1)
     chain = all_of(name, (link.replace(name=f"link {n}, {link.name}") for n, link in numbered))
@@ -75,9 +78,8 @@ def chain_report(
     model = chain.parts[0].model
     assert model is not None
     bounds = ", ".join([count(len(model.nodes), "node"), *model.bounds])
-    return chain.replace(
-        summary=f"every link of the chain; for the code, only within the bounds of link 1: {bounds}"
-    )
+    limit = f"for the code, only within the bounds of link 1: {bounds}"
+    return chain.replace(summary=f"every link of the chain holds; {limit}")
 
 
 def _link(name: str, report: Report, *rows: Row, claim: str = "") -> Report:
@@ -195,7 +197,7 @@ def _axiom(system: System, scopes: Mapping[str, Scope], name: str, options: Opti
     theorem = proofs.theorem_report(THEOREMS[reason], options)
     because = "because", f"{reason}: {THEOREMS[reason]}"
     if theorem:
-        return axiom.replace(details=(because,))
+        return axiom.replace(details=(because, ("proved", proofs.by_solvers(options))))
     return axiom.replace(verdict=theorem.verdict, rows=(because, *theorem.rows))
 
 

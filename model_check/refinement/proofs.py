@@ -120,7 +120,9 @@ def _is_refuted(report: Report) -> bool:
 
 
 def _summarized(report: Report, proofs: list[Proof], total: int, options: Options) -> Report:
-    summary = f"{sum(map(bool, proofs))} of {count(total, 'obligation')} proved{_by(options)}"
+    summary = (
+        f"{sum(map(bool, proofs))} of {count(total, 'obligation')} proved {by_solvers(options)}"
+    )
     if all(proofs) and not report:  # the other failures have to be named
         first = next(each for each in report.parts if each.verdict is report.verdict)
         summary += f", but {first.name.removeprefix(POSSIBLE)}: {first.summary}"
@@ -133,8 +135,9 @@ def _summarized(report: Report, proofs: list[Proof], total: int, options: Option
     return report.replace(summary=summary, rows=rows, details=(*details, *report.details))
 
 
-def _by(options: Options) -> str:
-    return " by Z3 and cvc5" if options.cross_check else " by Z3"
+def by_solvers(options: Options) -> str:
+    """Name the solvers that check each proof."""
+    return "by Z3 and cvc5" if options.cross_check else "by Z3"
 
 
 def _obligation(proof: Proof) -> Report:
@@ -204,7 +207,8 @@ def quorum_report(name: str, options: Options, on_progress: ProgressCallback) ->
     report = counted(name, in_parallel(tight, theorems, options.workers), on_progress)
     proved = f"{sum(map(bool, report.parts))} of {count(len(theorems), 'theorem')}"
     return report.replace(
-        summary=f"{proved} proved{_by(options)}, and tight", rows=(("assumed", SOLVERS),)
+        summary=f"{proved} proved {by_solvers(options)} to be true and tight",
+        rows=(("assumed", SOLVERS),),
     )
 
 

@@ -1,11 +1,13 @@
 """Relate the report on a protocol's subclass to the class that it changes."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import fields, replace
+from inspect import isfunction
 from pathlib import Path
 from typing import Any
 
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.options import suggestion
 from paxiom.model_check.model.source import layers, location_of_rules, map_layers, overrides
 from paxiom.model_check.report.report import Report
 from paxiom.model_check.report.trace.divergence import divergence
@@ -27,11 +29,25 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
     if kind.__name__ not in model.name:
         report = report.replace(name=f"{kind.__name__} ({model.name})")
     rules = [each.name for each in overrides(kind) if not issubclass(base, each.owner)]
+    if not report.violated:
+        report = report.replace(warnings=(*report.warnings, *_misspelt(kind, base, rules)))
     if not (report.violated and report.trace and rules):
         return report
     restored = f"{base.__name__}.{rules[0]}" if len(rules) == 1 else base.__name__
     difference = f"With {restored}, {_difference(model, kind, base, report.trace)}"
     return report.replace(rows=(("base class", difference), *report.rows))
+
+
+def _misspelt(kind: type, base: type, rules: Sequence[str]) -> Iterator[str]:
+    """Warn about a new method that the subclass never mentions, if it was meant as an override."""
+    added = [each for each in kind.__mro__ if not issubclass(base, each)]
+    methods = {name: x for each in added for name, x in vars(each).items() if isfunction(x)}
+    mentioned = {name for each in methods.values() for name in each.__code__.co_names}
+    for name in methods:
+        if not (name.startswith("_") or name in mentioned or hasattr(base, name)):
+            hint = suggestion(name, dir(base))
+            if hint or not rules:
+                yield f"{kind.__name__}.{name} overrides no method of {base.__name__}{hint}"
 
 
 def _difference(model: Model, kind: type, base: type, trace: TraceDocument) -> str:

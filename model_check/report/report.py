@@ -92,7 +92,7 @@ class Report(Struct, frozen=True, kw_only=True):
         details: Further rows, which ``--verbose`` prints.
         snippet: Text to copy: inferred lemmas, or a command.
         warnings: Why the result is weaker than it appears, including the warnings of all parts.
-        parts: One for each property, proof obligation or link; ``report[name]`` finds one.
+        parts: One for each property, proof obligation or link; a report maps their names to them.
         stopped: What ended the attempt early, such as a limit, or "interrupted" after Ctrl-C.
         seconds: The duration, without compilation.
         trace: The counterexample, or the trace to a deadlock or out of the bounds.
@@ -124,6 +124,9 @@ class Report(Struct, frozen=True, kw_only=True):
 
     def __getitem__(self, name: str) -> "Report":
         return {each.name: each for each in self.parts}[name]
+
+    def __iter__(self) -> Iterator[str]:
+        return (each.name for each in self.parts)
 
     def __repr__(self) -> str:
         return f"<{self.headline}>"

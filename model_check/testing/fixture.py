@@ -77,6 +77,7 @@ class ModelCheck:
         self.searches += 1
         options = {**self.options, **options}
         allow_incomplete = options.pop("allow_incomplete", False)
+        is_strict = options.get("strict", False)
         try:
             report = self._check(model, options)
         except UserError as error:
@@ -87,8 +88,10 @@ class ModelCheck:
         for name, value in {"model": report.name, **metadata(report)}.items():  # for JUnit
             self.item.user_properties.append((f"paxiom.{prefix}{name}", plain(value)))
         saved, is_stopped = self._save(report), report.stopped and not report.violated
-        if not (report or (is_stopped and allow_incomplete)):
-            advice = INCOMPLETE_ADVICE if is_stopped else saved
+        if not (
+            report or (is_stopped and allow_incomplete and not (is_strict and report.warnings))
+        ):
+            advice = INCOMPLETE_ADVICE if is_stopped and not allow_incomplete else saved
             pytest.fail(f"{report}\n\n{advice}".rstrip(), pytrace=False)
         for warning in report.warnings:
             warnings.warn(f"{report.name}: {warning}", ModelCheckWarning, stacklevel=2)

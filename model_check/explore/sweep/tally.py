@@ -160,7 +160,7 @@ class Tally:
         for position, axis in enumerate(space.axes):
             for index in set(range(len(axis.settings))) - {at[position] for at in tried}:
                 points = [with_index(at, position, index) for at in smallest]
-                if any(map(space.model, points)) or not space.excluded.isdisjoint(points):
+                if any(space.model(at) or at in space.excluded for at in points):
                     continue  # a constraint is meant to rule values out
                 value = f"{axis.name} {axis.labels[index]}"
                 yield f"no valid configuration has {value}: {space.rejected[points[0]]}"

@@ -435,7 +435,7 @@ def _quorums(model: Model, local: LocalState, step: Transition) -> list[FoundQuo
         object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
     if model.roles:
         protocol = Roles(**{**model.roles, [*model.roles][local.role]: protocol})
-    instrumented = replace(model, protocol=protocol)
+    instrumented = replace(model, protocol=protocol, after_gst=None)
     for _ in outcomes(instrumented, step.node, local, step.event):
         break
     return [

@@ -42,7 +42,9 @@ def test_all_theorems_hold_and_are_tight(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert ran.err == ""
-    assert ran.out.startswith("PROVED  quorum: 25 of 25 theorems proved by Z3, and tight\n")
+    assert ran.out.startswith(
+        "PROVED  quorum: 25 of 25 theorems proved by Z3 to be true and tight\n"
+    )
     for name in THEOREMS:
         assert f"PROVED  {name}\n" in ran.out
 

@@ -96,7 +96,7 @@ def test_the_chain_of_paxos_holds(paxiom: Run) -> None:
     assert ran.code == 0
     assert ran.err == ""
     assert out.startswith(
-        "HOLDS paxos: every link of the chain; for the code, only within the bounds of "
+        "HOLDS paxos: every link of the chain holds; for the code, only within the bounds of "
         "link 1: 2 nodes, ballots <= 1 HOLDS link 1, the code refines the spec"
     )
     for text in (

@@ -41,7 +41,7 @@ endless = replace(
     observe=lambda server: server.decided is not None,
 )
 """
-VARYING = {"seconds", "compile_seconds", "memory", "workers", "rate"}
+VARYING = {"time", "rate", "memory", "explorer"}  # the labels of details
 
 
 def outcome(folder: Path, seed: str, *arguments: str) -> dict[str, Any]:
@@ -57,7 +57,12 @@ def outcome(folder: Path, seed: str, *arguments: str) -> dict[str, Any]:
     )
     assert process.returncode in (0, 1), process.stderr
     document: dict[str, Any] = json.loads(process.stdout)
-    return {name: value for name, value in document.items() if name not in VARYING}
+    details = [row for row in document["details"] if row[0] not in VARYING]
+    return document | {
+        "seconds": 0,
+        "details": details,
+        "counts": document["counts"] | {"memory": 0},
+    }
 
 
 @pytest.mark.thorough

@@ -1,0 +1,168 @@
+"""A change to a model or protocol takes effect, or is reported."""
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Annotated, Any
+
+import pytest
+
+from paxiom import (
+    Faults,
+    Model,
+    ModelError,
+    NodeId,
+    Protocol,
+    Step,
+    Subject,
+    UserError,
+    Vary,
+    Verdict,
+    after_gst,
+    always,
+    check,
+    eventually,
+    node_ids,
+    prove,
+)
+from paxiom.impl.paxos import Paxos
+from paxiom.protocols import paxos
+from support.command import Run, refused
+
+
+@dataclass(frozen=True)
+class Count(Protocol[int, None]):
+    """One node counts up to ``top``."""
+
+    nodes: tuple[NodeId, ...] = node_ids(1)
+    top: int = 3
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0)
+
+    def timers(self, state: int) -> tuple[str, ...]:
+        return ("count",) if state < self.top else ()
+
+    def fire(self, state: int, timer: object) -> Step[int]:
+        return Step(state + 1)
+
+    def receive(self, state: int, source: NodeId, message: None) -> None:
+        return None
+
+
+class Stuck(Count):
+    """Stops early."""
+
+    def timers(self, state: int) -> tuple[str, ...]:
+        return () if state else ("count",)
+
+
+@eventually(Subject.NODE)
+def done(count: int) -> bool:
+    """The node counts to 3."""
+    return count == 3
+
+
+@always(Subject.NODE)
+def not_negative(count: int) -> bool:
+    """True."""
+    return count >= 0
+
+
+@always(Subject.NODE)
+def small(count: int) -> bool:
+    """False in the larger configurations."""
+    return count < 5
+
+
+@pytest.mark.parametrize("protocols", [[Count(top=2)], [Stuck()], [Count(top=4), Stuck()]])
+def test_a_replaced_protocol_is_also_replaced_after_gst(protocols: list[Count]) -> None:
+    model = after_gst(Model(protocol=Count(), properties=()), done)
+    assert check(model, reference=True)
+    for each in protocols:
+        model = replace(model, protocol=each)
+
+    assert check(model, reference=True).violated == "done"
+
+
+def test_a_protocol_cannot_be_replaced_on_one_side_of_gst_only() -> None:
+    model = after_gst(Model(protocol=Count(top=1), properties=()), done, protocol=Count())
+
+    with pytest.raises(ModelError, match="its protocol was replaced"):
+        replace(model, protocol=Stuck())
+
+
+def sums(a: Annotated[int, Vary(1, 2, 3)] = 1, b: Annotated[int, Vary(1, 2, 3)] = 1) -> Model:
+    return Model(protocol=Count(top=a + b), properties=(not_negative, *[small] * (a + b == 5)))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("selection", [{"properties": ["not negative"]}, {"without": ["small"]}])
+def test_a_sweep_names_a_left_out_property_that_few_configurations_have(
+    selection: dict[str, Any],
+) -> None:
+    report = check(sums, sweep=True, workers=1, **selection)
+
+    assert (report.verdict, dict(report.rows)["left out"]) == (Verdict.PASSED, "small")
+
+
+def test_an_option_that_would_have_no_effect_is_rejected() -> None:
+    with pytest.raises(UserError, match="nothing would be checked"):
+        check(sums, sweep=True, configurations=[])
+    with pytest.raises(UserError, match="only to specs"):
+        prove("quorum", audit=True)
+
+
+class Misspelt(Paxos):
+    """Meant to override value_to_propose."""
+
+    def value_to_propse(self, proposer: Any) -> Any:
+        return proposer.value
+
+
+class Invented(Paxos):
+    """Meant to override something that does not exist."""
+
+    def on_xyzzy(self) -> None:
+        return None
+
+
+class Helped(Paxos):
+    """A new method that an override calls."""
+
+    def value_to_propose(self, proposer: Any) -> Any:
+        return self.value_to_prefer(proposer)
+
+    def value_to_prefer(self, proposer: Any) -> Any:
+        return proposer.value
+
+
+@pytest.mark.parametrize(("kind", "warns"), [(Misspelt, True), (Invented, True), (Helped, False)])
+def test_a_method_that_overrides_nothing_gets_a_warning(kind: type[Paxos], *, warns: bool) -> None:
+    report = check(paxos(protocol=kind, nodes=1, ballots=1, faults=Faults()), reference=True)
+
+    assert any("overrides no method" in each for each in report.warnings) is warns
+    assert "agreement" in report
+
+
+IGNORES = """
+from paxiom.impl.paxos import Paxos
+from paxiom.protocols import paxos
+from paxiom import Vary
+from typing import Annotated
+
+class Hasty(Paxos):
+    def is_chosen(self, votes, vote):
+        return True
+
+def model(protocol: type[Paxos] = Paxos, nodes: Annotated[int, Vary(1, 2)] = 2):
+    return paxos(nodes=nodes)
+"""
+
+
+@pytest.mark.parametrize("command", ["check", "check --sweep", "simulate"])
+def test_a_mutant_that_the_model_ignores_is_rejected(paxiom: Run, command: str) -> None:
+    Path("mine.py").write_text(IGNORES)
+
+    assert "Hasty would never run" in refused(
+        paxiom(*command.split(), "mine.py", "--mutant", "mine.py:Hasty")
+    )
