@@ -10,11 +10,15 @@ from inspect import signature
 from itertools import chain, islice
 from numbers import Real
 from pathlib import Path
+from typing import Any
+
+from msgspec import structs
 
 from paxiom.model_check import load
+from paxiom.model_check.explore import reference as reference_explorer
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
-from paxiom.model_check.explore.result import INTERRUPTED, Result
+from paxiom.model_check.explore.result import INTERRUPTED, Result, Violation
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.errors import NoInstanceError, UserError
 from paxiom.model_check.model.model import Model
@@ -23,15 +27,18 @@ from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.protocols.mutant import built_in_base
 from paxiom.model_check.report.base_class import with_base_class
 from paxiom.model_check.report.layout import count
-from paxiom.model_check.report.replay import replay_report
+from paxiom.model_check.report.replay import replay_report, violation_report
 from paxiom.model_check.report.report import Report, all_of, incomplete
 from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace import files
 from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.run import Run
+from paxiom.model_check.semantics.global_state import satisfied
 from paxiom.model_check.target import Target, with_origin
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import Spec
+from paxiom.spec.property import Kind
 
 AnyModel = Model | ModelFunction | Target
 QUORUM = "quorum"  # the name under which `prove` knows the theorems about quorums
@@ -42,7 +49,7 @@ def _ignore(_: Progress) -> None: ...
 
 
 def check(
-    model: AnyModel,
+    model: AnyModel | Run,
     *,
     properties: Sequence[str] = (),
     without: Sequence[str] = (),
@@ -66,7 +73,8 @@ def check(
     """Check the properties of a model in every reachable state.
 
     Args:
-        model: A model, or a function that returns one.
+        model: A model, or a function that returns one. For a :class:`Run`, the reference explorer
+            searches onwards from its last state.
         properties: Check only the properties with these names.
         without: Leave out the properties with these names.
         sweep: Spend ``max_seconds`` (by default 60) of CPU time in each of ``workers`` processes on
@@ -105,6 +113,14 @@ def check(
     _require_positive(max_states=max_states, max_seconds=max_seconds, max_memory=max_memory)
     if reference and (workers not in (None, 1) or ray is not None):
         raise UserError("the reference explorer does not support --ray, or --workers other than 1")
+    if isinstance(model, Run):
+        unsupported = {"sweep": sweep, "checkpoint": checkpoint, "resume": resume}
+        unsupported |= {"ray": ray is not None, "workers": workers not in (None, 1)}
+        for name in filter(unsupported.get, unsupported):
+            raise UserError(f"the search from a run is single-threaded and plain: omit {name}=")
+        limits = {"max_states": max_states, "max_seconds": max_seconds, "max_memory": max_memory}
+        on_progress(Progress("reference"))
+        return _onwards(model, properties, without, deadlock=deadlock, **limits)
     target = Target.of(model)
     each_search = partial(
         search,
@@ -210,13 +226,7 @@ def simulate(  # noqa: D417 - the other arguments are those of check
     return _explored(Target.of(model), explore, properties, without)
 
 
-def replay(
-    model: AnyModel,
-    trace: TraceDocument | Path | str,
-    *,
-    skip_disabled: bool = False,
-    diverges_at: int | None = None,
-) -> Report:
+def replay(model: AnyModel, trace: TraceDocument | Path | str) -> Report:
     """Take the steps of a trace in a model, ignoring its bounds, and judge the trace's property.
 
     The verdict is VIOLATED, PASSED, or INCOMPLETE if a temporal property is still pending.
@@ -224,13 +234,9 @@ def replay(
     Args:
         model: A model, or a function that returns one.
         trace: The ``trace`` of a report, or the file in which a trace or a report was saved.
-        skip_disabled: Skip the steps that are no longer enabled, as after a fix, with a warning.
-        diverges_at: The first step that is known to be skipped, to silence that warning.
 
     Raises:
-        UserError: If a step is not enabled, or a lasso is no longer a fair cycle. With
-            ``skip_disabled``, only if the trace no longer tests anything: none of its steps is
-            enabled, or the protocol no longer sends its messages.
+        UserError: If a step is not enabled, or a lasso is no longer a fair cycle.
     """
     if isinstance(trace, Path | str):
         trace = files.load(Path(trace))
@@ -239,9 +245,7 @@ def replay(
     target = Target.of(model)
     with target.locating_errors():
         instance = target.model()
-        report = replay_report(
-            instance, trace, skip_disabled=skip_disabled, diverges_at=diverges_at
-        )
+        report = replay_report(instance, trace)
         return with_base_class(report, instance, built_in_base)
 
 
@@ -409,6 +413,40 @@ def _explored(
         except MemoryError:
             return incomplete(model.name, "out of memory")
         return _report(model, result, selection.left_out(whole))
+
+
+def _onwards(run: Run, only: Sequence[str], without: Sequence[str], **options: Any) -> Report:
+    """Search from the last state of a run, and say that nothing else is covered."""
+    cursor, model, steps = run._cursor, run.model, count(len(run), "step")
+    if cursor.synchronous or (model.rounds and cursor.trace.steps):
+        raise UserError("cannot search onwards after GST, or with rounds=: check the whole model")
+    chosen = Selection.of([model], only, without)
+    if run._violation and chosen.is_chosen(run._violation.name):
+        return run._report()
+    if cursor.has_raised:
+        return violation_report(model, Violation.of(None, cursor.trace))
+    states = [cursor.trace.initial, *(each.target for each in cursor.trace.steps if each.target)]
+    decided = [  # the search sees only the last state, but these depend on the earlier ones too
+        each.name
+        for each in model.properties
+        if cursor.trace.steps
+        and chosen.is_chosen(each.name)
+        and (
+            each.kind in (Kind.EVENTUALLY, Kind.LEADS_TO)
+            or (each.kind is Kind.REACHABLE and any(satisfied(model, x, each) for x in states))
+        )
+    ]
+    for name in sorted(chosen.only.intersection(decided)):
+        raise UserError(f"{name!r} depends on the steps of the run too: check the whole model")
+    explore = partial(reference_explorer.explore, after=cursor.trace, **options)
+    report = _explored(Target.of(model), explore, only, [*chosen.without, *decided])
+    start = "after", f"the {steps} of the run; only what follows them is covered"
+    method = "explorer", "the reference explorer, without symmetry or reduction"
+    return report.replace(
+        summary=report.summary if report.violated else f"only after {steps}: {report.summary}",
+        rows=(start, *report.rows, method),
+        trace=report.trace and structs.replace(report.trace, shortest=False),
+    )
 
 
 def _instance(target: Target, result: SweepResult) -> Model:

@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
+from functools import reduce
 from itertools import zip_longest
 from typing import Any, NoReturn
 
@@ -17,7 +18,6 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Persist, Send, Step
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.liveness.lasso import verdict_on
-from paxiom.model_check.explore.rerun import violation_at_end
 from paxiom.model_check.explore.result import Result, Verdict, Violation
 from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.model.errors import ModelError
@@ -30,6 +30,7 @@ from paxiom.model_check.semantics.adapter import (
     LiveState,
     adapters,
 )
+from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.environment import (
     Deliver,
     Envelope,
@@ -116,8 +117,10 @@ def _violates(model: Model, violation: Violation, live: Sequence[tuple[LocalStat
     model = replace(model, properties=(prop,))  # a copy, so that no cache keeps a live state
     if prop.kind.is_temporal:
         return verdict_on(model, trace, prop) is verdict_on(model, stored, prop)
-    before = Trace(trace.initial, trace.steps[:-1]).end
-    return violation_at_end(model, before, trace, prop.name) is not None
+    cursor = reduce(
+        Cursor.after, trace.steps, Cursor(model, Trace(trace.initial, ()), trace.initial)
+    )
+    return cursor.has_raised or bool(cursor.violated())
 
 
 class _Cluster:

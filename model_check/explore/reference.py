@@ -3,19 +3,22 @@
 It is slow but simple, and serves as the test oracle for the engine.
 """
 
+from dataclasses import replace
+
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.gst import search_after_gst
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states, state_at_gst
+from paxiom.model_check.semantics.trace import Trace
 
 
 @with_coverage
 def explore(
     model: Model,
     *,
-    start: GlobalState | None = None,
+    after: Trace | None = None,
     max_states: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
@@ -24,12 +27,12 @@ def explore(
 ) -> Result:
     """Visit every reachable state of ``model`` level by level, until a level has a violation.
 
-    The search begins in ``start``, or by default in all initial states. ``reduce`` applies only
-    after GST.
+    The search begins in all initial states, or at the end of the trace ``after``, with which the
+    result's traces then begin. ``reduce`` applies only after GST.
     """
-    search = BreadthFirstSearch(model, [start] if start else initial_states(model))
+    search = BreadthFirstSearch(model, initial_states(model) if after is None else [after.end])
     search.visit_all(max_states, max_seconds, max_memory)
-    result = search.result(deadlock=deadlock)
+    result = _continuing(after, search.result(deadlock=deadlock))
     if not model.after_gst or result.violation or result.stopped:
         return result
     gst_states: dict[GlobalState, GlobalState] = {}
@@ -40,9 +43,21 @@ def explore(
         result,
         model,
         gst_states,
-        lambda each: search.trace_to(gst_states[each]),
+        lambda each: search.trace_to(gst_states[each]).following(after),
         max_states,
         max_seconds,
         max_memory,
         reduce=reduce,
+    )
+
+
+def _continuing(prefix: Trace | None, result: Result) -> Result:
+    violation, liveness = result.violation, result.liveness
+    if liveness and liveness.exit is not None:
+        liveness = replace(liveness, exit=liveness.exit.following(prefix))
+    return replace(
+        result,
+        violation=violation and replace(violation, trace=violation.trace.following(prefix)),
+        deadlock=None if result.deadlock is None else result.deadlock.following(prefix),
+        liveness=liveness,
     )

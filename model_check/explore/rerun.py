@@ -7,7 +7,7 @@ result or, failing that, the recorded number. It chooses each node's initial sta
 """
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -17,22 +17,16 @@ from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, message_class, to_json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.environment import Alternative, Fail, Outcome, all_boots, outcomes
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
     boot_combinations,
-    booted,
     boots_of,
     network_events,
-    reconnected,
-    state_at_gst,
-    steps_at,
-    violated_by_state,
-    violated_by_step,
 )
-from paxiom.model_check.semantics.trace import Trace, same_step
+from paxiom.model_check.semantics.trace import Trace
 
 
 class TraceMismatchError(UserError):
@@ -55,7 +49,7 @@ class Rerun:
     """The result of replaying a schedule.
 
     Attributes:
-        trace: The steps that were taken.
+        cursor: The steps that were taken.
         taken: The numbers of those steps in the schedule.
         violation: The violation that ended the replay, if any.
         first_skipped: The number of the first step that was not enabled.
@@ -64,13 +58,18 @@ class Rerun:
         is_pending: Whether the trace ended before a temporal property was satisfied.
     """
 
-    trace: Trace
+    cursor: Cursor
     taken: tuple[int, ...]
     violation: Violation | None
     first_skipped: int | None
     mismatch: int | None = None
     changed: str | None = None
     is_pending: bool = False
+
+    @property
+    def trace(self) -> Trace:
+        """The steps that were taken; for a lasso that is violated, with its cycle."""
+        return self.violation.trace if self.violation else self.cursor.trace
 
 
 def steps_of(trace: Trace) -> list[ScheduledStep]:
@@ -115,68 +114,29 @@ def rerun(
     message that the node now ignores. GST occurs after step number ``gst`` of the schedule.
     ``start`` selects the initial state; see :func:`start_of`.
     """
-    state: GlobalState | None
-    state = initial = _same_start(model, start)
-    post_gst_state: GlobalState | None = None  # ``state``, as a state of the model after GST
-    after_gst = model.after_gst and unbounded(model.after_gst, len(schedule))
-    steps: list[Transition] = []
-    taken: list[int] = []
-    first_skipped = gst_index = None
-    violation = violation_at_end(model, initial, Trace(initial, ()), name)
+    cursor = Cursor.start(model, _same_start(model, start))
+    violation, taken, first_skipped = _violation(cursor, name), list[int](), None
     for number, scheduled in enumerate([*schedule, None], start=1):  # GST may follow the last step
-        if violation or state is None:
-            break
-        if model.after_gst and gst == number - 1:
-            post_gst_state, gst_index = state_at_gst(model, state), len(steps)
-            if gst_violation := violation_at_end(
-                model.after_gst, post_gst_state, Trace(post_gst_state, ()), name
-            ):
-                violation = replace(
-                    gst_violation, trace=Trace(initial, tuple(steps), gst=gst_index)
-                )
-            state = reconnected(model, state)
-            model = model.reconnected
+        if not violation and gst == number - 1 and (stabilized := cursor.stabilized()):
+            cursor, violation = stabilized, _violation(stabilized, name)
         if violation or scheduled is None:
             break
-        step = _same_step(model, state, scheduled, exactly=exactly)
-        if step and post_gst_state and after_gst:
-            post_gst_step = same_step(after_gst, post_gst_state, step)
-            step, post_gst_state = (
-                (step, post_gst_step.target) if post_gst_step else (None, post_gst_state)
-            )
-        if step is None:
-            first_skipped = first_skipped or number
-            if exactly and not _ignores(model, state, scheduled):
-                trace = Trace(initial, tuple(steps), gst=gst_index)
-                return Rerun(trace, tuple(taken), None, first_skipped, number)
+        if step := _same_step(cursor, scheduled, exactly=exactly):
+            cursor = cursor.after(step)
+            violation = _violation(cursor, name)
+            taken.append(number)
             continue
-        steps.append(step)
-        taken.append(number)
-        checked_model = model.after_gst if post_gst_state and model.after_gst else model
-        trace = Trace(initial, tuple(steps), gst=gst_index)
-        violation = violation_at_end(checked_model, state, trace, name)
-        state = step.target
-    return Rerun(
-        Trace(initial, tuple(steps), gst=gst_index), tuple(taken), violation, first_skipped
-    )
+        first_skipped = first_skipped or number
+        if exactly and not _ignores(cursor.model, cursor.state, scheduled):
+            return Rerun(cursor, tuple(taken), None, first_skipped, number)
+    return Rerun(cursor, tuple(taken), violation, first_skipped)
 
 
-def violation_at_end(
-    model: Model, before: GlobalState, trace: Trace, name: str | None
-) -> Violation | None:
-    """Return the violation, if any, of the property ``name`` by the last step of ``trace``.
-
-    ``before`` is the state before that step. An exception in a handler is always a violation. For
-    an empty trace, the initial state is checked.
-    """
-    if not trace.steps:
-        violated = violated_by_state(model, before)
-    elif (last := trace.steps[-1]).target is None:
-        return Violation.of(None, trace)
-    else:
-        violated = [*violated_by_state(model, last.target), *violated_by_step(model, before, last)]
-    named = [prop for prop in violated if prop.name == name]
-    return Violation.of(named[0], trace) if named else None
+def _violation(cursor: Cursor, name: str | None) -> Violation | None:
+    """An exception in a handler is always a violation."""
+    if cursor.has_raised:
+        return Violation.of(None, cursor.trace)
+    return next((Violation.of(x, cursor.trace) for x in cursor.violated() if x.name == name), None)
 
 
 def shrink_violation(
@@ -214,8 +174,8 @@ def shrink_violation(
 _json = lru_cache(2**16)(to_json)  # cached, because the same events are compared at every step
 
 
-def _same_start(model: Model, start: Sequence[ScheduledStep]) -> GlobalState:
-    """Return the initial state that best matches ``start``."""
+def _same_start(model: Model, start: Sequence[ScheduledStep]) -> list[Outcome]:
+    """Return the outcomes of ``start`` that best match ``start``."""
     boots = dict(zip(model.nodes, next(boot_combinations(model)), strict=True))
     for scheduled in start:
         if (node := NodeId(scheduled.node)) in boots and boots[node].alternative:
@@ -224,7 +184,7 @@ def _same_start(model: Model, start: Sequence[ScheduledStep]) -> GlobalState:
             ranked = [*numbered, *candidates]
             same = (each for each in ranked if to_json(each.local.state) == scheduled.state)
             boots[node] = next(same, ranked[0])
-    return booted(model, [*boots.values()])
+    return [*boots.values()]
 
 
 def _distance(outcome: Outcome, scheduled: ScheduledStep) -> tuple[bool, bool, bool]:
@@ -237,18 +197,14 @@ def _distance(outcome: Outcome, scheduled: ScheduledStep) -> tuple[bool, bool, b
     return result_differs, outcome.alternative != scheduled.alternative, effects_differ
 
 
-def _same_step(
-    model: Model, state: GlobalState, scheduled: ScheduledStep, *, exactly: bool
-) -> Transition | None:
+def _same_step(cursor: Cursor, scheduled: ScheduledStep, *, exactly: bool) -> Transition | None:
     """Return the enabled step that best matches ``scheduled``: by event first, then by result.
 
     With ``exactly``, the event must equal the scheduled one, and a fault that interrupts the step
     must occur after the same effects. An alternative must have the same result or the same number.
     """
-    if scheduled.node not in model.nodes:
-        return None
     candidates = []
-    for step in steps_at(model, state, model.nodes.index(NodeId(scheduled.node))):
+    for step in cursor.steps(NodeId(scheduled.node)):
         event, outcome = _json(step.event), step.outcome
         interrupted = outcome.fault is not None and not isinstance(step.event, Fail)
         effects = len(outcome.executed_effects if interrupted else scheduled.effects)

@@ -387,7 +387,7 @@ class Model:
         """Return the model with the discards that only a search for deadlocks needs."""
         network = self.network
         is_needed = network.delivery is Delivery.ONCE and not network.keeps_ignored
-        return replace(self, _shows_discards=is_needed and not network.loses_any)
+        return replace(self, _shows_discards=True) if is_needed and not network.loses_any else self
 
     @property
     def drains_before_gst(self) -> bool:

@@ -37,8 +37,11 @@ class Selection:
 
     def left_out(self, model: Model) -> list[str]:
         """Return the names of the model's properties that are not checked."""
-        names = (each.name for each in model.all_properties)
-        return [x for x in names if x in self.without or (self.only and x not in self.only)]
+        return [each.name for each in model.all_properties if not self.is_chosen(each.name)]
+
+    def is_chosen(self, name: str) -> bool:
+        """Whether the property with this name is checked."""
+        return name not in self.without and (not self.only or name in self.only)
 
     def applied_to(self, model: Model) -> Model | None:
         """Return the model with the chosen properties, or None if it has none of ``only``."""

@@ -24,7 +24,7 @@ def unbounded(model: Model, steps: int) -> Model:
     if synchrony:  # lifting its limit does not make a client certain to cause heartbeats
         limited = {node for node, workload in model.requests_at.items() if workload.per_node}
         synchrony = replace(synchrony, limited=synchrony.limited | limited)
-    return replace(
+    lifted = replace(
         model,
         synchrony=synchrony,
         bounds=(),
@@ -33,3 +33,5 @@ def unbounded(model: Model, steps: int) -> Model:
         network=replace(model.network, drops=None, resets=resets, capacity=None),
         requests=tuple(replace(each, per_node=None) for each in model.workloads),
     )
+    keeps_steps = lifted.discards_ignored or not model.discards_ignored
+    return lifted if keeps_steps else replace(lifted, _shows_discards=True)

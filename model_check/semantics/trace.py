@@ -39,6 +39,13 @@ class Trace:
         """The last state; if a handler raised, the state in which it was called."""
         return next((each.target for each in reversed(self.steps) if each.target), self.initial)
 
+    def following(self, prefix: "Trace | None") -> "Trace":
+        """Return this trace after ``prefix``, which ends where it begins. Neither has GST."""
+        if prefix is None:
+            return self
+        cycle_start = None if self.cycle_start is None else len(prefix) + self.cycle_start
+        return Trace(prefix.initial, (*prefix.steps, *self.steps), cycle_start)
+
 
 def gst_suffix(model: Model, trace: Trace) -> tuple[Model, Trace]:
     """Return the model that applies after GST, and the suffix of ``trace`` from GST on.

@@ -101,6 +101,15 @@ from .model_check.api import (
 from .model_check.report.report import Report as Report, Counts as Counts
 from .model_check.explore.result import Verdict as Verdict
 
+# Stepping
+from .model_check.run import (
+    Run as Run,
+    Choice as Choice,
+    EnabledStep as EnabledStep,
+    StepError as StepError,
+    Violated as Violated,
+)
+
 # Replicated services
 from .model_check.protocols.raft.service import replicated as replicated
 from .impl.runtime.deploy.embedding import serve as serve

@@ -1,17 +1,19 @@
 """The command ``paxiom show``."""
 
+import shlex
 from pathlib import Path
 from typing import Annotated
 
 from cyclopts import Parameter
+from msgspec import convert, structs
 
 from paxiom.model_check.cli import output
-from paxiom.model_check.cli.options import DetailOption, OutputFile
+from paxiom.model_check.cli.options import DetailOption, OutputFile, loaded
 from paxiom.model_check.cli.output import view_of, write_out
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.report.export.formats import FORMATS, choose, save
+from paxiom.model_check.report.export.formats import FORMATS, choose, save_bytes
 from paxiom.model_check.report.trace.files import load
-from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.format import Origin, TraceDocument
 from paxiom.model_check.report.trace.text import Detail, trace_lines
 from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data
 
@@ -32,18 +34,21 @@ def show(
     form: Annotated[str | None, Parameter(name="--format")] = None,
     out: Annotated[OutputFile | None, Parameter(alias="-o")] = None,
     diff: Path | None = None,
+    model: str | None = None,
     detail: DetailOption = Detail.LANES,
 ) -> None:
     """Print the trace in FILE, or convert it to another format.
 
-    The "test" format writes a pytest test and a JSON trace. The test replays the trace, and fails
-    until the bug is fixed.
+    The "test" format writes the trace as a pytest script, which fails until the bug is fixed.
 
     :param form: text, html, test, json, mermaid or itf; default: inferred from the name of OUT.
     :param out: Write to this file instead of standard output.
     :param diff: A second trace to show beside the first (html format only).
+    :param model: The model with its options, as one argument, if the trace does not name it.
     """
     document = read_trace(file)
+    if model:
+        document = structs.replace(document, origin=_origin(model))
     if form is None and out is None:
         output.show(lambda width: trace_lines(document, width, view_of(detail)))
         return
@@ -58,9 +63,14 @@ def show(
         ]
         write_out(page(page_data(traces)).encode(), out)
     elif out:
-        save(document, name, out)
+        save_bytes(FORMATS[name].write(document), out)
     else:
         write_out(FORMATS[name].write(document), None)
+
+
+def _origin(model: str) -> Origin:
+    with loaded(tuple(shlex.split(model))) as instance:
+        return convert(instance._origin, Origin)
 
 
 def read_trace(file: Path) -> TraceDocument:

@@ -1,13 +1,5 @@
 """The formats that a trace can be written in.
 
-``FORMATS`` lists the formats that the command line offers. ``choose`` finds a format by its name or
-by the suffix of the file to write, ``Format.write`` returns the content for standard output, and
-``save`` writes a file::
-
-    name = choose(requested, out, {name: each.suffix for name, each in FORMATS.items()})
-    FORMATS[name].write(trace)  # bytes
-    save(trace, name, out)
-
 To add a format, add an entry to ``FORMATS``.
 """
 
@@ -36,7 +28,6 @@ class Format:
 
     suffix: str
     write: Callable[[TraceDocument], bytes]
-    companion: str | None = None  # the format of a companion file with the same stem
 
 
 def _text(trace: TraceDocument) -> bytes:
@@ -46,7 +37,7 @@ def _text(trace: TraceDocument) -> bytes:
 FORMATS: Mapping[str, Format] = {
     "text": Format(".txt", _text),
     "html": Format(".html", lambda trace: page_of(trace).encode()),
-    "test": Format(".py", to_pytest, companion="json"),
+    "test": Format(".py", to_pytest),
     "json": Format(".json", lambda trace: dumps(trace).encode()),
     "mermaid": Format(".mmd", to_mermaid),
     "itf": Format(".itf.json", lambda trace: dumps(to_itf(trace)).encode()),
@@ -68,14 +59,6 @@ def choose(name: str | None, out: Path | None, suffixes: Mapping[str, str]) -> s
         if out.name.lower().endswith(suffixes[each]):
             return each
     raise ExportError(f"no format has the suffix of {out}; give --format with one of {known}")
-
-
-def save(trace: TraceDocument, name: str, out: Path) -> None:
-    """Write ``trace`` to ``out``, and its companion file if the format has one."""
-    trace_format = FORMATS[name]
-    save_bytes(trace_format.write(trace), out)
-    if trace_format.companion:
-        save(trace, trace_format.companion, out.with_suffix(FORMATS[trace_format.companion].suffix))
 
 
 def save_bytes(content: bytes, out: Path) -> None:

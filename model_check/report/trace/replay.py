@@ -4,6 +4,7 @@ Replaying on the same model is a regression test for a bug. Replaying a mutant's
 the correct protocol shows the purpose of the mutated rule.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from paxiom.model_check.explore.confirmation import confirm
@@ -16,7 +17,7 @@ from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.model_check.report.trace.messages import discards
 from paxiom.model_check.report.trace.recording import behaviour_document
-from paxiom.model_check.semantics.trace import gst_suffix
+from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.spec.property import Kind, Property
 
 
@@ -51,13 +52,30 @@ def replay(model: Model, recorded: TraceDocument) -> Violation | None:
     Raises:
         TraceMismatchError: A recorded step is not enabled.
     """
+    result = rerun_exactly(model, recorded)
+    confirm(model, result.violation)
+    return result.violation
+
+
+def rerun_exactly(model: Model, recorded: TraceDocument) -> Rerun:
+    """Replay the recorded steps; raise TraceMismatchError if that fails."""
     result = rerun_recorded(model, recorded)
     if result.mismatch:
         raise TraceMismatchError(mismatch_text(model, recorded, result.mismatch))
     if result.changed:
         raise TraceMismatchError(result.changed)
-    confirm(model, result.violation)
-    return result.violation
+    return result
+
+
+def as_recorded(model: Model, trace: TraceDocument) -> Model:
+    """Return the unrefined model if ``trace`` violates one of its properties, else ``model``.
+
+    ``paxiom verify`` saves traces of both the refined and the unrefined model. Descriptions are
+    compared as well as names, since both models may have a property called "agreement".
+    """
+    unrefined, prop = model.unrefined(), trace.property
+    known = {(each.name, each.description) for each in unrefined.properties}
+    return unrefined if prop and (prop.name, prop.description) in known else model
 
 
 def rerun_recorded(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> Rerun:
@@ -95,24 +113,33 @@ def _check_lasso(model: Model, recorded: TraceDocument, result: Rerun, prop: Pro
             f"{prop.name!r} depends on all successors of a state, so it cannot be replayed: "
             "use `paxiom check`"
         )
-    cycle = recorded.cycle
-    first = None if cycle is None else sum(number < cycle.first for number in result.taken)
-    trace = replace(result.trace, cycle_start=first)
-    suffix = gst_suffix(model, trace)
-    if cycle is None:
-        return replace(result, is_pending=verdict_on(*suffix, prop) is Verdict.INCOMPLETE)
-    if not closes(*suffix):
-        last = len(recorded.steps)
-        steps = f"steps {cycle.first} to {last} do" if cycle.first < last else f"step {last} does"
-        reason = f"{steps} not lead back to the start of the cycle"
-        return replace(result, changed=f"{reason}: the trace is no longer a lasso")
-    if starved := next((each for each in fairness_constraints(*suffix) if each.is_starved), None):
+    if recorded.cycle is None:
+        verdict = verdict_on(*gst_suffix(model, result.trace), prop)
+        return replace(result, is_pending=verdict is Verdict.INCOMPLETE)
+    first = sum(number < recorded.cycle.first for number in result.taken)
+    lasso = replace(result.trace, cycle_start=first)
+    changed, violation = judge_lasso(model, lasso, lambda name: name == prop.name)
+    return replace(result, changed=changed, violation=violation)
+
+
+def judge_lasso(
+    model: Model, lasso: Trace, is_chosen: Callable[[str], bool]
+) -> tuple[str | None, Violation | None]:
+    """Return why a trace is not a fair lasso, or the first chosen property that it violates."""
+    assert lasso.cycle_start is not None
+    phase, suffix = gst_suffix(model, lasso)
+    if (lasso.gst or 0) > lasso.cycle_start or not closes(phase, suffix):
+        first, last = lasso.cycle_start + 1, len(lasso)
+        steps = f"steps {first} to {last} do" if first < last else f"step {last} does"
+        return f"{steps} not lead back to the start of the cycle: the trace is not a lasso", None
+    if starved := next((x for x in fairness_constraints(phase, suffix) if x.is_starved), None):
         reason = f"{starved.step.outcome.action!r} at {starved.step.node} is enabled"
-        return replace(result, changed=f"the cycle is not fair: {reason}, but never taken")
-    is_violated = verdict_on(*suffix, prop) is Verdict.VIOLATED
-    return replace(
-        result, trace=trace, violation=Violation.of(prop, trace) if is_violated else None
-    )
+        return f"the cycle is not fair: {reason}, but never taken", None
+    for prop in phase.temporal_properties:
+        is_checked = is_chosen(prop.name) and prop.kind is not Kind.STAYS_REACHABLE
+        if is_checked and verdict_on(phase, suffix, prop) is Verdict.VIOLATED:
+            return None, Violation.of(prop, lasso)
+    return None, None
 
 
 def mismatch_text(model: Model, recorded: TraceDocument, number: int) -> str:

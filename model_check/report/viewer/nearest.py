@@ -11,6 +11,7 @@ from paxiom.model_check.semantics.global_state import (
     has_several_starts,
     initial_states,
 )
+from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
 
 MAX_SECONDS = 30.0
@@ -27,7 +28,9 @@ def nearest(model: Model, prop: Property | None, start: GlobalState | None) -> R
         start = None
     if start is None and model.synchrony is None:
         return search(model, shortest=True, max_seconds=MAX_SECONDS)
-    return reference.explore(model, start=start, max_seconds=MAX_SECONDS)
+    return reference.explore(
+        model, after=Trace(start, ()) if start else None, max_seconds=MAX_SECONDS
+    )
 
 
 def _violated_when_found(prop: Property) -> Property:

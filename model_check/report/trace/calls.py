@@ -1,0 +1,100 @@
+"""Recorded steps as the calls of :class:`~paxiom.Run` that take them.
+
+A trace is untrusted input, so everything that it contains is written as a literal.
+"""
+
+import json
+from collections.abc import Sequence
+from keyword import iskeyword
+
+from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Status
+from paxiom.model_check.model.json_values import Json, message_class, short
+from paxiom.model_check.report.trace.format import InFlightRecord, StepRecord
+
+CRASH = FAULTS[0].label  # the fault that is meant unless another is named
+OPTIONS = ("alternative", "crash_after", "sent_to", "fault", "duplicate")  # these name no field
+
+
+def call_of(step: StepRecord, flight: Sequence[InFlightRecord], *, is_anonymous: bool) -> str:
+    """Return the call, such as ``fire("n1", "election")``; ``flight`` precedes the step."""
+    node, options = literal(step.node), _options(step)
+    match step.event:
+        case {"$": "Deliver" | "Lose" as kind}:
+            rivals = [
+                each.message
+                for each in flight
+                if each.to == step.node and (is_anonymous or each.source == step.source)
+            ]
+            name = "deliver" if kind == "Deliver" else "drop"
+            arguments = [literal(step.source), node, *_message(step.message, rivals)]
+        case {"$": "Fire", "timer": timer}:
+            name, arguments = "fire", [node, _pattern(timer)]
+        case {"$": "ClientRequest", "command": command}:
+            name, arguments = "request", [node, _pattern(command)]
+        case {"$": "Reset" | "Notice" as kind, "peer": peer}:
+            name, arguments = kind.lower(), [node, literal(peer)]
+        case {"$": "Fail", "label": label}:
+            name, arguments = "corrupt" if label == BYZANTINE.label else "crash", [node]
+            options = {} if label in (CRASH, BYZANTINE.label) else {"fault": label}
+        case _:
+            name, arguments = "restart", [node]
+    keywords = (f"{key}={literal(value)}" for key, value in options.items())
+    return f"{name}({', '.join([*arguments, *keywords])})"
+
+
+def literal(value: Json) -> str:
+    """Return a JSON value as Python source, in ASCII."""
+    match value:
+        case str():
+            return json.dumps(value) if value.isascii() else ascii(value)
+        case list():
+            return f"[{', '.join(map(literal, value))}]"
+        case dict():
+            return "{" + ", ".join(f"{literal(k)}: {literal(v)}" for k, v in value.items()) + "}"
+        case _:
+            return repr(value)
+
+
+def _options(step: StepRecord) -> dict[str, Json]:
+    options: dict[str, Json] = {}
+    if step.event.get("envelope", {}).get("$") == "OptionalEnvelope":
+        options["duplicate"] = True
+    if step.alternative:
+        options["alternative"] = step.alternative.number
+    if step.fault and not (step.after and step.after.status is Status.BYZANTINE):
+        options["crash_after"] = len(step.effects)
+        if receivers := [each.get("to") for each in step.effects if each.get("$") == "Send"]:
+            options["sent_to"] = receivers
+        if (label := next((x.label for x in FAULTS if x.phrase == step.fault), CRASH)) != CRASH:
+            options["fault"] = label
+    return options
+
+
+def _pattern(value: Json) -> str:
+    """A value is written as the trace shows it, which a run prefers to the name of a kind."""
+    return literal(short(value) if isinstance(value, list | dict) else value)
+
+
+def _message(message: Json, flight: Sequence[Json]) -> list[str]:
+    """Name a message by its class, and by the fields that tell it from the others in flight."""
+    rivals = [each for each in flight if each != message]
+    if not isinstance(kind := message_class(message), str):
+        heads = [
+            each[0] if isinstance(each, list) and each else each for each in (message, *rivals)
+        ]
+        is_tagged = isinstance(heads[0], str) and heads[0].isidentifier()
+        is_unique = all(short(each) != heads[0] for each in heads[1:])
+        return [literal(heads[0]) if is_tagged and is_unique else _distinct(message, rivals)]
+    rivals, fields = [each for each in rivals if message_class(each) == kind], []
+    for name, value in message.items():
+        is_keyword = name.isascii() and name.isidentifier() and not iskeyword(name)
+        others = [each.get(name) for each in rivals if each.get(name) != value]
+        if others and is_keyword and name not in OPTIONS:
+            fields.append(f"{name}={_distinct(value, others)}")
+            rivals = [each for each in rivals if each.get(name) == value]
+    return [literal(message)] if rivals or kind in flight else [literal(kind), *fields]
+
+
+def _distinct(value: Json, others: Sequence[Json]) -> str:
+    is_clear = short(value) not in (*others, *map(short, others))
+    return _pattern(value) if is_clear else literal(value)

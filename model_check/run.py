@@ -1,0 +1,503 @@
+"""One behaviour of a model, which the user steps."""
+
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from copy import copy
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any, Self, TypedDict, Unpack
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Send
+from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.explore.result import Verdict, Violation
+from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Status
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.json_values import short, to_json
+from paxiom.model_check.model.model import Model, kind_name
+from paxiom.model_check.model.ranges import ModelFunction
+from paxiom.model_check.model.selection import Selection
+from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.report.layout import count
+from paxiom.model_check.report.replay import violation_report
+from paxiom.model_check.report.report import Report
+from paxiom.model_check.report.trace import files
+from paxiom.model_check.report.trace.calls import CRASH, OPTIONS, call_of
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.recording import behaviour_document, record
+from paxiom.model_check.report.trace.replay import as_recorded, judge_lasso, rerun_exactly
+from paxiom.model_check.semantics import environment as events
+from paxiom.model_check.semantics.adapter import Adapter
+from paxiom.model_check.semantics.cursor import LONG, Cursor
+from paxiom.model_check.semantics.environment import Envelope, OptionalEnvelope, Outcome
+from paxiom.model_check.semantics.global_state import Transition
+from paxiom.model_check.semantics.in_flight import envelopes_of, observed_messages
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.target import Target, recorded_target
+
+ANY: Any = object()  # in place of a message, timer or command: whichever is enabled
+MAX_LISTED = 20  # the steps that an error lists
+
+Filter = Callable[[list[Transition]], list[Transition]]
+
+
+class StepError(UserError):
+    """A step is not enabled, or several match. The message lists the candidates."""
+
+
+class Violated(AssertionError):  # noqa: N818 - named after the verdict
+    """A step has violated a property. The message shows the trace."""
+
+    def __init__(self, model: Model, violation: Violation) -> None:
+        super().__init__(violation.name)
+        self.model, self.violation = model, violation
+
+    @property
+    def report(self) -> Report:
+        """The verdict, with the counterexample."""
+        return violation_report(self.model, self.violation)
+
+    def __str__(self) -> str:
+        return f"\n{self.report}"
+
+
+class Choice(TypedDict, total=False):
+    """How an event ends. By default, its handler runs to the end.
+
+    Attributes:
+        alternative: Which of the steps that the handler offers, numbered from 1 as in a trace.
+        crash_after: The node crashes after this many effects of the step.
+        sent_to: The receivers of the messages among those effects, if there is a choice.
+        fault: "crash" (the default), "crash-stop" or "disk loss".
+    """
+
+    alternative: int
+    crash_after: int
+    sent_to: Sequence[str]
+    fault: str
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class EnabledStep:
+    """A step that :meth:`Run.take` accepts. It prints as the call that takes it.
+
+    Attributes:
+        node: The node that takes it; for a lost message, the receiver.
+        action: Its name in action coverage, such as "receive Vote" or "fire election, crash".
+    """
+
+    node: NodeId
+    action: str
+    _transition: Transition = field(repr=False)
+    _cursor: Cursor = field(repr=False)
+
+    def __repr__(self) -> str:
+        model = self._cursor.model
+        before, (step,) = record(model, Trace(self._cursor.state, (self._transition,)))
+        return call_of(step, before.flight, is_anonymous=not model.network.senders)
+
+
+class Run:
+    """One behaviour of a model, which you extend step by step.
+
+    Each step is one that :func:`check` explores. If it violates an invariant or an action property,
+    or its handler raises, it is taken and :class:`Violated` is raised. If it is not enabled, or
+    several match, :class:`StepError` is raised and the run stays as it was.
+
+    A message, timer or command is given as its value, its class, its text in a trace, or the name
+    of its kind. It may be left out if only one is enabled. A run prints as a trace, and
+    ``check(run)`` searches onwards from its last state.
+
+    Args:
+        model: A model, or a function that returns one.
+        start: For each node to which ``start`` offers several steps, one of their numbers.
+        bounded: If false, lift the state constraints, the network's capacity, and the limits on
+            requests, timers, message loss and crashes.
+        properties: Check only the properties with these names.
+
+    Example:
+        >>> from paxiom import Run
+        >>> from paxiom.protocols import raft
+        >>> run = Run(raft())
+        >>> run.fire("n1", "election")
+        >>> run.deliver("n1", "n2", "RequestVote", term=1)
+        >>> run.nodes["n2"].stable.vote == "n1"
+        True
+    """
+
+    def __init__(
+        self,
+        model: Model | ModelFunction,
+        *,
+        start: Mapping[str, int] | None = None,
+        bounded: bool = True,
+        properties: Sequence[str] = (),
+    ) -> None:
+        __tracebackhide__ = True
+        instance = Target.of(model).model()
+        self.model = instance if bounded else unbounded(instance, LONG)
+        self._selection = Selection.of([self.model], properties, ())
+        self._violation: Violation | None = None
+        self._move(Cursor.start(self.model, _boots(self.model, start or {})))
+
+    # --- steps
+
+    def deliver(self, source: str | None, to: str, message: object = ANY, /, **choice: Any) -> None:
+        """Deliver a message that is in flight, and that its receiver does not ignore.
+
+        ``choice`` is a :class:`Choice`, with any fields of the message that tell it from others,
+        such as ``term=2``. If a model with temporal properties has both a message and its
+        duplicate in flight, ``duplicate=True`` selects the latter.
+        """
+        __tracebackhide__ = True
+        self._message(events.Deliver, source, to, message, choice)
+
+    def drop(self, source: str | None, to: str, message: object = ANY, /, **fields: Any) -> None:
+        """Lose a message on a lossy network; the arguments are those of :meth:`deliver`."""
+        __tracebackhide__ = True
+        self._message(events.Lose, source, to, message, fields)
+
+    def fire(self, node: str, timer: object = ANY, /, **choice: Unpack[Choice]) -> None:
+        """Fire a timer, take an action of a transition system, or with "tick" advance a clock."""
+        __tracebackhide__ = True
+        self._choose(node, events.Fire, choice, _matching(timer, lambda event: event.timer))
+
+    def request(self, node: str, command: object = ANY, /, **choice: Unpack[Choice]) -> None:
+        """Send a client's request."""
+        __tracebackhide__ = True
+        by_command = _matching(command, lambda event: event.command)
+        self._choose(node, events.ClientRequest, choice, by_command)
+
+    def crash(self, node: str, /, *, fault: str = CRASH) -> None:
+        """Crash a node between two steps; see :class:`Choice` for ``fault``."""
+        __tracebackhide__ = True
+        self._choose(node, events.Fail, {"fault": fault})
+
+    def restart(self, node: str, /, **choice: Unpack[Choice]) -> None:
+        """Restart a node that has crashed."""
+        __tracebackhide__ = True
+        self._choose(node, events.Recover, choice)
+
+    def corrupt(self, node: str, /) -> None:
+        """Make a node Byzantine. This has to precede all other kinds of step."""
+        __tracebackhide__ = True
+        self._choose(node, events.Fail, {"fault": BYZANTINE.label})
+
+    def reset(self, node: str, peer: str, /, **choice: Unpack[Choice]) -> None:
+        """Break a connection, which ``node`` learns first."""
+        __tracebackhide__ = True
+        self._choose(node, events.Reset, choice, _matching(peer, lambda event: event.peer))
+
+    def notice(self, node: str, peer: str, /, **choice: Unpack[Choice]) -> None:
+        """Let ``node`` learn that its connection to ``peer`` has broken."""
+        __tracebackhide__ = True
+        self._choose(node, events.Notice, choice, _matching(peer, lambda event: event.peer))
+
+    def take(self, step: EnabledStep) -> None:
+        """Take one of the steps in :attr:`enabled`."""
+        __tracebackhide__ = True
+        if getattr(step, "_cursor", None) is not self._cursor:
+            raise StepError(f"{step!r} is not one of the steps that run.enabled lists now")
+        self._move(self._cursor.after(step._transition))
+
+    def stabilize(self) -> None:
+        """Let GST occur. From then on, only the steps and properties of ``after_gst`` apply."""
+        __tracebackhide__ = True
+        if cursor := self._cursor.stabilized():
+            self._move(cursor)
+        else:
+            needs = "a model made by after_gst(), and with empty_at_gst on FIFO, an empty network"
+            self._refuse(f"GST cannot occur here: it occurs once, and needs {needs}")
+
+    @contextmanager
+    def forever(self) -> Iterator[None]:
+        """Repeat the steps of a ``with`` block forever, and check the liveness properties.
+
+        Raises:
+            StepError: If those steps do not form a fair cycle.
+        """
+        first = len(self)
+        yield
+        __tracebackhide__ = True
+        lasso = replace(self._cursor.trace, cycle_start=first)
+        problem, violation = judge_lasso(self.model, lasso, self._selection.is_chosen)
+        if problem:
+            self._refuse(problem)
+        self._fail(violation)
+
+    # --- the state
+
+    @property
+    def nodes(self) -> dict[str, Any]:
+        """The state of each honest node that is up; for existing code, a view of it."""
+        states: dict[str, Any] = {}
+        for node, local in zip(self.model.nodes, self._cursor.state.locals, strict=True):
+            if local.status is Status.UP:
+                protocol = self.model.protocol_of(node)
+                state = local.state
+                states[node] = protocol.view(state) if isinstance(protocol, Adapter) else state
+        return states
+
+    @property
+    def disks(self) -> dict[str, Any]:
+        """The record that each node has persisted, or None."""
+        pairs = zip(self.model.nodes, self._cursor.state.locals, strict=True)
+        return {node: local.disk for node, local in pairs}
+
+    @property
+    def history(self) -> Any:
+        """The history variable that the model's monitor maintains."""
+        return self._cursor.state.history
+
+    @property
+    def in_flight(self) -> list[Envelope]:
+        """The messages in flight, by receiver and sender; those of a FIFO channel are in order."""
+        model = self._cursor.model
+        return [*observed_messages(model, envelopes_of(model, self._cursor.state.flight))]
+
+    @property
+    def enabled(self) -> list[EnabledStep]:
+        """Every step that may come next."""
+        return self._listed([each for each in self._cursor.steps() if not each.pruned_by])
+
+    @property
+    def violated(self) -> str | None:
+        """The name of the first property that the run has violated, if any."""
+        return self._violation.name if self._violation else None
+
+    def __len__(self) -> int:
+        return len(self._cursor.trace)
+
+    def __bool__(self) -> bool:
+        return self._violation is None
+
+    def fork(self, steps: int | None = None) -> Self:
+        """Return an independent copy, or one with only the first ``steps`` steps."""
+        if steps is not None and not 0 <= steps <= len(self):
+            raise UserError(f"cannot fork after {steps} of {count(len(self), 'step')}")
+        other = copy(self)
+        while steps is not None and len(other) > steps and other._cursor.previous:
+            other._cursor = other._cursor.previous
+        if steps is not None and self._violation and len(self._violation.trace) > steps:
+            other._violation = None
+        return other
+
+    # --- the trace
+
+    @property
+    def trace(self) -> TraceDocument:
+        """The steps so far, or up to the first violation."""
+        trace = self._report().trace
+        assert trace is not None
+        return trace
+
+    def save(self, path: Path | str) -> None:
+        """Write the trace to a file, for ``paxiom show``, ``replay`` and ``explore``."""
+        files.save(self.trace, Path(path))
+
+    @classmethod
+    def load(
+        cls,
+        trace: TraceDocument | Path | str,
+        model: Model | ModelFunction | None = None,
+        *,
+        bounded: bool = True,
+    ) -> Self:
+        """Take the steps of a trace or its file. A violation sets ``violated``, and is not raised.
+
+        ``model`` may be left out if the trace names a built-in one.
+
+        Raises:
+            UserError: If a step is not enabled in the model.
+        """
+        recorded = trace if isinstance(trace, TraceDocument) else files.load(Path(trace))
+        target = recorded_target(recorded.origin) if model is None else Target.of(model)
+        instance = as_recorded(target.model(), recorded)
+        run = cls.__new__(cls)
+        run.model = instance if bounded else unbounded(instance, LONG)
+        try:
+            outcome = rerun_exactly(run.model, recorded)
+        except TraceMismatchError as error:
+            advice = "; if it exceeds the model's bounds, pass bounded=False" * bounded
+            raise TraceMismatchError(f"{error}{advice}") from None
+        run._selection, run._cursor, run._violation = Selection(), outcome.cursor, outcome.violation
+        return run
+
+    def __repr__(self) -> str:
+        return f"<Run of {self.model.name}: {count(len(self), 'step')}>"
+
+    def __str__(self) -> str:
+        return str(self._report())
+
+    def _repr_html_(self) -> str:
+        return self._report()._repr_html_()
+
+    def _report(self) -> Report:
+        if self._violation:
+            return violation_report(self.model, self._violation)
+        trace = behaviour_document(self.model, self._cursor.trace)
+        summary = f"no violation in {count(len(self), 'step')}"
+        return Report(name=self.model.name, verdict=Verdict.PASSED, summary=summary, trace=trace)
+
+    # --- choosing and taking a step
+
+    def _message(
+        self, kind: type, source: str | None, to: str, message: object, choice: dict[str, Any]
+    ) -> None:
+        __tracebackhide__ = True
+        is_duplicate = choice.pop("duplicate", False)
+        fields = {name: choice.pop(name) for name in [*choice] if name not in OPTIONS}
+        sender = source if self.model.network.senders and source is not None else ANY
+
+        def of_field(name: str) -> Callable[[Any], object]:
+            return lambda event: getattr(event.envelope.message, name, ANY)
+
+        def original(steps: list[Transition]) -> list[Transition]:
+            exact = [x for x in steps if _is_duplicate(x.event) == is_duplicate]
+            return exact if is_duplicate else exact or steps
+
+        by_sender = _matching(sender, lambda event: event.envelope.source)
+        hints = [*(_matching(x, of_field(name)) for name, x in fields.items()), original]
+        by_message = _matching(message, lambda event: event.envelope.message)
+        if is_kind(message):
+            self._choose(to, kind, choice, by_sender, by_message, hints=hints)
+        else:
+            self._choose(to, kind, choice, by_sender, hints=[by_message, *hints])
+
+    def _choose(
+        self,
+        node: str,
+        kind: type,
+        choice: Mapping[str, Any],
+        *filters: Filter,
+        hints: Sequence[Filter] = (),
+    ) -> None:
+        """Take the one step that passes all filters. ``hints`` are those that a fix may outdate."""
+        __tracebackhide__ = True
+        if node not in self.model.nodes:
+            known = ", ".join(self.model.nodes)
+            raise StepError(f"{self.model.name} has no node {node!r}; it has {known}")
+        at_node = [*self._cursor.steps(NodeId(node))]
+        steps = [each for each in at_node if isinstance(each.event, kind)]
+        for narrow in filters:
+            steps = narrow(steps)
+        ending, details = _endings(kind, choice)
+        matches = self._narrowed(ending(steps), [*hints, *details])
+        usable = [each for each in matches if not each.pruned_by]
+        if len({(each.target, each.outcome.error) for each in usable}) == 1:
+            self._move(self._cursor.after(usable[0]))
+        elif usable:
+            self._refuse("several steps match:", usable)
+        elif matches:
+            self._refuse(f"this step exceeds the bound {matches[0].pruned_by!r}")
+        else:
+            whole = [x for x in at_node if not x.outcome.fault or isinstance(x.event, events.Fail)]
+            close = [each for each in steps or whole if not each.pruned_by]
+            ignored = ", or the node ignores the message" * (kind is events.Deliver)
+            others = f"{node} can take these:" if close else f"{node} can take no step"
+            self._refuse(f"this step is not enabled{ignored}; {others}", close)
+
+    def _narrowed(self, steps: list[Transition], hints: Sequence[Filter]) -> list[Transition]:
+        for narrow in hints:
+            steps = narrow(steps)
+        return steps
+
+    def _refuse(self, problem: str, candidates: Sequence[Transition] = ()) -> None:
+        __tracebackhide__ = True
+        calls = [repr(each) for each in self._listed(candidates[:MAX_LISTED])]
+        more = [f"and {len(candidates) - len(calls)} more"] if len(candidates) > len(calls) else []
+        where = f"after {count(len(self), 'step')} of {self.model.name}"
+        raise StepError("\n  ".join([f"{where}, {problem}", *calls, *more]))
+
+    def _listed(self, steps: Sequence[Transition]) -> list[EnabledStep]:
+        return [EnabledStep(each.node, each.outcome.action, each, self._cursor) for each in steps]
+
+    def _move(self, cursor: Cursor) -> None:
+        """Go on to ``cursor``, unless a property cannot be evaluated there."""
+        __tracebackhide__ = True
+        violated = [each for each in cursor.violated() if self._selection.is_chosen(each.name)]
+        self._cursor = cursor
+        if cursor.has_raised or violated:
+            self._fail(Violation.of(violated[0] if violated else None, cursor.trace))
+
+    def _fail(self, violation: Violation | None) -> None:
+        __tracebackhide__ = True
+        if violation:
+            self._violation = self._violation or violation
+            raise Violated(self.model, violation)
+
+
+def _boots(model: Model, start: Mapping[str, int]) -> list[Outcome]:
+    for node in (each for each in start if each not in model.nodes):
+        raise StepError(f"start= names {node!r}, but the nodes are {', '.join(model.nodes)}")
+    boots = []
+    for node in model.nodes:
+        offered = {_number(each): each for each in events.all_boots(model, node)}
+        number = start.get(node, next(iter(offered)) if len(offered) == 1 else 0)
+        if number not in offered:
+            states = (f"{n}: {short(to_json(x.local.state))}" for n, x in sorted(offered.items()))
+            advice = f"pass start={{{str(node)!r}: NUMBER}}, with one of these:"
+            raise StepError("\n  ".join([f"to choose how {node} starts, {advice}", *states]))
+        boots.append(offered[number])
+    return boots
+
+
+def _number(outcome: Outcome) -> int:
+    return outcome.alternative.number if outcome.alternative else 1
+
+
+def _is_duplicate(event: events.Event) -> bool:
+    return isinstance(getattr(event, "envelope", None), OptionalEnvelope)
+
+
+def matchers(pattern: object) -> list[Callable[[Hashable], bool]]:
+    """Return the ways in which a value can match ``pattern``, the closest first."""
+    text = pattern if isinstance(pattern, str) else None
+    return [
+        lambda value: repr(to_json(value)) in (repr(pattern), repr(to_json(pattern))),
+        lambda value: short(to_json(value)) == text,
+        lambda value: kind_name(value) == text,
+        lambda value: text is not None and kind_name(value).lower() == text.lower(),
+        lambda value: isinstance(pattern, type) and isinstance(value, pattern),
+    ]
+
+
+def is_kind(pattern: object) -> bool:
+    """Whether a pattern names a kind of message, and nothing of its contents."""
+    return isinstance(pattern, type) or (isinstance(pattern, str) and {*pattern}.isdisjoint("({"))
+
+
+def _matching(pattern: object, value_of: Callable[[Any], Hashable]) -> Filter:
+    """Return a filter for the steps whose event has the closest match with ``pattern``."""
+    tests = matchers(pattern)
+
+    def narrow(steps: list[Transition]) -> list[Transition]:
+        tiers = ([each for each in steps if test(value_of(each.event))] for test in tests)
+        return steps if pattern is ANY else next(filter(None, tiers), [])
+
+    return narrow
+
+
+def _endings(kind: type, choice: Mapping[str, Any]) -> tuple[Filter, list[Filter]]:
+    """Return the filter for the fault that ends a step, and those for the rest of ``choice``."""
+    for name in (each for each in choice if each not in Choice.__annotations__):
+        raise StepError(f"a step has no option {name!r}; see paxiom.Choice")
+    is_faulty = kind is events.Fail or not {"crash_after", "sent_to", "fault"}.isdisjoint(choice)
+    label, labels = choice.get("fault", CRASH), [each.label for each in FAULTS]
+    if label not in labels:
+        raise StepError(f"there is no fault {label!r}; choose from {', '.join(labels)}")
+    fault = FAULTS[labels.index(label)] if is_faulty else None
+    readers: dict[str, Callable[[Outcome], object]] = {
+        "alternative": _number,
+        "crash_after": lambda outcome: len(outcome.executed_effects),
+        "sent_to": lambda x: sorted(e.to for e in x.executed_effects if isinstance(e, Send)),
+    }
+
+    def equal(name: str) -> Filter:
+        wanted = sorted(choice[name]) if name == "sent_to" else choice[name]
+        return lambda steps: [each for each in steps if readers[name](each.outcome) == wanted]
+
+    def ending(steps: list[Transition]) -> list[Transition]:
+        return [each for each in steps if each.outcome.fault == fault]
+
+    return ending, [equal(name) for name in readers if name in choice]

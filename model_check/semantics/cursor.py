@@ -1,0 +1,104 @@
+"""Taking one step at a time. Runs, replays, random schedules and ``explore`` all step this way."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from paxiom.impl.names import NodeId
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.semantics.environment import Outcome
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    booted,
+    reconnected,
+    state_at_gst,
+    steps_at,
+    violated_by_state,
+    violated_by_step,
+)
+from paxiom.model_check.semantics.trace import Trace, same_step
+from paxiom.spec.property import Property
+
+LONG = 1_000  # without its bounds, a model allows this many faults
+
+
+@dataclass(frozen=True, slots=True)
+class Synchronous:
+    """After GST, a step must also be one of ``model``, which is in ``state``."""
+
+    model: Model
+    state: GlobalState
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Cursor:
+    """A trace, and what may follow it. It is immutable, so branching costs nothing.
+
+    Attributes:
+        model: The model whose steps are taken; after GST, that is ``Model.reconnected``.
+        trace: The steps so far.
+        state: The last state; if a handler raised, the state in which it was called.
+        previous: The cursor before the last step, or before GST if that came last.
+        synchronous: The second half of the model, from GST on.
+    """
+
+    model: Model
+    trace: Trace
+    state: GlobalState
+    previous: "Cursor | None" = None
+    synchronous: Synchronous | None = None
+
+    @classmethod
+    def start(cls, model: Model, boots: Sequence[Outcome]) -> "Cursor":
+        """Return the cursor after one outcome of ``start`` for each node."""
+        state = booted(model, boots)
+        return cls(model, Trace(state, ()), state)
+
+    @property
+    def has_raised(self) -> bool:
+        """Whether the last handler raised, so that no step follows."""
+        return bool(self.trace.steps) and self.trace.steps[-1].target is None
+
+    def steps(self, node: NodeId | None = None) -> Iterator[Transition]:
+        """Yield the enabled steps of one node or of all, and those that a bound prunes."""
+        for position, each in enumerate(() if self.has_raised else self.model.nodes):
+            for step in steps_at(self.model, self.state, position) if node in (None, each) else ():
+                if self.synchronous is None or self._synchronous_step(step):
+                    yield step
+
+    def after(self, step: Transition) -> "Cursor":
+        """Take one of ``steps`` that is not pruned."""
+        trace, synchronous = replace(self.trace, steps=(*self.trace.steps, step)), self.synchronous
+        if synchronous and (same := self._synchronous_step(step)) and same.target:
+            synchronous = Synchronous(synchronous.model, same.target)
+        return Cursor(self.model, trace, step.target or self.state, self, synchronous)
+
+    def stabilized(self) -> "Cursor | None":
+        """Let GST occur now; return None if the model does not allow that."""
+        model, state = self.model, self.state
+        if not model.after_gst or self.synchronous or self.has_raised:
+            return None
+        if model.drains_before_gst and state.flight:
+            return None
+        return Cursor(
+            unbounded(model.reconnected, LONG),
+            replace(self.trace, gst=len(self.trace)),
+            reconnected(model, state),
+            self,
+            Synchronous(unbounded(model.after_gst, LONG), state_at_gst(model, state)),
+        )
+
+    def violated(self) -> list[Property]:
+        """Return the invariants that the last state violates, then the action properties."""
+        model, previous = self.synchronous.model if self.synchronous else self.model, self.previous
+        if self.has_raised:
+            return []
+        violated = violated_by_state(model, self.state)
+        if previous and len(previous.trace) < len(self.trace):
+            violated += violated_by_step(model, previous.state, self.trace.steps[-1])
+        return violated
+
+    def _synchronous_step(self, step: Transition) -> Transition | None:
+        assert self.synchronous
+        return same_step(self.synchronous.model, self.synchronous.state, step)

@@ -1,0 +1,95 @@
+"""Run against the reference explorer, on random models with every feature of the environment."""
+
+from itertools import product
+from typing import Any
+
+import pytest
+from msgspec import structs
+
+from paxiom import Model, Run, UserError, Violated, check
+from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
+from paxiom.model_check.report.export.pytest_file import to_pytest
+from paxiom.model_check.report.trace.format import Origin
+from paxiom.model_check.semantics.environment import all_boots
+from paxiom.model_check.semantics.global_state import GlobalState, initial_states
+from paxiom.model_check.testing.regression import regression
+from support.random.descriptions import describe
+from support.random.renderings import render
+
+pytestmark = pytest.mark.thorough
+
+SEEDS = range(0, 200, 40)
+MAX_STATES = 60
+
+
+def models(first: int) -> list[Model]:
+    return [render(describe(seed)) for seed in range(first, first + SEEDS.step)]
+
+
+def reachable_by_calls(model: Model) -> set[GlobalState]:
+    """Take each enabled step by the call that it prints as, which must select exactly that step."""
+    numbers = (range(1, len(all_boots(model, node)) + 1) for node in model.nodes)
+    starts = (dict(zip(model.nodes, each, strict=True)) for each in product(*numbers))
+    runs = [Run(model, start=each, properties=["no handler raises"]) for each in starts]
+    seen = {run._cursor.state for run in runs}
+    for run in runs:  # the list grows during the loop
+        for step in run.enabled:
+            called = run.fork()
+            try:
+                eval(f"run.{step!r}", {"run": called})  # noqa: S307 - our own text
+            except Violated:
+                assert step._transition.target is None
+                continue
+            assert called._cursor.state == step._transition.target, step
+            if called._cursor.state not in seen:
+                seen.add(called._cursor.state)
+                runs.append(called)
+    return seen
+
+
+@pytest.mark.parametrize("first", SEEDS[:4])
+def test_a_run_reaches_exactly_the_states_of_the_reference_explorer(first: int) -> None:
+    compared = 0
+    for model in models(first):
+        quiet = model.without([each.name for each in model.properties if not each.kind.is_temporal])
+        search = BreadthFirstSearch(quiet, initial_states(quiet))
+        search.visit_all(MAX_STATES, None)
+        if not (search.stopped or search.violations or quiet.rounds):
+            assert reachable_by_calls(quiet) == search.parents.keys()
+            compared += 1
+
+    assert compared
+
+
+@pytest.mark.parametrize("first", SEEDS)
+def test_a_counterexample_survives_the_round_trip_through_a_script(first: int) -> None:
+    violated = 0
+    for model in models(first):
+        try:
+            trace = check(model, reference=True, max_states=10 * MAX_STATES).trace
+        except UserError:
+            continue
+        if trace is None or trace.verdict != "VIOLATED":
+            continue
+        assert trace.property is not None
+        if trace.property.kind.name == "STAYS_REACHABLE" and (
+            trace.gst is not None or model.rounds
+        ):
+            continue  # the export refuses these
+        script = to_pytest(structs.replace(trace, origin=Origin(target="random"))).decode()
+        names: dict[str, Any] = {"__file__": __file__}
+        exec(script, names)  # noqa: S102 - our own text
+        names["regression"] = lambda _, *rest, model=model, **options: regression(
+            model, *rest, **options
+        )
+        (test,) = (each for name, each in names.items() if name.startswith("test_"))
+
+        with pytest.raises(AssertionError) as failure:
+            test()
+
+        assert f": {trace.property.name}" in " ".join(str(failure.value).split()), script
+        if isinstance(failure.value, Violated):
+            assert len(failure.value.violation.trace) == len(trace.steps), script
+        violated += 1
+
+    assert violated

@@ -1,0 +1,174 @@
+"""Counterexamples as scripts, which fail until the bug is fixed."""
+
+import ast
+import subprocess
+import sys
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom import Model, NodeId, Send, Step, StepError, Violated, check
+from paxiom.model_check.model.errors import ModelCheckWarning
+from paxiom.model_check.report.export.pytest_file import to_pytest
+from paxiom.model_check.report.trace.files import save
+from paxiom.testing import regression
+from support.command import Run, refused
+from support.counting import Count, Counter, counting, silence
+from support.mutants import mutant_named
+from support.traces import read
+from support.zoo_runs import EACH_MUTANT, zoo_run
+
+MINE = """
+from paxiom import Faults
+from paxiom.impl.raft import Raft
+from paxiom.model_check.protocols.raft.mutants.logs import CommitDecreases
+from paxiom.protocols import raft
+
+def mine(correct: bool = False):
+    protocol = Raft if correct else CommitDecreases
+    return raft(protocol=protocol, nodes=2, terms=1, max_log=1, requests=0, faults=Faults())
+"""
+
+
+def execute(script: str) -> None:
+    names: dict[str, Any] = {"__file__": __file__}
+    exec(script, names)  # noqa: S102 - our own text
+    (test,) = (each for name, each in names.items() if name.startswith("test_"))
+    test()
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore:.*If that is the fix")
+@pytest.mark.parametrize("mutant_name", EACH_MUTANT)
+def test_a_script_fails_on_the_mutant_and_passes_on_the_original(mutant_name: str) -> None:
+    mutant, script = mutant_named(mutant_name), to_pytest(read(zoo_run(mutant_name))).decode()
+
+    with pytest.raises(Violated) as failure:
+        execute(script)
+
+    assert failure.value.violation.name == mutant.violates
+    assert len(failure.value.violation.trace) == mutant.length
+    if mutant.length > 1:  # the fix may disable the only step of a shorter trace
+        names: dict[str, Any] = {"correct": mutant.correct_model(), "__file__": __file__}
+        exec(script.replace("regression(model,", "regression(correct,"), names)  # noqa: S102
+        next(each for name, each in names.items() if name.startswith("test_"))()
+
+
+def test_a_trace_cannot_inject_code_into_the_script() -> None:
+    document = zoo_run("raft.ForgetsVote")
+    evil = '"""\nraise SystemExit("run")\n"""\\{x}\u2028'
+    document["property"]["name"] = document["origin"]["target"] = evil
+    for step in document["steps"]:
+        step["node"] = step["source"] = evil
+        step["message"] = step["message"] and {"$": evil, evil: evil}
+    nodes = [*ast.walk(ast.parse(to_pytest(read(document))))]
+
+    assert {each.id for each in nodes if isinstance(each, ast.Name)} == {
+        *("model", "regression", "run", "__file__")
+    }
+    assert evil in [each.value for each in nodes if isinstance(each, ast.Constant)]
+
+
+@dataclass(frozen=True)
+class Greeting:
+    """A new message type."""
+
+
+class Renamed(Counter):
+    """Sends a message of its own class instead of a string."""
+
+    def request(self, state: Count, command: object) -> Step[Count]:
+        step = super().request(state, command)
+        greetings = (Send(node, Greeting()) for node in self.nodes)
+        return Step(step.state, (*greetings, *step.effects[-1:]))
+
+
+class Deaf(Counter):
+    """The fixed protocol, which ignores every message."""
+
+    def receive(self, state: Count, source: NodeId, message: str) -> None:
+        return None
+
+
+def greet(model: Model, **options: Any) -> None:
+    with regression(model, "silence", **options) as run:
+        run.request("n1", "x")
+        run.deliver("n1", "n2", "hello x")
+
+
+def test_a_script_that_no_longer_fits_the_model_is_an_error() -> None:
+    """Otherwise the test would pass with the bug in place."""
+    model = counting(silence)
+
+    with pytest.raises(Violated, match="silence"):
+        greet(model)
+    with pytest.raises(StepError, match="counter no longer sends hello x"):
+        greet(replace(model, protocol=Renamed()))
+    with pytest.raises(StepError, match="none of 2 steps is enabled"):
+        greet(replace(model, requests=None))
+
+
+def test_a_skipped_step_warns_unless_expected() -> None:
+    fixed = replace(counting(silence), protocol=Deaf())
+
+    with pytest.warns(ModelCheckWarning, match="step 2 of 2 is no longer enabled.* diverges_at=2"):
+        greet(fixed)
+    greet(fixed, diverges_at=2)
+
+
+# --- the command -------------------------------------------------------------------------------
+
+
+def run_pytest(file: Path) -> subprocess.CompletedProcess[str]:
+    """Run a test file in a separate pytest process."""
+    words = ["-P", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--rootdir", str(file.parent)]
+    return subprocess.run(  # noqa: S603 - our own command
+        [sys.executable, *words, str(file)],
+        capture_output=True,
+        text=True,
+        cwd=file.parent,
+        check=False,
+    )
+
+
+@pytest.mark.thorough
+def test_a_users_protocol_fails_its_test_until_it_is_fixed(paxiom: Run, tmp_path: Path) -> None:
+    """The model file is found relative to the test, whatever the working directory."""
+    Path("mine.py").write_text(MINE)
+    Path("tests").mkdir()
+    paxiom("check", "mine.py:mine", "--trace=found")
+    ran = paxiom("show", "found", "-o", "tests/test_mine.py")
+    test = tmp_path / "tests" / "test_mine.py"
+
+    assert (ran.code, ran.err) == (0, "")
+    failed = run_pytest(test)
+    assert failed.returncode == 1, failed.stdout
+    assert "monotone commit, after 8 steps" in failed.stdout
+    assert "def _choose" not in failed.stdout
+
+    Path("mine.py").write_text(MINE.replace("bool = False", "bool = True"))
+    assert run_pytest(test).returncode == 0
+
+
+@pytest.mark.thorough
+def test_a_trace_from_python_needs_the_name_of_its_model(paxiom: Run) -> None:
+    Path("mine.py").write_text(MINE)
+    names: dict[str, Any] = {}
+    exec(MINE, names)  # noqa: S102 - our own text
+    trace = check(names["mine"]).trace
+    assert trace is not None
+    save(trace, Path("found"))
+
+    assert "add --model" in refused(paxiom("show", "found", "--format=test"))
+    with pytest.raises(Violated):
+        execute(paxiom("show", "found", "--format=test", "--model=mine.py:mine").out)
+
+
+def test_a_trace_without_a_violation_cannot_be_exported_as_a_test(paxiom: Run) -> None:
+    changes = {"property": None, "verdict": "EXAMPLE", "evidence": []}
+    save(read(zoo_run("raft.ForgetsVote") | changes), Path("run"))
+
+    assert "this trace violates nothing" in refused(paxiom("show", "run", "-o", "test_it.py"))
+    assert not Path("test_it.py").exists()
