@@ -10,12 +10,15 @@ from warnings import warn
 
 from paxiom.model_check import api
 from paxiom.model_check.explore.coverage import declared
+from paxiom.model_check.explore.rerun import rerun, start_of, steps_of
 from paxiom.model_check.model.errors import ModelCheckWarning
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.model.selection import Selection
+from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.layout import count
-from paxiom.model_check.run import Filter, Run, StepError, is_kind, matchers
+from paxiom.model_check.run import Filter, Run, StepError, Violated, is_kind, matchers
+from paxiom.model_check.semantics.cursor import LONG
 from paxiom.model_check.semantics.global_state import Transition, successors
 from paxiom.model_check.semantics.in_flight import envelopes_of
 from paxiom.model_check.target import Target, find, split_mutant
@@ -52,12 +55,20 @@ def regression(
     """
     __tracebackhide__ = True
     instance = (_named(model, Path(near)) if isinstance(model, str) else Target.of(model)).model()
-    (name,) = Selection.of([instance], violates, ()).only
+    unrefined = instance.unrefined()  # `paxiom verify` checks the properties of both
+    (name,) = Selection.of([instance, unrefined], violates, ()).only
+    if name not in (RAISED, *(each.name for each in instance.all_properties)):
+        instance = unrefined
     is_searched = any(
         each.name == name and each.kind is Kind.STAYS_REACHABLE for each in instance.properties
     )
     run = _Lenient(instance, start=start, bounded=is_searched, properties=[name])
     yield run
+    if instance is not unrefined:
+        trace, relaxed = run._cursor.trace, unbounded(unrefined, LONG)
+        again = rerun(relaxed, steps_of(trace), name, start=start_of(run.model, trace))
+        if again.violation:
+            raise Violated(relaxed, again.violation)
     if run.calls and not len(run):
         raise StepError(
             f"none of {count(run.calls, 'step')} is enabled in {instance.name}: "

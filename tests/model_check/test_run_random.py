@@ -1,7 +1,6 @@
 """Run against the reference explorer, on random models with every feature of the environment."""
 
 from itertools import product
-from typing import Any
 
 import pytest
 from msgspec import structs
@@ -12,9 +11,9 @@ from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.report.trace.format import Origin
 from paxiom.model_check.semantics.environment import all_boots
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states
-from paxiom.model_check.testing.regression import regression
 from support.random.descriptions import describe
 from support.random.renderings import render
+from support.scripts import execute
 
 pytestmark = pytest.mark.thorough
 
@@ -77,15 +76,9 @@ def test_a_counterexample_survives_the_round_trip_through_a_script(first: int) -
         ):
             continue  # the export refuses these
         script = to_pytest(structs.replace(trace, origin=Origin(target="random"))).decode()
-        names: dict[str, Any] = {"__file__": __file__}
-        exec(script, names)  # noqa: S102 - our own text
-        names["regression"] = lambda _, *rest, model=model, **options: regression(
-            model, *rest, **options
-        )
-        (test,) = (each for name, each in names.items() if name.startswith("test_"))
 
         with pytest.raises(AssertionError) as failure:
-            test()
+            execute(script, model)
 
         assert f": {trace.property.name}" in " ".join(str(failure.value).split()), script
         if isinstance(failure.value, Violated):

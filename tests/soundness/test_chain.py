@@ -3,13 +3,11 @@
 import json
 from collections.abc import Callable, Iterable
 from itertools import combinations
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 from paxiom.model_check.load import built_in
-from paxiom.model_check.testing.saved_run import check_saved_run
 from paxiom.proofs.abstraction import abstraction_obligations
 from paxiom.proofs.axioms import order_mismatch, quorum_mismatch
 from paxiom.proofs.prove import ProofOutcome, prove
@@ -32,6 +30,7 @@ from paxiom.spec.logic.formulas import (
 from paxiom.spec.logic.structure import Scope
 from paxiom.spec.logic.system import ORDER, Action, Spec, action, safety, when
 from support.command import Run, write
+from support.scripts import execute
 
 
 class Node(Sort):
@@ -229,4 +228,4 @@ def test_a_violated_property_of_the_model_breaks_the_chain(paxiom: Run) -> None:
     assert replayed.code == 1
     assert "validity" in replayed.out
     with pytest.raises(AssertionError, match="validity"):
-        check_saved_run(Path("t.json"), "swaps.py")
+        execute(paxiom("show", "t.json", "--format=test").out)

@@ -4,6 +4,7 @@ import re
 import shlex
 from collections.abc import Iterator
 
+from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.options import flags
 from paxiom.model_check.report.trace.calls import call_of, literal
@@ -47,6 +48,7 @@ def to_pytest(trace: TraceDocument) -> bytes:
 
 def _statements(trace: TraceDocument) -> Iterator[str]:
     indent, flight, is_anonymous = "", trace.initial.flight, not trace.model.network.senders
+    is_byzantine = trace.model.faults.get(BYZANTINE.plural)  # undelivered lies are not recorded
     for number, step in enumerate([*trace.steps, None], start=1):
         if trace.gst == number - 1:
             yield "run.stabilize()"
@@ -55,7 +57,8 @@ def _statements(trace: TraceDocument) -> Iterator[str]:
             indent = "    "
             yield from [] if step else ["    pass  # nothing more happens"]
         if step:
-            yield f"{indent}run.{call_of(step, flight, is_anonymous=is_anonymous)}"
+            known = None if is_byzantine else flight
+            yield f"{indent}run.{call_of(step, known, is_anonymous=is_anonymous)}"
             flight = step.flight
     if trace.property and trace.property.kind is Kind.STAYS_REACHABLE:
         yield "# At the end of this block, the goal has to be reachable from here."

@@ -15,18 +15,24 @@ CRASH = FAULTS[0].label  # the fault that is meant unless another is named
 OPTIONS = ("alternative", "crash_after", "sent_to", "fault", "duplicate")  # these name no field
 
 
-def call_of(step: StepRecord, flight: Sequence[InFlightRecord], *, is_anonymous: bool) -> str:
-    """Return the call, such as ``fire("n1", "election")``; ``flight`` precedes the step."""
+def call_of(
+    step: StepRecord, flight: Sequence[InFlightRecord] | None, *, is_anonymous: bool
+) -> str:
+    """Return the call, such as ``fire("n1", "election")``.
+
+    ``flight`` has the messages in flight before the step, or is None if not all are known.
+    """
     node, options = literal(step.node), _options(step)
     match step.event:
         case {"$": "Deliver" | "Lose" as kind}:
             rivals = [
                 each.message
-                for each in flight
+                for each in flight or ()
                 if each.to == step.node and (is_anonymous or each.source == step.source)
             ]
             name = "deliver" if kind == "Deliver" else "drop"
-            arguments = [literal(step.source), node, *_message(step.message, rivals)]
+            named = [_pattern(step.message)] if flight is None else _message(step.message, rivals)
+            arguments = [literal(step.source), node, *named]
         case {"$": "Fire", "timer": timer}:
             name, arguments = "fire", [node, _pattern(timer)]
         case {"$": "ClientRequest", "command": command}:

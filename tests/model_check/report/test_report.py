@@ -68,7 +68,6 @@ def test_replay_takes_a_trace_or_a_saved_report(tmp_path: Path) -> None:
         assert (again.verdict, again.headline) == (Verdict.VIOLATED, report.headline)
     with pytest.raises(UserError, match="is not enabled"):
         replay(paxos(nodes=2, ballots=2), file)
-    assert replay(paxos(nodes=2, ballots=2), file, skip_disabled=True).verdict is Verdict.PASSED
 
 
 def test_replay_rejects_what_is_not_a_trace(tmp_path: Path) -> None:

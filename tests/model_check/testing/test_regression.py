@@ -3,6 +3,7 @@
 import ast
 import subprocess
 import sys
+import warnings
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,7 @@ from paxiom.testing import regression
 from support.command import Run, refused
 from support.counting import Count, Counter, counting, silence
 from support.mutants import mutant_named
+from support.scripts import execute
 from support.traces import read
 from support.zoo_runs import EACH_MUTANT, zoo_run
 
@@ -32,28 +34,19 @@ def mine(correct: bool = False):
 """
 
 
-def execute(script: str) -> None:
-    names: dict[str, Any] = {"__file__": __file__}
-    exec(script, names)  # noqa: S102 - our own text
-    (test,) = (each for name, each in names.items() if name.startswith("test_"))
-    test()
-
-
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore:.*If that is the fix")
 @pytest.mark.parametrize("mutant_name", EACH_MUTANT)
 def test_a_script_fails_on_the_mutant_and_passes_on_the_original(mutant_name: str) -> None:
     mutant, script = mutant_named(mutant_name), to_pytest(read(zoo_run(mutant_name))).decode()
 
-    with pytest.raises(Violated) as failure:
+    with warnings.catch_warnings(action="error"), pytest.raises(Violated) as failure:
         execute(script)
 
     assert failure.value.violation.name == mutant.violates
     assert len(failure.value.violation.trace) == mutant.length
     if mutant.length > 1:  # the fix may disable the only step of a shorter trace
-        names: dict[str, Any] = {"correct": mutant.correct_model(), "__file__": __file__}
-        exec(script.replace("regression(model,", "regression(correct,"), names)  # noqa: S102
-        next(each for name, each in names.items() if name.startswith("test_"))()
+        execute(script, mutant.correct_model())
 
 
 def test_a_trace_cannot_inject_code_into_the_script() -> None:

@@ -1,7 +1,6 @@
 """Lassos: recording, displaying, exporting, replaying and shrinking them."""
 
 from dataclasses import replace
-from pathlib import Path
 from runpy import run_path
 from typing import Any
 
@@ -10,18 +9,17 @@ import pytest
 from paxiom.impl.names import NodeId
 from paxiom.impl.paxos import Accepted, Paxos, Server
 from paxiom.impl.protocol import Step
-from paxiom.model_check import api
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Network
+from paxiom.model_check.model.errors import ModelCheckWarning
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.model_check.report.export.itf import to_itf
 from paxiom.model_check.report.search import search_report
-from paxiom.model_check.report.trace.files import parse
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.messages import messages_of
 from paxiom.model_check.report.trace.replay import replay
@@ -30,6 +28,7 @@ from support.command import Run, write
 from support.fault_free import paxos
 from support.lassos import FOR_EVER
 from support.mutants import mutant_named
+from support.scripts import execute
 from support.traces import as_json, read
 
 
@@ -217,12 +216,12 @@ def test_a_lasso_exports_as_a_test_that_fails_until_it_is_fixed(
 ) -> None:
     target = f"{write('mine.py', FOR_EVER)}:asking"
     paxiom("check", target, "--trace", "run.json")
-    assert paxiom("show", "run.json", "-o", "test_it.py").code == 0
-    document = parse("run.json", Path("test_it.json").read_bytes())
+    script = paxiom("show", "run.json", "--format=test").out
 
-    assert "stuttering after step" in api.replay(models["asking"], document).summary
-    fixed = api.replay(models["asking"](patient=False), document, skip_disabled=True)
-    assert (fixed.violated, fixed.warnings) == (None, ())
+    with pytest.raises(AssertionError, match="stuttering after step"):
+        execute(script)
+    with pytest.warns(ModelCheckWarning, match="no longer enabled as written"):
+        execute(script, models["asking"](patient=False))
 
 
 def test_a_trace_that_leaves_the_bounds_replays_with_exit_code_3(paxiom: Run) -> None:
