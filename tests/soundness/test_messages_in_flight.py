@@ -44,7 +44,7 @@ from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import replay
-from paxiom.model_check.report.viewer.nearest import nearest
+from paxiom.model_check.report.viewer.find import nearest
 from support.agreement import exhausted, summary
 from support.partitions import explore_partitioned
 from support.random.protocols import models_that_read_messages

@@ -2,20 +2,25 @@
 
 import sys
 import webbrowser
+from contextlib import redirect_stdout
+from pathlib import Path
 from typing import Annotated
 
 from cyclopts import Parameter
 from rich.text import Text
 
-from paxiom.model_check.cli.options import ModelArgs, loaded, within
+from paxiom.model_check.cli.commands.show import read_trace
+from paxiom.model_check.cli.options import ModelArgs, require_model, within
 from paxiom.model_check.cli.output import notify, show
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.viewer.server import HOST, Server
 from paxiom.model_check.report.viewer.session import Session
+from paxiom.model_check.target import recorded_target
 
 
 def explore(
     *model: ModelArgs,
+    trace: Annotated[Path | None, Parameter(allow_leading_hyphen=True)] = None,
     port: Annotated[int, within(0, 65535)] = 0,
     browse: Annotated[bool, Parameter(name="--open")] = False,
 ) -> None:
@@ -23,13 +28,18 @@ def explore(
 
     The command prints a localhost URL that contains a secret token. Press Ctrl-C to stop.
 
-    Exit codes: 2 invalid command or model, 130 interrupted.
+    Exit codes: 2 invalid command or model, or a trace that does not fit it; 130 interrupted.
 
+    :param trace: Open this saved trace, to branch off from any step. A built-in MODEL may be
+        left out; the recorded options apply.
     :param port: Port to listen on; default: any free one.
     :param browse: Open the URL in the browser.
     """
-    with loaded(model) as instance:
-        session = Session(instance)
+    recorded = read_trace(trace) if trace else None
+    with redirect_stdout(sys.stderr):
+        target = recorded_target(recorded.origin, model) if recorded else require_model(model)
+        with target.locating_errors():
+            session = Session(target.model(), recorded)
     with _listen(session, port) as server:
         notify("press Ctrl-C to stop")
         show(lambda _: [Text(server.address)])

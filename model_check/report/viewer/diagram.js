@@ -124,7 +124,7 @@ function rowOf(trace, { from, to, hidden }, { note, side }) {
       "div",
       { ...option, id, class: hidden ? "row fold" : "row absent" },
       h("span", { class: "number" }, hidden ? "⋮" : to),
-      h("span", { class: "headline" }, hidden ? hiding : "not enabled"),
+      h("span", { class: "headline" }, hidden ? hiding : "this trace has ended"),
       !hidden && note && h("span", { class: "chip note" }, note),
     );
   }
@@ -132,13 +132,21 @@ function rowOf(trace, { from, to, hidden }, { note, side }) {
   const title = [textOf(stepRecord), ...stepRecord.changes.map(changeText)].join("\n");
   if (!stepRecord.relevant) classes.push("aside");
   if (trace.cycleStart && to >= trace.cycleStart) classes.push("repeated");
+  // A fault in the middle of a step would be cut off at the end of the headline: it goes below.
+  const isBelow = ([, style]) => style === "bad" && !["Fail", "Reset"].includes(stepRecord.event.$);
+  const headline = stepRecord.headline.filter((each) => !isBelow(each));
+  const fault = textOf({ headline: stepRecord.headline.filter(isBelow) }).replace(/^, /, "");
+  const below = [
+    fault && h("span", { class: "fault bad" }, fault),
+    chips(stepRecord),
+    note && h("span", { class: "chip note" }, note),
+    changesOf(stepRecord),
+  ];
   return h(
     "div",
     { ...option, id, class: classes.filter(Boolean).join(" "), title },
     h("span", { class: "number" }, to),
-    h("span", { class: "summary" }, headlineOf(stepRecord), changesOf(stepRecord)),
-    chips(stepRecord),
-    note && h("span", { class: "chip note" }, note),
+    h("span", { class: "summary" }, headlineOf({ headline }), h("span", { class: "below" }, below)),
   );
 }
 

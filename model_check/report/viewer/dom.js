@@ -31,7 +31,7 @@ export function put(element, ...children) {
   return element;
 }
 
-const closed = new Set(["history", "flight", "cut"]);
+const closed = new Set(["history", "flight"]);
 
 /** Create a section that stays open or closed as the user left it. */
 export function section(name, title, ...children) {

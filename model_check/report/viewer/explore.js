@@ -2,11 +2,12 @@
 
 import { chips, headlineOf } from "./diagram.js";
 import { $, h, put, section } from "./dom.js";
+import { effectsOf } from "./panel.js";
 import { Viewer } from "./viewer.js";
 import { plain } from "./values.js";
 
-// The order of the choice list.
-const ORDER = ["ClientRequest", "Fire", "Deliver", "Notice", "Recover", "Fail", "Reset", "Lose"];
+// The order of a node's steps; those that a bound prunes come last.
+const ORDER = ["Fail", "ClientRequest", "Fire", "Deliver", "Notice", "Recover", "Reset", "Lose"];
 
 /** Send a request to the server; throw an Error with the reason if it fails. */
 async function request(name, body) {
@@ -56,11 +57,23 @@ class Explorer extends Viewer {
 
   async follow(fragment) {
     const parts = new URLSearchParams(fragment.slice(1));
-    const [parsedPath, start] = ["path", "start"].map((name) => indices(parts.get(name) ?? ""));
+    const opened = parts.has("path") || parts.has("start") ? null : data.opened;
+    const [parsedPath, start] = ["path", "start"].map(
+      (name) => opened?.[name] ?? indices(parts.get(name) ?? ""),
+    );
     this.requestedPath = parsedPath;
-    const isShown = parsedPath.join() === this.path.join() && start.join() === this.start.join();
-    if (!isShown) await this.show(parsedPath, start);
+    if (!this.isShown({ path: parsedPath, start })) await this.show(parsedPath, start);
     if (this.requestedPath === parsedPath) super.follow(fragment);
+  }
+
+  isShown({ path, start }) {
+    return path.join() === this.path.join() && start.join() === this.start.join();
+  }
+
+  /** Show a path as a new entry in the browser's history. */
+  async visit(path, start) {
+    history.pushState(null, "", location.href);
+    await this.show(path, start);
   }
 
   /** Show the last state of a path, unless another path is requested meanwhile. */
@@ -83,9 +96,10 @@ class Explorer extends Viewer {
 
   render() {
     super.render();
+    $("reopen").hidden = !data.opened || this.isShown(data.opened);
     if (!this.needsFocus || !this.choices.get(this.currentKey)) return;
     this.needsFocus = false; // the focused button was replaced, so focus a new one
-    document.querySelector(".choice:enabled")?.focus({ preventScroll: true });
+    document.querySelector(".choices > :enabled, .choices summary")?.focus({ preventScroll: true });
   }
 
   extra() {
@@ -107,7 +121,8 @@ class Explorer extends Viewer {
       this.reportingErrors(async () => {
         const query = { path, start };
         const choices = await request("choices", query).finally(() => this.choices.delete(key));
-        const rank = ({ event }) => ORDER.indexOf(event.$);
+        const rank = ({ event, pruned_by: bound }) =>
+          ORDER.indexOf(event.$) + (bound ? ORDER.length : 0);
         this.choices.set(
           key,
           choices.toSorted((one, other) => rank(one) - rank(other)),
@@ -122,16 +137,38 @@ class Explorer extends Viewer {
     const choices = this.currentChoices();
     if (!choices) return h("p", { class: "hint" }, "…");
     if (!choices.length) return h("p", { class: "hint" }, "none: the trace ends here");
-    const pruned = choices.filter((each) => each.pruned_by);
+    const later = choices.filter((each) => each.begins_gst);
     return [
-      choices.filter((each) => !each.pruned_by).map((each) => this.choice(each)),
-      pruned.length > 0 &&
-        section(
-          "cut",
-          `pruned by a bound: ${pruned.length}`,
-          pruned.map((each) => this.choice(each)),
-        ),
+      this.byNode(choices.filter((each) => !each.begins_gst)),
+      this.folded("if GST occurs now", later, this.byNode(later)),
     ];
+  }
+
+  /** For each node, a row per step without a fault, and one control for all steps with one. */
+  byNode(choices) {
+    const { nodes, document: traceDocument } = this.traces[0];
+    return nodes.map((node) => {
+      const own = choices.filter((each) => each.node === node);
+      const faults = own.filter((each) => each.fault !== null);
+      const rows = (steps) => steps.map((each) => this.choice(each));
+      return (
+        own.length > 0 &&
+        h(
+          "div",
+          { class: "choices", role: "group", "aria-label": plain(node) },
+          !traceDocument.model.transition_system && h("h3", {}, plain(node)),
+          rows(own.filter((each) => each.fault === null)),
+          this.folded("faults", faults, rows(faults)),
+        )
+      );
+    });
+  }
+
+  /** A control that hides the rows of `steps`, unless the trace takes one of them. */
+  folded(title, steps, rows) {
+    const open = steps.some(({ index }) => index === this.path[this.step]);
+    const summary = h("summary", {}, `${title}: ${steps.length}`);
+    return steps.length > 0 && h("details", { open }, summary, rows);
   }
 
   choice(step) {
@@ -149,6 +186,7 @@ class Explorer extends Viewer {
       chips(step),
       step.error !== null && h("span", { class: "chip bad" }, plain(step.error)),
       step.pruned_by && h("span", { class: "chip" }, `outside ${plain(step.pruned_by)}`),
+      step.fault !== null && h("ul", { class: "tree" }, effectsOf(step)),
     );
   }
 
@@ -156,18 +194,14 @@ class Explorer extends Viewer {
     const { currentPath } = this;
     this.needsFocus = true;
     if (this.path[currentPath.length] === index) return this.go(currentPath.length + 1);
-    history.pushState(null, "", location.href);
-    await this.show([...currentPath, index]);
+    await this.visit([...currentPath, index]);
   }
 
   /** One menu for each node that may start in several ways. A change begins a new trace. */
   startForm() {
     const start = data.starts.map((_, at) => this.start[at] ?? 0);
     return data.starts.map((states, at) => {
-      const change = ({ target }) => {
-        history.pushState(null, "", location.href);
-        this.show([], start.with(at, target.selectedIndex));
-      };
+      const change = ({ target }) => this.visit([], start.with(at, target.selectedIndex));
       const option = (state, index) => h("option", { selected: index === start[at] }, state);
       const menu = () => h("select", { id: `start-${at}`, change }, states.map(option));
       return states.length > 1 && h("label", {}, `${plain(this.traces[0].nodes[at])} `, menu(), " ");
@@ -206,8 +240,7 @@ class Explorer extends Viewer {
       const { outcome, path } = await request("find", query).finally(() => (this.outcome = null));
       this.outcome = `${plain(goal)}: ${outcome}`;
       if (!path) return this.render();
-      history.pushState(null, "", location.href);
-      await this.show(path);
+      await this.visit(path);
     });
   }
 
@@ -223,5 +256,12 @@ const { hash } = location;
 const data = JSON.parse($("data").textContent);
 const explorer = new Explorer(data);
 explorer.goals = data.goals;
-put($("more"), h("button", { type: "button", click: () => explorer.save() }, "Save trace"));
+const reopen = () => explorer.visit(data.opened.path, data.opened.start);
+put(
+  $("more"),
+  h("button", { type: "button", click: () => explorer.save() }, "Save trace"),
+  " ",
+  h("button", { type: "button", id: "reopen", click: reopen }, "Back to the opened trace"),
+);
+$("why").after(...data.notes.map((each) => h("p", { class: "notice" }, plain(each))));
 explorer.follow(hash).then(() => (document.documentElement.dataset.ready = "yes"));

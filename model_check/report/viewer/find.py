@@ -1,9 +1,22 @@
 """Search from a given state for the nearest violation, or witness of a reachability property."""
 
+from dataclasses import replace
+
+from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import RAISED, Model
-from paxiom.model_check.report.viewer.nearest import nearest
 from paxiom.model_check.report.viewer.session import Path, Session
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    has_several_starts,
+    initial_states,
+)
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind, Property
+
+MAX_SECONDS = 30.0
 
 
 class GoalError(UserError):
@@ -20,14 +33,38 @@ def find(session: Session, goal: str, start: Path) -> tuple[str, list[int] | Non
     prop = next((each for each in session.model.properties if each.name == goal), None)
     if prop is None and goal != RAISED:
         raise GoalError(f"{session.model.name} has no property {goal!r}")
-    state = session.end(start)
-    if state is None:
+    cursor = session.end(start)
+    if cursor.has_raised:
         return "the trace ends here", None
-    result = nearest(session.model, prop, state)
-    if result.violation:
+    if cursor.synchronous:
+        return "a search must begin before GST", None
+    result = nearest(session.model, prop, cursor.state)
+    if result.violation and result.violation.trace.gst is None:  # the goals apply before GST
         outcome = RAISED if result.violation.name == RAISED else "found"
-        return outcome, session.path_of(start, result.violation.trace.steps)
+        return outcome, session.path_of(start, result.violation.trace)
     if result.is_undecided:
         return "undecided: a behaviour leaves the bounds first", None
     reason = result.stopped or result.inexact
     return f"not found: {reason}" if reason else "unreachable within the bounds", None
+
+
+def nearest(model: Model, prop: Property | None, start: GlobalState | None) -> Result:
+    """Search from ``start``, and report the nearest matching state as a violation.
+
+    If ``prop`` is None, search for an exception in a handler. If ``start`` is None, search from
+    all initial states. Only then, and before GST, can the engine replace the reference explorer.
+    """
+    model = replace(model, properties=(_violated_when_found(prop),) if prop else ())
+    if not has_several_starts(model) and start == next(initial_states(model)):
+        start = None
+    if start is None and model.synchrony is None:
+        return search(model, shortest=True, max_seconds=MAX_SECONDS)
+    return reference.explore(
+        model, after=Trace(start, ()) if start else None, max_seconds=MAX_SECONDS
+    )
+
+
+def _violated_when_found(prop: Property) -> Property:
+    if prop.kind is not Kind.REACHABLE:
+        return prop
+    return replace(prop, kind=Kind.ALWAYS, predicate=lambda *observed: not prop(*observed))

@@ -35,7 +35,7 @@ function stepHead(trace, step) {
   const stepRecord = trace.steps[step];
   const number = h("span", { class: "number" }, step);
   if (!stepRecord)
-    return h("header", { class: "step" }, h("h2", {}, number, "not enabled in this trace"));
+    return h("header", { class: "step" }, h("h2", {}, number, "this trace has ended"));
   const { violates, examples, error, changes, quorums, causes, relevant } = stepRecord;
   return h(
     "header",
@@ -64,7 +64,7 @@ function stepHead(trace, step) {
 }
 
 /** The effects in their order; one line for a message sent to several nodes. */
-function effectsOf({ effects }) {
+export function effectsOf({ effects }) {
   const lines = [];
   for (const effect of effects) {
     const isSend = effect.$ === "Send";

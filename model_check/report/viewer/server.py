@@ -63,10 +63,12 @@ class Server(ThreadingHTTPServer):
             super().handle_error(request, client_address)  # type: ignore[arg-type]
 
     def index(self) -> str:
-        """Return the HTML page, which starts at the initial state."""
+        """Return the HTML page."""
         data = self.session.trace_data(()) | {
             "goals": goals(self.session.model),
             "starts": self.session.starts(),
+            "opened": self.session.opened,
+            "notes": self.session.notes,
         }
         return page(data, start="explore.js", connects=True)
 

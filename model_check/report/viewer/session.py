@@ -1,35 +1,42 @@
 """Stepping through a model: the state that a path leads to, and the steps enabled there.
 
 A path is a sequence of indices, one per step. Each index selects a successor of the state reached
-so far. The order of successors is deterministic, so a path can be saved and shared. If the model
-has several initial states, a second sequence selects a step of ``start`` for each node.
+so far. The order of successors is deterministic, so a path can be saved and shared. A second
+sequence, the start, selects a step of ``start`` for each node.
 """
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from copy import copy
 from functools import lru_cache
+from operator import indexOf
 
 import msgspec
 
+from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, short, to_json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.report.trace.recording import behaviour_document, record
+from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.report.trace.divergence import divergence
+from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.recording import behaviour_document, record, trace_document
+from paxiom.model_check.report.trace.replay import (
+    as_recorded,
+    compare_replay,
+    rerun_exactly,
+    rerun_recorded,
+)
 from paxiom.model_check.report.trace.text import headline
 from paxiom.model_check.report.viewer.page import TitledTrace, page_data, spans_of
+from paxiom.model_check.semantics.cursor import LONG, Cursor
 from paxiom.model_check.semantics.environment import Outcome, all_boots
-from paxiom.model_check.semantics.global_state import (
-    GlobalState,
-    Transition,
-    booted,
-    initial_states,
-    successors,
-)
+from paxiom.model_check.semantics.global_state import Transition, boots_of
 from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind
 
 Path = Sequence[int]
-CACHE_SIZE = 2_000  # the number of states whose successors are cached
+CACHE_SIZE = 2_000  # the number of paths whose cursors are cached
 PATH_MAX = 5_000  # steps
 
 
@@ -38,12 +45,51 @@ class PathError(UserError):
 
 
 class Session:
-    """A model, with an LRU cache of successors."""
+    """A model and one of its initial states.
 
-    def __init__(self, model: Model) -> None:
-        self.model = model
-        self.initial = next(initial_states(model))
-        self._successors = lru_cache(CACHE_SIZE)(lambda state: tuple(successors(model, state)))
+    Attributes:
+        opened: The start and the path of the saved trace that the page opens with, if any.
+        notes: What the user should know about its replay.
+    """
+
+    def __init__(self, model: Model, recorded: TraceDocument | None = None) -> None:
+        """Raise TraceMismatchError if ``recorded`` does not fit the model."""
+        self.model, self.start = model, (0,) * len(model.nodes)
+        self.opened: dict[str, list[int]] | None = None
+        self.notes: list[str] = []
+        self._counterexample: TraceDocument | None = None
+        self._cursor = lru_cache(CACHE_SIZE)(self._follow)
+        if recorded:
+            self._open(recorded)
+        self.end(())  # an error in ``start`` should precede the server
+
+    def _open(self, recorded: TraceDocument) -> None:
+        model = as_recorded(self.model, recorded)
+        if recorded.property and recorded.property.kind is Kind.STAYS_REACHABLE:
+            self.notes.append(f"{recorded.property.name} cannot be judged on a single trace.")
+            recorded = msgspec.structs.replace(recorded, property=None, verdict="EXAMPLE")
+        comparison = compare_replay(model, recorded)
+        difference = f"On the current model, {divergence(recorded, comparison)}"
+        if rerun_recorded(model, recorded).mismatch:
+            model = unbounded(model, LONG)
+            self.notes.append("The trace exceeds the bounds of the model, so they are lifted.")
+        try:
+            outcome = rerun_exactly(model, recorded)
+        except TraceMismatchError as error:
+            raise TraceMismatchError(f"{error}\n{difference}") from None
+        if comparison.diverges_at is not None:
+            self.notes.append(difference)
+        first = outcome.cursor
+        while first.previous:
+            first = first.previous
+        self.model = first.model  # it has discards if the trace does
+        boots = zip(model.nodes, boots_of(self.model, first.state) or (), strict=True)
+        start = [all_boots(self.model, node).index(boot) for node, boot in boots]
+        self.opened = {"start": start, "path": self.starting_at(start).path_of((), outcome.trace)}
+        if outcome.violation:
+            self._counterexample = trace_document(self.model, outcome.violation, shortest=False)
+        elif recorded.verdict == "VIOLATED":
+            self.notes.append("The trace no longer violates its property.")
 
     def starts(self) -> list[Json]:
         """Return, for each node, the states in which it may start."""
@@ -51,65 +97,69 @@ class Session:
 
     def starting_at(self, start: Path) -> "Session":
         """Return this session with another initial state: one index into ``starts`` per node."""
-        boots = [all_boots(self.model, node) for node in self.model.nodes]
-        pairs = [*zip(boots, start, strict=False)]
-        if len(start) != len(boots) or not all(0 <= at < len(each) for each, at in pairs):
+        counts = [len(all_boots(self.model, node)) for node in self.model.nodes]
+        if len(start) != len(counts) or not all(0 <= x < counts[at] for at, x in enumerate(start)):
             raise PathError(f"{self.model.name} has no such initial state")
         session = copy(self)
-        session.initial = booted(self.model, [each[at] for each, at in pairs])
+        session.start = tuple(start)
         return session
 
-    def trace(self, path: Path) -> Trace:
-        """Return the trace that follows ``path`` from the initial state."""
-        state, steps = self.initial, list[Transition]()
+    def end(self, path: Path) -> Cursor:
+        """Return the cursor at the end of a path."""
         if len(path) > PATH_MAX:
             raise PathError(f"a path may have at most {PATH_MAX:,} steps, not {len(path):,}")
-        for number, index in enumerate(path, start=1):
-            enabled = self._successors(state)
-            step = enabled[index] if 0 <= index < len(enabled) else None
-            if step is None or step.pruned_by or (steps and steps[-1].target is None):
-                raise PathError(f"step {number} of this path is not enabled in {self.model.name}")
-            steps.append(step)
-            state = step.target or state
-        return Trace(self.initial, tuple(steps))
+        for length in range(len(path)):  # with its prefixes cached, a path needs no deep recursion
+            self._cursor(self.start, tuple(path[:length]))
+        return self._cursor(self.start, tuple(path))
 
-    def end(self, path: Path) -> GlobalState | None:
-        """Return the state at the end of a path, or None if its last handler raised."""
-        steps = self.trace(path).steps
-        return steps[-1].target if steps else self.initial
+    def _follow(self, start: tuple[int, ...], path: tuple[int, ...]) -> Cursor:
+        if not path:
+            pairs = zip(self.model.nodes, start, strict=True)
+            return Cursor.start(self.model, [all_boots(self.model, node)[at] for node, at in pairs])
+        for index, (cursor, step) in enumerate(_successors(self._cursor(start, path[:-1]))):
+            if index == path[-1] and not step.pruned_by:
+                return cursor.after(step)
+        raise PathError(f"step {len(path)} of this path is not enabled in {self.model.name}")
 
     def trace_data(self, path: Path) -> dict[str, Json]:
         """Return the trace along a path as page data."""
-        document = behaviour_document(self.model, self.trace(path))
+        is_opened = self.opened == {"start": [*self.start], "path": [*path]}
+        document = self._counterexample if is_opened else None
+        document = document or behaviour_document(self.model, self.end(path).trace)
         return page_data([TitledTrace(title=self.model.name, document=document)])
 
     def choices(self, path: Path) -> list[Json]:
         """Return the steps enabled after a path, including those pruned by a bound."""
-        state = self.end(path)
-        if state is None:
-            return []
-        return [
-            self._choice(state, index, step) for index, step in enumerate(self._successors(state))
-        ]
+        return [self._choice(at, *each) for at, each in enumerate(_successors(self.end(path)))]
 
-    def _choice(self, state: GlobalState, index: int, step: Transition) -> dict[str, Json]:
-        _, (recorded,) = record(self.model, Trace(state, (step,)))
+    def _choice(self, index: int, cursor: Cursor, step: Transition) -> dict[str, Json]:
+        trace = Trace(cursor.state, (step,), gst=0 if cursor.synchronous else None)
+        _, (recorded,) = record(self.model, trace)
         extra = {
             "headline": spans_of(headline(recorded)),
             "index": index,
             "pruned_by": step.pruned_by,
+            "begins_gst": cursor.trace.gst == len(cursor.trace),
         }
         choice: dict[str, Json] = msgspec.to_builtins(recorded) | extra
         return choice | {"violates": []} if step.pruned_by else choice
 
-    def path_of(self, start: Path, steps: Sequence[Transition]) -> list[int]:
-        """Return the path ``start``, extended with the indices of ``steps``."""
-        state, path = self.end(start), list(start)
-        for step in steps:
-            assert state is not None, "nothing follows a handler that raises"
-            path.append(self._successors(state).index(step))
-            state = step.target
-        return path
+    def path_of(self, prefix: Path, trace: Trace) -> list[int]:
+        """Return the path ``prefix``, extended with the steps of ``trace``."""
+        cursor, path = self.end(prefix), tuple(prefix)
+        for number, step in enumerate(trace.steps):
+            wanted = step, trace.gst is not None and trace.gst <= number
+            offered = ((each, bool(at.synchronous)) for at, each in _successors(cursor))
+            path += (indexOf(offered, wanted),)
+            cursor = self._cursor(self.start, path)
+        return list(path)
+
+
+def _successors(cursor: Cursor) -> Iterator[tuple[Cursor, Transition]]:
+    """Yield each step with the cursor that takes it; last, those that follow if GST occurs now."""
+    yield from ((cursor, step) for step in cursor.steps())
+    if stabilized := cursor.stabilized():
+        yield from _successors(stabilized)
 
 
 def _labels(boots: Sequence[Outcome]) -> Iterator[str]:

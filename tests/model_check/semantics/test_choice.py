@@ -50,7 +50,7 @@ from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.report.trace.text import trace_lines
-from paxiom.model_check.report.viewer.nearest import nearest
+from paxiom.model_check.report.viewer.find import nearest
 from paxiom.model_check.report.viewer.session import PathError, Session
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.model_check.semantics.purity import calls as purity

@@ -139,7 +139,7 @@ def test_a_shorter_trace_has_an_empty_row_for_each_step_that_it_lacks(reader: Re
     tab.locator("#why").get_by_role("button", name="step 8").last.click()
     assert now(tab) == "8"
     absent = tab.locator("#steps-2 .absent[aria-selected=true]")
-    assert "not enabled" in absent.inner_text()
+    assert "this trace has ended" in absent.inner_text()
     assert "≠ differs" in absent.inner_text()
     assert rows(tab, 1) == rows(tab, 2)
     press(tab, "ArrowRight", "c")
@@ -170,6 +170,38 @@ def test_headlines_stay_readable_beside_a_second_trace(
 
     assert tab.locator(".row .value").count() > 20
     assert cut == []
+
+
+@pytest.mark.parametrize("traces", [1, 2])
+def test_no_fault_is_cut_off_and_no_badge_cuts_a_headline(traces: int, reader: Reader) -> None:
+    document, fault = zoo_run("raft.CommitsOldTerms"), "crashes and loses its disk"
+    for step in document["steps"]:
+        step["violates"] = ["leader completeness"] * (step["number"] % 2)
+        step["fault"] = fault if step["number"] % 4 < 2 or step["fault"] else None
+    tab = reader.show(*[document] * traces, width=1280)
+
+    def cut(selector: str, pattern: str) -> list[bool]:
+        """For each match, whether an enclosing element hides a part of it."""
+        found: list[bool] = tab.locator(selector).evaluate_all(
+            """(elements, pattern) => elements.map((element) => {
+                const text = element.firstChild, range = document.createRange();
+                range.setStart(text, 0);
+                range.setEnd(text, text.data.match(pattern)[0].length);
+                const inner = range.getBoundingClientRect();
+                for (let each = element; each.id !== "stage"; each = each.parentElement) {
+                    if (getComputedStyle(each).overflow === "visible") continue;
+                    const outer = each.getBoundingClientRect();
+                    if (inner.right > outer.right || inner.bottom > outer.bottom + 2) return true;
+                }
+                return false;
+            })""",
+            pattern,
+        )
+        return found
+
+    faults = sum(step["fault"] is not None for step in document["steps"])
+    assert cut(f".row .bad:has-text('{fault}')", ".*") == [False] * faults * traces
+    assert {*cut(".row.Deliver .value", "[^(]*")} == {False}
 
 
 def test_a_violation_at_the_start_and_a_handler_that_raises_are_shown(reader: Reader) -> None:

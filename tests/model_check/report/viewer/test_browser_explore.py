@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from paxiom import Model, NodeId, Protocol, Step, node_ids
+from paxiom import Faults, Model, NodeId, Protocol, Step, node_ids
 from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.report.trace.files import parse
 from paxiom.model_check.report.viewer.server import Server
@@ -19,6 +19,8 @@ from support.browser import Reader
 from support.fault_free import raft
 from support.mutants import mutant_named
 from support.raises import raises
+from support.traces import read
+from support.zoo_runs import zoo_run
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, Page, Route
@@ -28,9 +30,13 @@ pytestmark = pytest.mark.browser
 
 @pytest.fixture
 def server(request: pytest.FixtureRequest) -> Iterator[Server]:
-    """Serve a model: Raft, or the one that a test names as its parameter."""
+    """Serve Raft, or a test's parameter: a model, or the name of a mutant with its trace."""
     model = getattr(request, "param", None) or raft(nodes=3, terms=1)
-    with Server(Session(model), 0) as found:
+    if isinstance(model, str):
+        session = Session(mutant_named(model).mutant_model(), read(zoo_run(model)))
+    else:
+        session = Session(model)
+    with Server(session, 0) as found:
         thread = threading.Thread(target=found.serve_forever, args=(0.01,))
         thread.start()
         yield found
@@ -109,12 +115,50 @@ def test_a_stale_response_is_ignored(tab: "Page") -> None:
 def test_pruned_steps_are_listed_and_cannot_be_taken(tab: "Page") -> None:
     take(tab, "timer ELECTION fires at n1")
     now(tab, 1)
-    tab.locator(".section.cut > summary").click()
 
-    cut = tab.locator(".section.cut .choice")
+    cut = tab.locator(".choice:visible", has_text="fires at n1")
 
     assert "outside terms <= 1" in cut.first.inner_text()
     assert cut.first.is_disabled()
+
+
+@pytest.mark.parametrize("server", [raft(terms=1, faults=Faults(crashes=1))], indirect=True)
+def test_the_faults_of_a_node_are_behind_one_control_and_differ_in_label(tab: "Page") -> None:
+    group = tab.get_by_role("group", name="n2")
+    group.wait_for()
+    (event,) = group.locator(".choice:visible").all_inner_texts()
+    assert "fires at n2" in event
+    assert "crashes" not in tab.inner_text(".section.next")
+
+    group.locator("summary").press("Enter")
+
+    labels = group.locator("details .choice:visible").all_inner_texts()
+    assert all("crashes" in each for each in labels)
+    assert len({*labels}) == len(labels)
+    (only_n3,) = [each for each in labels if re.search(r"\) to n3$", each)]
+    group.locator("details .choice").nth(labels.index(only_n3)).press("Enter")
+    now(tab, 1, "crashes")
+    tab.locator(".choice:focus").wait_for()
+    tab.keyboard.press("ArrowLeft")
+    tab.locator("details .choice.taken:visible").wait_for()
+
+
+@pytest.mark.parametrize("server", ["raft.CountsVotesTwice"], indirect=True)
+def test_one_branches_off_from_a_counterexample_and_returns(tab: "Page") -> None:
+    title, last = tab.title(), len(zoo_run("raft.CountsVotesTwice")["steps"])
+    back = tab.get_by_role("button", name="Back to the opened trace")
+    assert "ounterexample to election safety" in title
+    now(tab, last)
+    assert not back.is_visible()
+
+    for go_back, step in ((tab.go_back, 2), (back.click, last)):
+        tab.locator("#step-1-2").click()
+        tab.locator(".choices > .choice:enabled:not(.taken)").first.click()
+        now(tab, 3)
+        assert tab.title() == "Trace: 3 steps of raft"
+        go_back()
+        now(tab, step)
+        assert tab.title() == title
 
 
 def test_the_explorer_works_by_keyboard_alone(tab: "Page") -> None:
@@ -202,6 +246,7 @@ def test_a_search_finds_a_violation(tab: "Page") -> None:
 
 @pytest.mark.parametrize("server", [pbft(views=1)], indirect=True, ids=["pbft"])
 def test_a_byzantine_node_is_marked(tab: "Page") -> None:
+    tab.get_by_role("group", name="n1").locator("summary").click()
     take(tab, "n1 is Byzantine from the start")
     now(tab, 1)
     take(tab, "n2 receives PrePrepare(0, 1, c1#1) from n1 (Byzantine)")

@@ -6,23 +6,30 @@ import signal
 import subprocess
 import threading
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from paxiom import Bound, Protocol, Send, Step, check, node_ids
 from paxiom.model_check.explore.reference import explore
-from paxiom.model_check.model.environment import Faults, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import RAISED, Model
+from paxiom.model_check.report.trace.recording import behaviour_document
 from paxiom.model_check.report.viewer.find import GoalError, find
 from paxiom.model_check.report.viewer.server import Server
 from paxiom.model_check.report.viewer.session import PATH_MAX, PathError, Session
 from paxiom.model_check.semantics.global_state import initial_states, successors
+from paxiom.model_check.semantics.trace import Trace
 from support.command import COMMAND, Run, refused
 from support.fault_free import raft
+from support.lassos import FOR_EVER
 from support.mutants import mutant_named
 from support.raises import raises
-from support.traces import read
+from support.scripted import N2, NODES, Scripted, model_of
+from support.traces import as_json, read
+from support.zoo_runs import zoo_run
 
 
 def small() -> Model:
@@ -70,9 +77,9 @@ def test_an_impossible_path_is_rejected_at_its_step() -> None:
 
     for path, step in (([999], 1), ([-1], 1), ([0, cut], 2)):
         with pytest.raises(PathError, match=f"step {step} of this path is not enabled in raft"):
-            session.trace(path)
+            session.end(path)
     with pytest.raises(PathError, match="at most 5,000 steps"):
-        session.trace([0] * (PATH_MAX + 1))
+        session.end([0] * (PATH_MAX + 1))
 
 
 # --- searches -------------------------------------------------------------------------------------
@@ -122,6 +129,99 @@ def test_a_search_without_a_result_reports_why() -> None:
         assert found == ("unreachable within the bounds", None)
     with pytest.raises(GoalError, match="no property 'luck'"):
         find(session, "luck", ())
+
+
+# --- saved traces ---------------------------------------------------------------------------------
+
+
+def opened(model: Model, recorded: dict[str, Any]) -> tuple[Session, dict[str, Any]]:
+    """Open a trace; check that its path takes its steps, and return what the page shows."""
+    session = Session(model, read(recorded))
+    assert session.opened
+    path, session = session.opened["path"], session.starting_at(session.opened["start"])
+    for number, step in enumerate(recorded["steps"]):
+        taken = json.loads(json.dumps(session.choices(path[:number])[path[number]]))
+        assert all(taken[key] == step[key] for key in ("node", "event", "after", "error"))
+        assert taken["begins_gst"] == (recorded["gst"] == number)
+    return session, session.trace_data(path)["traces"][0]["document"]
+
+
+def found_in(model: Model) -> dict[str, Any]:
+    trace = check(model, reference=True).trace
+    assert trace
+    return as_json(trace)
+
+
+@pytest.mark.thorough
+def test_a_trace_with_gst_is_opened() -> None:
+    name = "raft.StaysCandidate"
+
+    session, shown = opened(mutant_named(name).mutant_model(), zoo_run(name))
+
+    assert (shown["verdict"], shown["gst"]) == ("VIOLATED", zoo_run(name)["gst"])
+    assert session.opened
+    assert find(session, RAISED, session.opened["path"]) == ("a search must begin before GST", None)
+
+
+def test_a_lasso_is_opened() -> None:
+    models: dict[str, Any] = {}
+    exec(FOR_EVER, models)  # noqa: S102 - our own file
+
+    _, shown = opened(models["polite"], found_in(models["polite"]))
+
+    assert shown["cycle"]["first"] == 1
+
+
+def test_a_trace_of_the_unrefined_model_is_opened_in_that_model() -> None:
+    name = "raft.WinsWithHalfTheVotes"
+    model = mutant_named(name).mutant_model()
+    refined = replace(model, properties=(), _unrefined=(model.monitor, tuple(model.properties)))
+
+    _, shown = opened(refined, zoo_run(name))
+
+    assert shown["property"]["name"] == zoo_run(name)["property"]["name"]
+
+
+def test_a_trace_with_a_discard_is_opened() -> None:
+    protocol = Scripted(lambda *_: Step("done", (Send(N2, "ignored"),)), nodes=NODES)
+    model = replace(model_of(protocol), network=Network(delivery=Delivery.ONCE)).with_discards()
+    trace = Session(model).end([0]).trace
+    discard = next(each for each in successors(model, trace.end) if each.outcome.is_discard)
+    recorded = behaviour_document(model, Trace(trace.initial, (*trace.steps, discard)))
+
+    _, shown = opened(replace(model, _shows_discards=False), as_json(recorded))
+
+    assert shown["steps"][-1]["action"].startswith("discard")
+
+
+class StartsAnywhere(Protocol[int, None]):
+    """Counts from 0 or from 10, and fails at 12."""
+
+    nodes = node_ids(1)
+
+    def start(self, node: str) -> list[Step[int]]:
+        return [Step(0), Step(10)]
+
+    def timers(self, state: int) -> tuple[str]:
+        return ("tick",)
+
+    def fire(self, state: int, timer: object) -> Step[int]:
+        assert state != 12
+        return Step(state + 1)
+
+
+def test_a_trace_keeps_its_initial_state_and_lifts_only_bounds_that_it_exceeds() -> None:
+    wide, narrow = (Bound("wide", lambda n: n <= 12), Bound("narrow", lambda n: n <= 11))
+    model = Model(protocol=StartsAnywhere(), properties=(), bounds=(wide,))
+    recorded = found_in(model)
+
+    within, shown = opened(model, recorded)
+    beyond, _ = opened(replace(model, bounds=(narrow,)), recorded)
+
+    assert within.opened == {"start": [1], "path": [0, 0, 0]}
+    assert shown["property"]["name"] == RAISED
+    assert (within.notes, within.model.bounds) == ([], (wide,))
+    assert beyond.notes == ["The trace exceeds the bounds of the model, so they are lifted."]
 
 
 # --- the server -----------------------------------------------------------------------------------
@@ -258,7 +358,7 @@ def test_a_handler_that_raises_is_shown_and_ends_the_trace() -> None:
     assert bang["violates"] == [RAISED]
     assert session.choices([0, bang["index"]]) == []
     with pytest.raises(PathError, match="step 3"):
-        session.trace([0, bang["index"], 0])
+        session.end([0, bang["index"], 0])
     for start in ((), (0,)):
         assert find(session, RAISED, start) == (RAISED, [*start, bang["index"]])
 
@@ -290,3 +390,16 @@ def test_the_command_rejects_a_faulty_model_or_port(paxiom: Run, server: Server)
     port = str(server.server_port)
     told = refused(paxiom("explore", "paxos", "--port", port))
     assert f"cannot listen on 127.0.0.1, port {port}" in told
+
+
+@pytest.mark.thorough
+def test_the_command_rejects_a_trace_that_does_not_fit_or_names_a_file(paxiom: Run) -> None:
+    document = zoo_run("paxos.VotesDespitePromise")
+    for target, args, reason in (
+        ("paxos", (), "On the current model"),
+        ("evil.py", (), "never runs a file"),
+        ("evil.py", ("paxos",), "is not enabled in paxos"),
+    ):
+        document["origin"] = {"target": target, "options": {}}
+        Path("bug.json").write_text(json.dumps(document))
+        assert reason in refused(paxiom("explore", "--trace", "bug.json", *args))
