@@ -19,9 +19,10 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
+import hypothesis
 from held_out import HELD_OUT
 
-from paxiom import Model, ModelError, protocols
+from paxiom import Model, ModelError, Violated, protocols
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.clock import counting_cpu
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
@@ -31,7 +32,7 @@ from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.protocols.mutant import all_mutants
 from paxiom.model_check.target import Target
-from paxiom.model_check.testing import stateful
+from paxiom.testing import ProtocolMachine
 
 # The faulty argument of each mutant that overrides nothing. It stays fixed.
 MISCONFIGURED = {
@@ -89,13 +90,34 @@ def by_sweep(function: Function, seconds: float) -> Finding:
     return (sweep.violating[1], sweep.space.flags(sweep.violating[0])) if sweep.violating else None
 
 
+class Finished(BaseException):
+    """Ends a Hypothesis test with a finding. An Exception would be the failure of one example."""
+
+
 def by_hypothesis(function: Function, seconds: float) -> Finding:
     """Run the Hypothesis tests over the model's ranges, without shrinking."""
+    deadline = time.process_time() + seconds
+
+    @hypothesis.seed(1)
+    class Machine(ProtocolMachine):
+        model = function
+
+        def teardown(self) -> None:
+            if isinstance(error := sys.exception(), Violated):
+                raise Finished((error.violation, self.configuration))
+            if time.process_time() > deadline:
+                raise Finished(None)
+
+    case = Machine.TestCase
+    case.settings = hypothesis.settings(
+        case.settings, max_examples=10**9, database=None, phases=[hypothesis.Phase.generate]
+    )
+    finding: Finding = None
     try:
-        stateful.run(function, runs=10**9, seed=1, cpu_seconds=seconds)
-    except stateful.Violated as failure:
-        return failure.violation, failure.flags or ""
-    return None
+        case().runTest()
+    except Finished as finished:
+        (finding,) = finished.args
+    return finding
 
 
 METHODS: dict[str, Callable[[Function, float], Finding]] = {

@@ -7,6 +7,7 @@ import sys
 import traceback
 from collections.abc import Callable
 from importlib.machinery import PathFinder
+from operator import attrgetter
 from pathlib import Path
 from types import ModuleType
 from typing import Any, cast
@@ -26,7 +27,7 @@ from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.system import Spec
 
 DEFAULT_NAME = "model"
-TARGET = re.compile(r"(?P<path>.+?)(?::(?P<name>[^\W\d]\w*))?", re.DOTALL)
+TARGET = re.compile(r"(?P<path>.+?)(?::(?P<name>[^\W\d]\w*(?:\.(?!py$)[^\W\d]\w*)*))?", re.DOTALL)
 
 
 def _reject_malformed(target: str) -> None:
@@ -104,7 +105,9 @@ def named_model(target: str) -> tuple[str, Model | ModelFunction, Path | None]:
 def _model_in(path: Path, name: str) -> Model | ModelFunction:
     module = import_file(path)
     label = f"{path}:{name}"
-    if not hasattr(module, name):
+    try:
+        source = attrgetter(name)(module)
+    except AttributeError:
         candidates = [
             each
             for each, value in vars(module).items()
@@ -116,8 +119,7 @@ def _model_in(path: Path, name: str) -> Model | ModelFunction:
             if candidates
             else "it defines no Model and no function"
         )
-        raise UserError(f"{path} has no {name!r}; {hint}")
-    source = getattr(module, name)
+        raise UserError(f"{path} has no {name!r}; {hint}") from None
     if isinstance(source, Model) or (callable(source) and not isinstance(source, type | Protocol)):
         return cast("Model | ModelFunction", source)
     if isinstance(source, type) and issubclass(source, Parameters):

@@ -96,6 +96,9 @@ class EnabledStep:
         before, (step,) = record(model, Trace(self._cursor.state, (self._transition,)))
         return call_of(step, before.flight, is_anonymous=not model.network.senders)
 
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:  # noqa: FBT001
+        printer.text(repr(self))  # Hypothesis would print the fields of a dataclass
+
 
 class Run:
     """One behaviour of a model, which you extend step by step.

@@ -1,244 +1,319 @@
-"""Testing a model with Hypothesis: many configurations, long runs, many faults.
+"""Stateful testing with Hypothesis: many configurations, long runs, many faults.
 
-The steps, faults and properties are the same as in model checking. A Hypothesis example consists of
-a seed and a configuration, from which :mod:`~paxiom.model_check.explore.walks.schedule` derives a
-batch of runs. Hypothesis does not draw the individual steps. Drawing a step costs more than
-executing it, and most runs would be repetitions, because Hypothesis builds most examples by
-mutating earlier ones.
+Most steps come from a :mod:`~paxiom.model_check.explore.walks.schedule`, for which Hypothesis draws
+only a seed. Drawing a step costs more than taking it, and single steps find few bugs.
+
+Hypothesis lets no rule run before all others or after all others, so a machine uses the context of
+its example (``hypothesis.control``) to draw its configuration and to report a failure.
 """
 
 import inspect
-import re
+import os
 import shlex
-import time
-import unittest
-from collections import Counter
-from contextlib import suppress
+import sys
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
-from math import ceil, inf
+from functools import partial
+from math import ceil
 from pathlib import Path
 from random import Random
-from typing import Any
+from typing import Any, ClassVar
+from weakref import WeakKeyDictionary
 
-import hypothesis
-from hypothesis import HealthCheck, Phase, event, given, reject, settings
+from hypothesis import Phase, event, reject, settings
 from hypothesis import strategies as st
+from hypothesis.control import cleanup, current_build_context
+from hypothesis.errors import StopTest, UnsatisfiedAssumption
+from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.rerun import shrink_violation
-from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.load import describe_value, recorded_name
+from paxiom.model_check.load import recorded_name
 from paxiom.model_check.model.errors import ModelError, UserError
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.model import Model, reject_temporal
 from paxiom.model_check.model.options import option_values
-from paxiom.model_check.model.ranges import Axis, ModelFunction, NothingToVaryError, Point, Space
+from paxiom.model_check.model.ranges import Axis, NothingToVaryError, Space
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
-from paxiom.model_check.report.trace import files as trace_file
-from paxiom.model_check.report.trace.format import TraceDocument
-from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.report.trace import files
+from paxiom.model_check.report.trace.recording import behaviour_document, trace_document
 from paxiom.model_check.report.trace.text import trace_lines
+from paxiom.model_check.run import EnabledStep, Run, Violated
+from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.environment import all_boots
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
-from paxiom.model_check.target import find
+from paxiom.model_check.target import Target, find
 
-RUNS_PER_EXAMPLE = 20  # these runs share a model, and therefore its handler cache
-MAX_SHRINKS = 50  # maximum number of configurations to test after the first failure
-SEEDS = st.binary(min_size=8, max_size=8)  # integers() would favour small and special values
+__tracebackhide__ = True  # pytest shows no frame of this module
 
-
-class Violated(AssertionError):  # noqa: N818 - named after the verdict
-    """A random test found a violation. The message shows the trace."""
-
-    def __init__(self, model: Model, violation: Violation) -> None:
-        super().__init__(model, violation)
-        self.model = model
-        self.violation = violation
-        self.path: Path | None = None  # where the counterexample is saved
-        self.flags: str | None = None  # the options of the configuration, if one was drawn
-
-    def document(self) -> TraceDocument:
-        """Return the counterexample as a trace document."""
-        return trace_document(self.model, self.violation, shortest=False)
-
-    def __str__(self) -> str:
-        document = self.document()
-        lines = ["", as_text(trace_lines(document, WIDTH_PIPED)), ""]
-        if self.flags is not None:
-            lines.append(f"Configuration: {self.flags or 'the defaults'}")
-        if self.path:
-            lines.append(f"Saved: paxiom show {shlex.quote(str(self.path))}")
-        if self.path and self.flags is not None:
-            target = document.origin and document.origin.target
-            words = shlex.join([str(self.path), target or "FILE.py:NAME"])
-            lines.append(f"Replay: paxiom replay {words} {self.flags}")
-            if not target:
-                lines.append(
-                    "  (NAME is a variable in FILE.py that holds what machine() was given)"
-                )
-        return "\n".join(lines).rstrip()
+BRANCHES = 10  # for each call of the rule
+MAX_BRANCHINGS = 3  # calls of that rule in one example; they share a model and its handler cache
+MAX_BURST = 30
+SEEDS = st.binary(min_size=3, max_size=3).map(int.from_bytes)  # integers() favours small values
 
 
 @dataclass
-class RunStats:
-    """Coverage statistics over all runs of one test."""
+class _Test:
+    """What the examples of one execution of a test share.
 
-    runs: int = 0
-    steps: int = 0
-    moves: Counter[str] = field(default_factory=Counter)
-    actions: Counter[str] = field(default_factory=Counter)  # action -> times taken
-    # For each reachability property, the number of runs that satisfied it.
-    reached: Counter[str] = field(default_factory=Counter)
-
-    def add(self, schedule: Schedule) -> None:
-        """Count a run."""
-        self.runs += 1
-        self.steps += len(schedule.steps)
-        self.moves.update(schedule.moves)
-        self.actions.update(step.outcome.action for step in schedule.steps)
-        self.reached.update(schedule.reached)
-
-    def share(self, name: str) -> float:
-        """Return the fraction of runs that satisfied a ``reachable`` property."""
-        return self.reached[name] / self.runs if self.runs else 0.0
-
-
-class ExampleFailedError(Exception):
-    """Tells Hypothesis that an example failed; the argument is the error to report."""
-
-
-class OutOfTime(BaseException):
-    """Ends a test. Hypothesis would treat an Exception as the failure of an example."""
-
-
-class Machine:
-    """The Hypothesis test of one model or model function; see :func:`machine`."""
-
-    def __init__(
-        self,
-        source: Model | ModelFunction,
-        steps: int,
-        runs: int | None,
-        directory: Path | None,
-        *,
-        bounded: bool,
-    ) -> None:
-        self.steps, self.directory, self.stats = steps, directory, RunStats()
-        self.models = _models(source, None if bounded else steps)
-        self.deadline = inf  # in CPU seconds of this process
-        owner = self
-
-        class TestCase(unittest.TestCase):
-            """A test case with ``settings``, like that of a Hypothesis state machine."""
-
-            settings = hypothesis.settings(
-                max_examples=ceil(runs / RUNS_PER_EXAMPLE)
-                if runs
-                else hypothesis.settings().max_examples,
-                deadline=None,  # an example consists of many runs
-                suppress_health_check=list(HealthCheck),
-            )
-
-            def runTest(self) -> None:  # noqa: N802 - the name that unittest looks for
-                owner.test(self.settings, name=self.id())
-
-        self.TestCase: Any = TestCase
-
-    def test(self, options: settings, *, name: str = "", seed: int | None = None) -> None:
-        """Run the test; raise Violated if it fails.
-
-        ``name`` is part of the test's key in the example database.
-        """
-        space = self.models if isinstance(self.models, Space) else None
-        # The outcomes of the first failing example and of those tested after it.
-        tested: dict[tuple[bytes, Point], Exception | None] = {}
-        seeds: set[bytes] = set()
-
-        def example(seed: bytes, point: Point) -> None:
-            if seed in seeds and not tested:
-                reject()  # a mutation of an earlier example would repeat most of its runs
-            seeds.add(seed)
-            if (seed, point) in tested:
-                error = tested[seed, point]
-            elif tested and (seed != next(iter(tested))[0] or len(tested) > MAX_SHRINKS):
-                return  # another seed is no simpler, so only the configuration shrinks
-            elif (error := self._example(seed, point)) or tested:
-                tested[seed, point] = error
-            if error:
-                raise ExampleFailedError(error)
-
-        # Like the pytest plugin of Hypothesis, give tests with the same source different keys.
-        vars(example)["_hypothesis_internal_add_digest"] = f"{name} {_name(self.models)}".encode()
-        phases = [each for each in options.phases if each is not Phase.explain]
-        test = given(SEEDS, st.tuples(*map(_indexes, space.axes if space else ())))(example)
-        test = settings(options, phases=phases, report_multiple_bugs=False)(test)
-        try:
-            (test if seed is None else hypothesis.seed(seed)(test))()
-        except ExampleFailedError as failure:
-            (error,) = failure.args
-            if isinstance(error, Violated):
-                self._finish(error, name, shrink=Phase.shrink in phases)
-            raise error from None
-
-    def _example(self, seed: bytes, point: Point) -> Violated | ModelError | None:
-        """Execute the runs of one example, and return the first error."""
-        model = self._model(point)
-        rng, reached = Random(seed), set[str]()  # noqa: S311 - no secrets
-        try:
-            with requiring_purity(model):
-                for _ in range(RUNS_PER_EXAMPLE):
-                    if time.process_time() > self.deadline:
-                        raise OutOfTime
-                    schedule = Schedule(model, Random(rng.random()), self.steps)  # noqa: S311
-                    self.stats.add(schedule)
-                    reached |= schedule.reached
-                    if schedule.violation:
-                        violated = Violated(model, schedule.violation)
-                        if isinstance(self.models, Space):
-                            violated.flags = self.models.flags(point)
-                        return violated
-        except ModelError as error:
-            return error
-        for name in sorted(reached):
-            event(f"reached: {name}")
-        return None
-
-    def _model(self, point: Point) -> Model:
-        """Return a fresh model for a configuration. Its caches start empty, which bounds memory."""
-        if isinstance(self.models, Model):
-            return replace(self.models)
-        model = self.models.model(point) or reject()
-        options = option_values(self.models.setting(point))
-        return replace(model, _origin={"target": _target(self.models.function), "options": options})
-
-    def _finish(self, failure: Violated, test: str, *, shrink: bool) -> None:
-        """Shrink the trace of the final failure, and save it under a name unique to ``test``."""
-        if shrink:
-            failure.violation = shrink_violation(failure.model, failure.violation)
-        confirm(failure.model, failure.violation)
-        if self.directory:
-            stem = trace_file.file_stem(failure.model.name, f"{test} {_name(self.models)}")
-            failure.path = self.directory / f"{stem}.json"
-            self.directory.mkdir(parents=True, exist_ok=True)
-            trace_file.save(failure.document(), failure.path)
-
-
-def _models(source: Model | ModelFunction, steps: int | None) -> Model | Space:
-    """Return the configurations of ``source``, or its only model.
-
-    If ``steps`` is given, lift that model's bounds for runs of that length.
+    It saves work, but an example that is repeated must still have the same outcome.
     """
-    model: object = source
-    if callable(source):
-        with suppress(NothingToVaryError):
-            return Space(source)
-        model = source()
-    if not isinstance(model, Model):
-        raise UserError(f"expected a Model or a function that returns one: {describe_value(model)}")
-    # A refinement check keeps its bounds, because they fix the spec's finite domains.
-    is_refined = model.unrefined() is not model
-    return model if steps is None or is_refined else unbounded(model, steps)
+
+    models: Model | Space
+    seen: set[int] = field(default_factory=set)
+    bursts: dict[int, set[tuple[int, int]]] = field(default_factory=dict)  # seed -> start, length
+    blamed: set[int] | None = None  # None until an example fails
+    is_violated: bool = False  # the first failure was that of one of the model's properties
+    failing: dict[str, Model] = field(default_factory=dict)  # by configuration, with warm caches
+
+    def may_burst(self, seed: int, start: int, length: int) -> bool:
+        """After a failure, allow no new seed; and no new burst, if we shrink the trace ourselves."""
+        if self.blamed is None:
+            self.bursts.setdefault(seed, set()).add((start, length))
+        return (
+            (start, length) in self.bursts.get(seed, ())
+            if self.is_violated
+            else seed in self.bursts
+        )
+
+    def may_branch(self, seed: int) -> bool:
+        """Try a seed once, since most examples are mutations of earlier ones.
+
+        After a failure, try only the seeds to blame. They were new, so no example has skipped them.
+        """
+        is_new = seed not in self.seen
+        self.seen.add(seed)
+        return is_new if self.blamed is None else seed in self.blamed
+
+
+_tests = WeakKeyDictionary[object, _Test]()
+
+
+class _WatchedRun(Run):
+    """A run that calls ``watch`` with itself after each step."""
+
+    watch: Callable[[Run], None] | None = None
+
+    def _move(self, cursor: Cursor) -> None:
+        super()._move(cursor)
+        if self.watch:
+            self.watch(self)
+
+
+class ProtocolMachine(RuleBasedStateMachine):
+    """A Hypothesis state machine that tests a model on random behaviours. Passing is no proof.
+
+    Subclass it, set ``model``, and add any rules, invariants and bundles. Each example extends one
+    behaviour, :attr:`run`. The model's properties and your invariants are checked after each of its
+    steps, also within a rule. To turn off a built-in rule, set its name to None.
+
+    A failure shows the trace, and a command that replays it. A temporal property is a ModelError.
+
+    Attributes:
+        model: A model, or a function that returns one. Each example draws a configuration from the
+            function's ranges (see :class:`~paxiom.Vary`), or calls it with its defaults if it has
+            none.
+        max_steps: The built-in rules extend no behaviour beyond this many steps.
+        bounded: Whether to keep the model's bounds, as for :class:`~paxiom.Run`. By default, only
+            a configuration drawn from ranges keeps them. A refinement check always does.
+        directory: Where to save the trace of a failure; None to save nothing.
+        configuration: The options that this example drew, as on the command line.
+
+    Example:
+        >>> from hypothesis import settings
+        >>> from paxiom.protocols import paxos
+        >>> from paxiom.testing import ProtocolMachine
+        >>> @settings(max_examples=2, deadline=None)
+        ... class PaxosMachine(ProtocolMachine):
+        ...     model = paxos
+        ...     max_steps = 20
+        >>> TestPaxos = PaxosMachine.TestCase
+        >>> TestPaxos().runTest()
+    """
+
+    model: ClassVar[Any] = None
+    max_steps: ClassVar[int] = 100
+    bounded: ClassVar[bool | None] = None
+    directory: ClassVar[Path | str | None] = ".paxiom"
+
+    def __init__(self) -> None:
+        super().__init__()
+        context = current_build_context()
+        key = getattr(context, "wrapped_test", context)  # an older Hypothesis is merely slower
+        if key not in _tests:
+            _tests[key] = _Test(_models(type(self)))
+        self.__test, self.__is_initialized = _tests[key], False
+        self.__branchings = 0
+        self.__tried: set[int] = set()  # the seeds of those that were not skipped
+        self.__culprits: set[int] = set()
+        self.configuration, self.__phases = "", settings().phases
+        self.__model = model = self.__draw_model(context.data.draw)
+        reject_temporal(model, "random tests")
+        purity = ExitStack()
+        purity.enter_context(requiring_purity(model))
+        cleanup(partial(self.__finish, purity, sys.exception(), is_final=context.is_final))
+        start: dict[str, int] = {}
+        for node in model.nodes:
+            if numbers := [x.alternative.number for x in all_boots(model, node) if x.alternative]:
+                start[node] = context.data.draw(st.sampled_from(numbers))
+        self.__run = _WatchedRun(model, start=start)
+        self.__run.watch = self.__check
+
+    @property
+    def run(self) -> Run:
+        """The behaviour of this example. It only grows."""
+        return self.__run
+
+    def _can_step(self) -> bool:
+        steps = self.run._cursor.steps()
+        return len(self.run) < self.max_steps and any(not each.pruned_by for each in steps)
+
+    @precondition(_can_step)
+    @rule(step=st.runner().flatmap(lambda machine: st.sampled_from(machine.run.enabled)))
+    def step(self, step: EnabledStep) -> None:
+        """Take one enabled step."""
+        self.run.take(step)
+
+    @rule(seed=SEEDS, steps=st.integers(1, MAX_BURST))
+    def burst(self, seed: int, steps: int) -> None:
+        """Take up to ``steps`` random steps, with partitions and long delays."""
+        run, length = self.run, min(steps, self.max_steps - len(self.run))
+        if length <= 0:
+            return
+        if not self.__test.may_burst(seed, len(run), length):
+            reject()
+        schedule = Schedule(run._cursor, Random(seed), length)  # noqa: S311 - no secrets
+        for cursor in schedule:
+            run._cursor = cursor  # the schedule checks the properties, faster than the run would
+            run._fail(schedule.violation if cursor is schedule.cursor else None)  # noqa: SLF001
+            self.__check(run)
+        _count_reached(schedule)
+
+    @rule(seed=SEEDS)
+    def branch(self, seed: int) -> None:
+        """Try ten other behaviours, each of which shares some of its first steps with :attr:`run`.
+
+        They check only the model's properties. Your rules and invariants never see them, because
+        any state that those keep could not be rewound. Only the first three calls in an example do
+        anything.
+        """
+        self.__branchings += 1
+        is_due = self.__branchings <= MAX_BRANCHINGS and seed not in self.__tried
+        if not (is_due and self.__test.may_branch(seed)):
+            return
+        self.__tried.add(seed)
+        for number in range(BRANCHES):
+            rng = Random(seed * BRANCHES + number)  # noqa: S311 - no secrets
+            shared = int(max(0, rng.uniform(-1, 1)) * (len(self.run) + 1))  # none in half of them
+            start = self.run.fork(shared)._cursor if shared else self.__model
+            schedule = Schedule(start, rng, max(0, self.max_steps - shared)).finish()
+            _count_reached(schedule)
+            self.__culprits = {seed} if schedule.violation else set()
+            self.run._fail(schedule.violation)  # noqa: SLF001
+
+    def check_invariants(self, *args: Any, **kwargs: Any) -> None:
+        """Hypothesis calls this between rules.
+
+        :meta private:
+        """
+        self.__is_initialized = not self._initialize_rules_to_run
+        super().check_invariants(*args, **kwargs)
+
+    def __check(self, run: Run) -> None:
+        """Check the invariants after a step, unless a fork took it."""
+        for each in self.invariants if run is self.run else ():
+            is_due = self.__is_initialized or each.check_during_init
+            if is_due and all(condition(self) for condition in each.preconditions):
+                each.function(self)
+
+    def __draw_model(self, draw: Callable[[st.SearchStrategy[int]], int]) -> Model:
+        """Return a model. Until one fails, its caches start empty, which bounds memory."""
+        models, options = self.__test.models, {}
+        if isinstance(models, Space):
+            point = tuple(draw(_indexes(axis)) for axis in models.axes)
+            model, self.configuration = models.model(point) or reject(), models.flags(point)
+            options = option_values(models.setting(point))
+        else:
+            model = models
+        if self.configuration in self.__test.failing:
+            return self.__test.failing[self.configuration]
+        name = _name_of_model(type(self))
+        model = replace(model, _origin={"target": name and recorded_name(name), "options": options})
+        is_bounded = isinstance(models, Space) if self.bounded is None else self.bounded
+        is_refined = model.unrefined() is not model  # its bounds fix the spec's finite domains
+        return model if is_bounded or is_refined else unbounded(model, self.max_steps)
+
+    def __finish(self, purity: ExitStack, outer: BaseException | None, *, is_final: bool) -> None:
+        """End an example. ``outer`` is any exception that was being handled when it began."""
+        error, test = sys.exception(), self.__test
+        if error is outer or isinstance(error, StopTest | UnsatisfiedAssumption):
+            error = None
+        try:
+            purity.__exit__(type(error) if error else None, error, error and error.__traceback__)
+            if isinstance(error, Violated):
+                confirm(error.model, error.violation)
+        except ModelError as impure:
+            error = impure
+            raise
+        finally:
+            if isinstance(error, ModelError):  # any branch may have revealed it
+                test.blamed = self.__tried | (test.blamed or set())
+            elif error:
+                test.failing = {self.configuration: self.__model}
+                if test.blamed is None:
+                    test.blamed, test.is_violated = self.__culprits, isinstance(error, Violated)
+        if error and is_final:
+            self.__explain(error)
+
+    def __explain(self, error: BaseException) -> None:
+        """Add the trace to an error, with the commands that show and replay it."""
+        model, lines, replay = self.__model, [], "Replay"
+        if isinstance(self.__test.models, Space):
+            lines.append(f"Configuration: {self.configuration or 'the defaults'}")
+        if isinstance(error, Violated) and error.model is model:
+            if Phase.shrink in self.__phases:
+                error.violation = shrink_violation(model, error.violation)
+            document = trace_document(model, error.violation, shortest=False)
+        elif isinstance(error, ModelError) or not hasattr(self, "run"):
+            document = None
+        else:
+            document = behaviour_document(model, self.run._cursor.trace)
+            lines.insert(0, as_text(trace_lines(document, WIDTH_PIPED)))
+            replay = "Replay, without this test's own checks"
+        if document and self.directory is not None:
+            path = Path(
+                self.directory, f"{files.file_stem(model.name, files.dumps(document))}.json"
+            )
+            path.parent.mkdir(parents=True, exist_ok=True)
+            files.save(document, path)
+            lines.append(f"Saved: paxiom show {shlex.quote(str(path))}")
+            if name := _name_of_model(type(self)):
+                words = shlex.join([str(path), name])
+                lines.append(f"{replay}: paxiom replay {words} {self.configuration}".rstrip())
+            else:
+                lines.append("For a replay command, define the machine at the top level of a file.")
+        error.add_note("\n".join(["", *lines, ""]))
+
+
+def _count_reached(schedule: Schedule) -> None:
+    for name in sorted(schedule.reached):
+        event(f"reached: {name}")
+
+
+def _models(machine: type[ProtocolMachine]) -> Model | Space:
+    """Return the configurations of a machine's model, or its only one."""
+    if machine.model is None:
+        raise UserError(
+            f"{machine.__name__} has no model: in the body of the class, set `model` to a Model or "
+            "to a function that returns one"
+        )
+    target = Target.of(machine.model)
+    with suppress(NothingToVaryError):
+        return target.source if isinstance(target.source, Model) else Space(target.source)
+    return target.model()
 
 
 def _indexes(axis: Axis) -> st.SearchStrategy[int]:
@@ -255,87 +330,15 @@ def _indexes(axis: Axis) -> st.SearchStrategy[int]:
     return st.sampled_from(choices)
 
 
-def _name(models: Model | Space) -> str:
-    """Return a name that is the same in every session."""
-    if isinstance(models, Model):
-        return f"{models.name} {models.protocol_name} {len(models.nodes)}"
-    return re.sub(r" at 0x\w+", "", repr(models.function))
-
-
-def _target(function: ModelFunction) -> str | None:
-    """Return the name of ``function`` on the command line, if it is known to have one."""
-    if not inspect.isfunction(function) or not function.__qualname__.isidentifier():
-        return None
-    name = function.__name__.replace("_", "-")
-    if name in MODELS and find(name).source is function:
+def _name_of_model(machine: type[ProtocolMachine]) -> str | None:
+    """Return the name of a machine's model on the command line, if it has one."""
+    model = machine.model
+    name = getattr(model, "__name__", "").replace("_", "-")
+    if name in MODELS and find(name).source is model:
         return name
-    return recorded_name(f"{inspect.getfile(function)}:{function.__name__}")
-
-
-def machine(
-    model: Model | ModelFunction,
-    *,
-    steps: int = 100,
-    runs: int | None = None,
-    bounded: bool = False,
-    directory: Path | str | None = ".paxiom",
-) -> Machine:
-    """Return a Hypothesis test of ``model`` on random behaviours.
-
-    Use it for models that are too large to check exhaustively. A passing test is not a proof.
-    Hypothesis saves a failure in its example database, and replays it first in the next test
-    session.
-
-    Args:
-        model: A model, or a function that returns one. Each example draws a configuration from the
-            function's ranges (see :class:`~paxiom.Vary`). A function without ranges is called with
-            its defaults.
-        steps: The maximum number of steps in a run.
-        runs: The number of runs, rounded up to whole examples of 20 runs. By default, there are
-            ``max_examples`` examples, as set by the Hypothesis profile.
-        bounded: Keep the model's bounds. By default, the state constraints and the network capacity
-            are lifted, as are the limits on requests, message loss and crash-recovery faults.
-            The bounds are always kept in a refinement check, and in a configuration drawn from
-            ranges.
-        directory: Where to save a counterexample; None to save nothing.
-
-    Returns:
-        An object whose ``TestCase`` pytest and unittest can collect. To change the Hypothesis
-        settings, assign to ``TestCase.settings``. The test raises ModelError if the model has
-        temporal properties.
-
-    Example:
-        >>> from paxiom.protocols import paxos
-        >>> from paxiom.testing import machine
-        >>> TestPaxos = machine(paxos, steps=20, runs=40).TestCase
-        >>> TestPaxos().runTest()
-
-    """
-    path = None if directory is None else Path(directory)
-    return Machine(model, steps, runs, path, bounded=bounded)
-
-
-def run(
-    model: Model | ModelFunction,
-    *,
-    runs: int = 100,
-    seed: int | None = None,
-    cpu_seconds: float | None = None,
-    **options: Any,
-) -> RunStats:
-    """Test ``model`` on random behaviours and return their statistics, or raise Violated.
-
-    ``options`` are those of :func:`machine`, but a counterexample is saved only if ``directory`` is
-    given. A ``seed`` reproduces the runs if the same modules are imported: Hypothesis also draws
-    constants that it finds in code outside site-packages.
-
-    ``cpu_seconds`` is for benchmarks: the test ends after that time, and does not shrink a failure.
-    """
-    options.setdefault("directory", None)
-    made = machine(model, runs=runs, **options)
-    phases = [Phase.generate, Phase.shrink]
-    if cpu_seconds is not None:
-        made.deadline, phases = time.process_time() + cpu_seconds, [Phase.generate]
-    with suppress(OutOfTime):
-        made.test(settings(made.TestCase.settings, database=None, phases=phases), seed=seed)
-    return made.stats
+    owners = [(each, ".model") for each in machine.__mro__ if getattr(each, "model", None) is model]
+    for owner, attribute in [*owners, *[(model, "")] * inspect.isfunction(model)]:
+        file = getattr(sys.modules.get(owner.__module__), "__file__", None)
+        if file and "<" not in owner.__qualname__:
+            return f"{os.path.relpath(file)}:{owner.__qualname__}{attribute}"
+    return None

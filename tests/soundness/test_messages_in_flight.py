@@ -258,7 +258,7 @@ def test_sending_a_dead_message_is_visible(
 
 @pytest.mark.parametrize("prop", [only_zeros, no_ones], ids=lambda prop: prop.name)
 def test_the_schedules_of_hypothesis_and_partitions_find_the_violation(prop: Property) -> None:
-    schedule = Schedule(chatter(prop, a_one), Random(0), 10)  # noqa: S311 - not for cryptography
+    schedule = Schedule(chatter(prop, a_one), Random(0), 10).finish()  # noqa: S311
     results = explore_partitioned(chatter(prop), 2)
 
     assert schedule.violation

@@ -19,9 +19,9 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.testing.stateful import machine
 from support.command import Run
 from support.explorers import Explore
+from support.sampling import machine_of, run_machine
 from support.scripted import Scripted, default_explorers, invariant, model_of
 
 TEMPLATE = """
@@ -236,7 +236,7 @@ def test_random_testing_rejects_impure_models(tmp_path: Path) -> None:
     with pytest.raises(ModelError, match="keeps state"):
         simulate(model, walks=2, depth=2)
     with pytest.raises(ModelError, match="keeps state"):
-        machine(model, runs=2, steps=2, directory=None).TestCase().runTest()
+        run_machine(machine_of(model, max_steps=2))
 
 
 @pytest.mark.parametrize("source", [RANDOM["rare"], CLOCK["datetime"], STATE["class variable"]])

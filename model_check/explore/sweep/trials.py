@@ -131,12 +131,13 @@ def _swarm(model: Model, trial: Trial, on_progress: ProgressCallback | None) -> 
     actions, closed = Counter[str](), set[str]()
     with requiring_purity(model):
         while True:
-            walk = Schedule(model, Random(rng.random()), WALK_STEPS)  # noqa: S311
-            fingerprints.update(hash(step.target) for step in walk.steps)
+            walk = Schedule(model, Random(rng.random()), WALK_STEPS).finish()  # noqa: S311
+            steps = walk.cursor.trace.steps
+            fingerprints.update(hash(step.target) for step in steps)
             reached |= walk.reached
-            actions.update(step.outcome.action for step in walk.steps)
+            actions.update(step.outcome.action for step in steps)
             closed.update(_closed_gaps(walk))
-            lengths.append(len(walk.steps))
+            lengths.append(len(steps))
             is_full = trial.max_memory and process.memory_info().rss > trial.max_memory
             if walk.violation or is_full or now() > deadline:
                 break
@@ -158,8 +159,8 @@ def _swarm(model: Model, trial: Trial, on_progress: ProgressCallback | None) -> 
 
 def _closed_gaps(walk: Schedule) -> Iterator[str]:
     """Yield the warning that each message or timer with an effect disproves."""
-    state = walk.initial
-    for step in walk.steps:
+    state = walk.cursor.trace.initial
+    for step in walk.cursor.trace.steps:
         handler, _, kind = step.outcome.action.partition(" ")
         is_changed = step.outcome.local != state.locals[walk.model.nodes.index(step.node)]
         if handler in NO_EFFECT and (is_changed or step.outcome.executed_effects):

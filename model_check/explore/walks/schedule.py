@@ -18,11 +18,13 @@ from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 from random import Random
+from typing import Self
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Delivery, Fault, Status
 from paxiom.model_check.model.model import Model, reject_temporal
+from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
     Deliver,
@@ -45,7 +47,6 @@ from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
     boot_combinations,
-    booted,
     evaluate_property,
     events_at,
     has_several_starts,
@@ -54,7 +55,6 @@ from paxiom.model_check.semantics.global_state import (
     transition,
     violated_by_step,
 )
-from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
 
 
@@ -118,39 +118,48 @@ class Candidate:
 
 
 class Schedule:
-    """A random run of at most ``length`` steps, determined by the state of ``rng``.
+    """At most ``length`` random steps from a cursor, or from the start of a model.
 
-    The run ends early if it violates a property, or if no step would change the state.
+    Iterating takes the steps, and yields the cursor after each. They depend only on ``start`` and
+    ``rng``, and end early if a property is violated, or if no step would change the state.
     """
 
-    def __init__(self, model: Model, rng: Random, length: int) -> None:
-        """Start all nodes, choose the Byzantine ones, and take the steps."""
+    def __init__(self, start: Model | Cursor, rng: Random, length: int) -> None:
+        self.model = model = start if isinstance(start, Model) else start.model
         reject_temporal(model, "random tests")
-        self.model, self.rng, self.length = model, rng, length
-        starts = next(boot_combinations(model))
-        if has_several_starts(model):
-            starts = tuple(rng.choice(all_boots(model, node)) for node in model.nodes)
-        self.initial = self.state = booted(model, starts)
-        self.steps: list[Transition] = []
+        if isinstance(start, Model):
+            boots = next(boot_combinations(model))
+            if has_several_starts(model):
+                boots = tuple(rng.choice(all_boots(model, node)) for node in model.nodes)
+            start = Cursor.start(model, boots)
+        self.cursor, self.rng, self.end = start, rng, len(start.trace) + length
+        self.taken: list[Cursor] = []  # not yet yielded: a step may come with a fault after it
         self.moves: Counter[str] = Counter()
         self.reached: set[str] = set()  # the ``reachable`` properties that a state has satisfied
-        self.violation: Violation | None = None
+        self.violation: Violation | None = None  # at ``cursor``
         self.weights: dict[Hashable, float] = {}  # by kind of event
         self.spread = rng.choice(SPREADS)
         self.isolated: frozenset[NodeId] = frozenset()  # one side of the partition
         self.checked: set[tuple[int, ...]] = set()  # ids of the (history, observations) checked
         self.known: list[dict[Event, Candidate]] = [{} for _ in model.nodes]
         self._check(self._violated_invariants())
-        count = min(model.faults.byzantine, len(model.fallible), length)
+        count = 0 if start.trace.steps else min(model.faults.byzantine, len(model.fallible), length)
         for node in rng.sample(model.fallible, count):
             self._fail(model.nodes.index(node), Fail(BYZANTINE.label), BYZANTINE)
         self.candidates = [self._candidates(index) for index in range(len(model.nodes))]
-        self._run()
 
-    def _run(self) -> None:
-        while len(self.steps) < self.length and not self.violation:
-            if not self._advance():
-                return
+    def __iter__(self) -> Iterator[Cursor]:
+        while self.taken or (self._is_open() and self._advance()):
+            yield self.taken.pop(0)
+
+    def finish(self) -> Self:
+        """Take all remaining steps."""
+        for _ in self:
+            pass
+        return self
+
+    def _is_open(self) -> bool:
+        return len(self.cursor.trace) < self.end and not (self.violation or self.cursor.has_raised)
 
     # --- choosing
 
@@ -161,7 +170,7 @@ class Schedule:
             self.moves[Move.PARTITION] += 1
         candidates = [
             each
-            for at_node, local in zip(self.candidates, self.state.locals, strict=True)
+            for at_node, local in zip(self.candidates, self.cursor.state.locals, strict=True)
             for each in at_node
             if each.ignored_in is not local
         ]
@@ -181,27 +190,28 @@ class Schedule:
     def _try(self, candidate: Candidate) -> bool:
         """Take the step of ``candidate``, perhaps with a fault, unless it would have no effect."""
         index, event, node = candidate.index, candidate.event, self.model.nodes[candidate.index]
-        complete = _complete_outcomes(self.model, node, self.state.locals[index], event)
+        complete = _complete_outcomes(self.model, node, self.cursor.state.locals[index], event)
         if not complete:
-            candidate.ignored_in = self.state.locals[index]
+            candidate.ignored_in = self.cursor.state.locals[index]
             return False
         shuffled = self.rng.sample(complete, len(complete)) if complete[1:] else complete
         steps = (self._step(index, event, outcome) for outcome in shuffled)
-        step = next((each for each in steps if each and each.target != self.state), None)
+        step = next((each for each in steps if each and each.target != self.cursor.state), None)
         if step is None:
             return False
-        fault, taken = self._fault() if step.target else None, len(self.steps)
+        fault = self._fault() if step.target else None
         interrupted = fault and self.rng.random() < INTERRUPTING and self._fail(index, event, fault)
         if not interrupted:
             self._take(step, candidate.move)
-            if fault and len(self.steps) < self.length:
+            if fault and self._is_open():
                 self._fail(index, Fail(fault.label), fault)
         if isinstance(event, Deliver) and self.model.network.delivery is Delivery.DUPLICATING:
             candidate.move = Move.DUPLICATE
             candidate.weight = self._weight(Move.DUPLICATE) * self._priority()
         else:
             del self.known[index][event]
-        sent = [envelope for each in (step, *self.steps[taken:]) for envelope in each.outcome.sent]
+        taken = self.cursor.trace.steps[-len(self.taken) :]
+        sent = [envelope for each in (step, *taken) for envelope in each.outcome.sent]
         for envelope in step.outcome.sent:  # a message that is sent again is no longer a duplicate
             self.known[self.model.nodes.index(envelope.to)].pop(Deliver(envelope), None)
         receivers = (self.model.nodes.index(each.to) for each in sent)
@@ -214,12 +224,12 @@ class Schedule:
         for fault in FAULTS:
             probability = self._weight(fault.label) * BACKOFF ** self.moves[fault.label]
             if fault != BYZANTINE and self.rng.random() < probability:
-                return fault if self.state.budgets.spend((fault,)) else None
+                return fault if self.cursor.state.budgets.spend((fault,)) else None
         return None
 
     def _fail(self, index: int, event: Event, fault: Fault) -> bool:
         """Take a step of ``event`` that ends in ``fault``; return False if there is none."""
-        node, local = self.model.nodes[index], self.state.locals[index]
+        node, local = self.model.nodes[index], self.cursor.state.locals[index]
         if self.violation or (isinstance(event, Fail) and local.status is not Status.UP):
             return False
         failing = [
@@ -233,7 +243,7 @@ class Schedule:
     def _candidates(self, index: int) -> list[Candidate]:
         """Return the events at a node. An event keeps its weight until it occurs."""
         known, candidates = self.known[index], []
-        for event in events_at(self.model, self.state, index):
+        for event in events_at(self.model, self.cursor.state, index):
             if (candidate := known.get(event)) is None:
                 candidate = known[event] = self._candidate(index, event)
             candidates.append(candidate)
@@ -247,7 +257,7 @@ class Schedule:
             weight = 0  # chosen only as a last resort: faults normally come from _fault
         elif isinstance(event, Fire | ClientRequest):
             # Normalize, so that more nodes, timers or commands do not make deliveries rarer.
-            events = local_events(self.model, self.state.locals[index])
+            events = local_events(self.model, self.cursor.state.locals[index])
             rivals = len(self.model.nodes) * sum(type(each) is type(event) for each in events)
             weight *= BACKOFF ** self.moves[move] / rivals
         elif isinstance(event, Lose) and network.delivery is not Delivery.FIFO:
@@ -271,19 +281,19 @@ class Schedule:
 
     def _step(self, index: int, event: Event, outcome: Outcome) -> Transition | None:
         """Return the step with ``outcome``, or None if it exceeds a budget or a bound."""
-        budgets = self.state.budgets.spend(outcome.budget_ops)
+        budgets = self.cursor.state.budgets.spend(outcome.budget_ops)
         if budgets is None:
             return None
-        step = transition(self.model, self.state, index, event, outcome, budgets)
+        step = transition(self.model, self.cursor.state, index, event, outcome, budgets)
         return None if step.pruned_by else step
 
     def _take(self, step: Transition, move: str) -> None:
-        self.steps.append(step)
+        before, self.cursor = self.cursor.state, self.cursor.after(step)
+        self.taken.append(self.cursor)
         self.moves[move] += 1
         if step.target is None:
-            self.violation = Violation.of(None, Trace(self.initial, tuple(self.steps)))
+            self.violation = Violation.of(None, self.cursor.trace)
             return
-        before, self.state = self.state, step.target
         index = self.model.nodes.index(step.node)
         violated = self._violated_invariants() + self._violated_by_step(before, step, index)
         self._check(violated)
@@ -294,12 +304,12 @@ class Schedule:
     def _check(self, violated: list[Property]) -> None:
         if violated:
             first = min(violated, key=self.model.properties.index)
-            self.violation = Violation.of(first, Trace(self.initial, tuple(self.steps)))
+            self.violation = Violation.of(first, self.cursor.trace)
 
     def _violated_invariants(self) -> list[Property]:
         """Return the invariants that the state violates, and update ``reached``."""
-        observed = [observation(self.model, local) for local in self.state.locals]
-        key = id(self.state.history), *map(id, observed)
+        observed = [observation(self.model, local) for local in self.cursor.state.locals]
+        key = id(self.cursor.state.history), *map(id, observed)
         if key in self.checked and not self.model.message_properties:
             return []
         self.checked.add(key)
@@ -314,10 +324,10 @@ class Schedule:
 
     def _results(self, prop: Property, observed: list[Hashable]) -> Iterator[bool]:
         if prop.subject.reads_messages:
-            yield satisfied(self.model, self.state, prop)
+            yield satisfied(self.model, self.cursor.state, prop)
             return
         cache = self.model._cache["property results"]
-        history = self.state.history if prop.subject.reads_history else None
+        history = self.cursor.state.history if prop.subject.reads_history else None
         for group in self.model.groups(prop):
             nodes = tuple(map(observed.__getitem__, group))
             key = prop.name, id(history), *map(id, nodes)
@@ -334,7 +344,7 @@ class Schedule:
             before.locals[index].role,
             *(
                 (id(observation(self.model, each.locals[index])), id(each.history))
-                for each in (before, self.state)
+                for each in (before, self.cursor.state)
             ),
         )
         if key not in cache:

@@ -48,11 +48,12 @@ from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import replay
+from paxiom.model_check.run import Violated
 from paxiom.model_check.semantics.environment import Lose
-from paxiom.model_check.testing.stateful import Violated, run
 from support.adapted import ADAPTERS, adapted, election, impersonate, no_leader, one_leader
 from support.command import Run, refused, write
 from support.resuming import explore_in_stages
+from support.sampling import machine_of, run_machine
 
 MODEL = "from support.adapted import election as model\n"
 
@@ -79,7 +80,7 @@ def a_leader(nodes: Any) -> bool:
 
 def _hypothesis(model: Model) -> Violation | None:
     with pytest.raises(Violated) as raised:
-        run(model, runs=20, seed=0, steps=10)
+        run_machine(machine_of(model, max_steps=10))
     return raised.value.violation
 
 

@@ -45,11 +45,11 @@ from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.report.viewer.find import find
 from paxiom.model_check.report.viewer.session import Session
 from paxiom.spec.property import Kind
-from paxiom.testing import machine
 from support.checkout import SOURCE
 from support.command import Run, spawn
 from support.partitions import explore_partitioned
 from support.random.systems import random_system
+from support.sampling import machine_of, run_machine
 
 RING = str(SOURCE / "examples" / "token_ring.py")
 DISTRIBUTED_TERMS = re.compile(
@@ -208,7 +208,7 @@ def test_random_walks_sweeps_hypothesis_and_the_explorer_find_a_violation() -> N
     assert check(lock, sweep=True, workers=1).verdict is Verdict.VIOLATED
     assert find(Session(broken), "mutual exclusion", [])[0] == "found"
     with pytest.raises(AssertionError, match=r"acquire\([abc]\)"):
-        machine(broken, runs=20, directory=None).TestCase().runTest()
+        run_machine(machine_of(broken))
 
 
 # --- limits and wrong models --------------------------------------------------------------------

@@ -39,12 +39,13 @@ from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.viewer.session import Session
-from paxiom.model_check.testing.stateful import Violated, run
+from paxiom.model_check.run import Violated
 from paxiom.spec.property import Kind, Role
 from support.command import Run, refused, write
 from support.explorers import Explore, both_explorers
 from support.partitions import explore_partitioned
 from support.resuming import explore_in_stages
+from support.sampling import machine_of, run_machine, sample
 from support.scripted import default_explorers
 
 C, S1, S2 = NodeId("c"), NodeId("s1"), NodeId("s2")
@@ -144,9 +145,9 @@ def test_random_walks_and_hypothesis_see_only_its_roles(
     assert bool(simulate(system(checked), walks=50, workers=1).violation) == bool(length)
     if length:
         with pytest.raises(Violated):
-            run(system(checked), runs=20, seed=0)
+            run_machine(machine_of(system(checked), max_steps=20), 5)
     else:
-        run(system(checked), runs=20, seed=0)
+        run_machine(machine_of(system(checked), max_steps=20), 5)
 
 
 @default_explorers
@@ -234,7 +235,7 @@ def test_only_the_given_nodes_fail_in_random_runs() -> None:
     )
 
     assert not simulate(model, walks=200, workers=1).violation
-    run(model, runs=20, seed=0)
+    sample(model, runs=20)
     assert unbounded(model, 9).faults == Faults(crashes=9, nodes=(S2,))
 
 

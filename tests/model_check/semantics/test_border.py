@@ -16,9 +16,9 @@ from paxiom.model_check.model.environment import Bound, Delivery, Faults, Networ
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.testing.stateful import run as run_at_random
 from paxiom.spec.property import DOWN, Property, Subject, always, step
 from support.explorers import Explore, both_explorers
+from support.sampling import machine_of, run_machine
 
 ONE, TWO = NODES = node_ids(2)
 
@@ -217,7 +217,7 @@ def test_random_testing_rejects_equal_but_different_values() -> None:
     with pytest.raises(ModelError, match="equals a different value"):
         simulate(model, walks=10, depth=3)
     with pytest.raises(ModelError, match="equals a different value"):
-        run_at_random(model, runs=1, steps=3)
+        run_machine(machine_of(model, max_steps=3), 1)
 
 
 @both_explorers

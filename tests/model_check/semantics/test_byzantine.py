@@ -25,10 +25,10 @@ from paxiom.model_check.semantics.global_state import (
     steps_at,
     successors,
 )
-from paxiom.model_check.testing.stateful import run as run_at_random
 from paxiom.spec.properties.consensus import agreement, some_decision
 from paxiom.spec.property import Subject, always
 from support.random.protocols import TableProtocol, random_models
+from support.sampling import machine_of, run_machine, sample
 
 ANY_TIME = Network(delivery=Delivery.DUPLICATING)
 MOST_STATES = 300
@@ -285,8 +285,8 @@ def test_an_exception_on_a_byzantine_message_is_a_violation() -> None:
 def test_random_testing_has_byzantine_nodes() -> None:
     """It finds violations that need a Byzantine node, and passes if there is none."""
     with pytest.raises(AssertionError, match="is Byzantine from the start"):
-        run_at_random(broadcasting(3, 2), runs=200, seed=1)
-    assert run_at_random(broadcasting(4, 3), runs=50, seed=1).actions["Byzantine fault"]
+        run_machine(machine_of(broadcasting(3, 2)))
+    assert sample(broadcasting(4, 3), runs=50).actions["Byzantine fault"]
 
 
 class Silent(Broadcast):

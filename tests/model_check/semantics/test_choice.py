@@ -332,7 +332,7 @@ def test_a_replay_reports_an_alternative_that_is_gone() -> None:
 def test_random_runs_draw_initial_states_and_alternatives(bad: int, length: int) -> None:
     model = replace(digits(6, 7), properties=(never(bad),))
     walked = simulate(model, walks=200, workers=1).violation
-    scheduled = (Schedule(model, Random(seed), 5).violation for seed in range(200))  # noqa: S311
+    scheduled = (Schedule(model, Random(seed), 5).finish().violation for seed in range(200))  # noqa: S311
 
     assert walked
     assert len(walked.trace) == length

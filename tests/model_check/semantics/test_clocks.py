@@ -15,10 +15,10 @@ from paxiom.model_check.model.environment import Bound, Delivery, Faults, Networ
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Clocks
-from paxiom.model_check.testing.stateful import run
 from paxiom.spec.property import Property, Subject, always, reachable
 from support.agreement import no_violation, summary
 from support.explorers import Explore, both_explorers
+from support.sampling import sample
 
 pytestmark = pytest.mark.thorough
 
@@ -163,7 +163,7 @@ def test_without_a_skew_there_are_no_clocks() -> None:
 
 
 def test_random_testing_has_clocks_too() -> None:
-    tally = run(stopwatches(1, (gains_no_more_than(2), gains(2))), runs=20, steps=60, seed=1)
+    tally = sample(stopwatches(1, (gains_no_more_than(2), gains(2))), runs=20, steps=60)
 
     assert tally.share("is ahead") > 0
 

@@ -420,7 +420,7 @@ def test_a_trace_shows_both_ends_and_what_is_lost() -> None:
 @pytest.mark.thorough
 def test_random_schedules_break_connections_and_shrink() -> None:
     model = replace(RESENDING, faults=Faults(crashes=1))
-    schedules = [Schedule(model, Random(seed), 30) for seed in range(40)]  # noqa: S311
+    schedules = [Schedule(model, Random(seed), 30).finish() for seed in range(40)]  # noqa: S311
     violations = [each.violation for each in schedules if each.violation]
 
     assert any(each.moves[Move.RESET] and each.moves[Move.NOTICE] for each in schedules)

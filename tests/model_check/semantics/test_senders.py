@@ -13,9 +13,10 @@ from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.report.trace.text import headline
-from paxiom.model_check.testing.stateful import Violated, run
+from paxiom.model_check.run import Violated
 from paxiom.spec.property import Subject, always
 from support.explorers import Explore, both_explorers
+from support.sampling import machine_of, run_machine
 
 N1, N2, N3 = NODES = node_ids(3)
 
@@ -89,9 +90,10 @@ def test_receivers_get_none_but_traces_show_the_sender(explore: Explore) -> None
 @pytest.mark.parametrize("delivery", [Delivery.ONCE, Delivery.DUPLICATING])
 def test_random_testing_supports_networks_without_senders(delivery: Delivery) -> None:
     with pytest.raises(Violated) as found:
-        run(greeting(delivery=delivery, lossy=True, senders=False), runs=50, seed=1)
+        run_machine(machine_of(greeting(delivery=delivery, lossy=True, senders=False)))
 
-    assert analyse_trace(found.value.document()).messages
+    assert found.value.report.trace
+    assert analyse_trace(found.value.report.trace).messages
 
 
 def test_fifo_requires_senders() -> None:

@@ -2,34 +2,39 @@
 
 import os
 import re
+import shlex
 import subprocess
 import sys
+import traceback
+from ast import literal_eval
 from collections.abc import Callable, Hashable
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from random import Random
-from typing import Annotated
-from unittest import SkipTest
+from threading import Lock
+from typing import Annotated, Any, ClassVar
 
+import hypothesis
 import pytest
-from hypothesis import Phase, given, reject, settings
+from hypothesis import Phase, given, reject, reproduce_failure, settings
 from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
+from hypothesis.stateful import Bundle, initialize, invariant, precondition, rule
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.walks.schedule import Move, Schedule
 from paxiom.model_check.model.environment import Delivery, Faults, Network, Requests
-from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.errors import ModelError, UserError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes
 from paxiom.model_check.report.trace import files as trace_file
+from paxiom.model_check.run import Violated
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -38,13 +43,15 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_step,
 )
 from paxiom.model_check.semantics.trace import Trace, replay
-from paxiom.model_check.testing.stateful import RUNS_PER_EXAMPLE, RunStats, Violated, machine, run
 from paxiom.spec.property import Subject, always
+from paxiom.testing import ProtocolMachine
 from support.command import Run
 from support.mutants import mutant_named
 from support.random.protocols import random_models
+from support.sampling import Tally, machine_of, run_machine, sample
 
 STORMY = Network(delivery=Delivery.DUPLICATING, lossy=True)
+NO_SHRINK: dict[str, Any] = {"phases": [Phase.generate]}
 
 
 def taken_again(model: Model, trace: Trace) -> Trace:
@@ -61,19 +68,18 @@ def taken_again(model: Model, trace: Trace) -> Trace:
 
 
 @pytest.fixture(scope="module")
-def storms() -> RunStats:
+def storms() -> Tally:
     """Sixty runs of five nodes with crashes, losses, duplicates, partitions and delays."""
-    return run(paxos(nodes=5, network=STORMY, faults=Faults(crashes=1)), runs=60, seed=1)
+    return sample(paxos(nodes=5, network=STORMY, faults=Faults(crashes=1)), runs=60)
 
 
 @pytest.mark.thorough
-def test_paxos_holds_and_most_runs_decide(storms: RunStats) -> None:
-    assert storms.runs >= 60
+def test_paxos_holds_and_most_runs_decide(storms: Tally) -> None:
     assert storms.share("some decision") > 0.6
 
 
 @pytest.mark.thorough
-def test_every_allowed_kind_of_fault_occurs(storms: RunStats) -> None:
+def test_every_allowed_kind_of_fault_occurs(storms: Tally) -> None:
     """Faults also occur between the effects of a step. Excluded faults never occur."""
     assert all(storms.moves[move] >= 5 for move in {*Move, "crash"} - {Move.RESET, Move.NOTICE})
     assert storms.moves["crash-stop"] == storms.moves["disk loss"] == 0
@@ -84,7 +90,7 @@ def test_every_allowed_kind_of_fault_occurs(storms: RunStats) -> None:
 
 
 @pytest.mark.thorough
-def test_most_moves_deliver(storms: RunStats) -> None:
+def test_most_moves_deliver(storms: Tally) -> None:
     """Runs must make progress despite the faults."""
     assert storms.moves[Move.DELIVER] > storms.steps / 2
 
@@ -97,16 +103,17 @@ def test_unbounded_runs_find_a_bug_that_the_bounds_hide() -> None:
     """One ballot cannot break agreement; the bound exists only for exhaustive search."""
     hidden = paxos(protocol=IgnoresReportedVotes, ballots=1, proposers=2)
 
-    assert run(hidden, runs=30, seed=2, bounded=True).share("some decision") > 0.9
+    assert sample(hidden, runs=30, bounded=True).share("some decision") > 0.9
+    run_machine(machine_of(hidden, bounded=True), 5)
     with pytest.raises(Violated, match="No two decisions have different values"):
-        run(hidden, runs=30, seed=2)
+        run_machine(machine_of(hidden), **NO_SHRINK)
 
 
 @pytest.mark.thorough
 def test_bounded_runs_respect_the_budgets() -> None:
     """One crash and one loss in a run, and one request to each of two nodes."""
     model = paxos(faults=Faults(crashes=1), network=Network(lossy=True, drops=1))
-    tally = run(model, runs=30, seed=1, bounded=True)
+    tally = sample(model, runs=30, bounded=True)
 
     assert 0 < tally.moves["crash"] <= tally.runs
     assert 0 < tally.moves[Move.DROP] <= tally.runs
@@ -141,7 +148,7 @@ def test_a_mutant_is_found_and_its_trace_shrunk(name: str, tmp_path: Path) -> No
     """No single step can be removed from the reported trace."""
     mutant = mutant_named(name)
     with pytest.raises(Violated) as caught:
-        run(mutant.mutant_model(), runs=2000, seed=1, directory=tmp_path)
+        run_machine(machine_of(mutant.mutant_model(), directory=tmp_path / "new"), 300)
     found = caught.value
     trace = found.violation.trace
 
@@ -152,51 +159,26 @@ def test_a_mutant_is_found_and_its_trace_shrunk(name: str, tmp_path: Path) -> No
         fewer = steps_of(trace)
         del fewer[place]
         assert rerun(found.model, fewer, "agreement").violation is None
-    assert found.path is not None
-    assert [found.path] == [*tmp_path.glob("paxos-*.json")]
-    assert trace_file.load(found.path) == found.document()
-
-
-@pytest.mark.thorough
-def test_a_test_case_fails_with_the_trace_and_saves_it(tmp_path: Path) -> None:
-    """Run it as unittest and pytest do, then show the saved file with the command."""
-    made = machine(
-        mutant_named("paxos.IgnoresReportedVotes").mutant_model(),
-        runs=2000,
-        directory=tmp_path / "new",
-    )
-    outcome = made.TestCase().run()
-    assert outcome is not None
-    ((_, failure),) = outcome.failures
-    (path,) = (tmp_path / "new").glob("paxos-*.json")
-    command = "from paxiom.model_check.cli.main import main; main()"
-    shown = subprocess.run(  # noqa: S603 - our own interpreter
-        [sys.executable, "-P", "-c", command, "show", str(path)],
-        capture_output=True,
-        text=True,
-        check=True,
-    ).stdout
-
-    assert not outcome.errors
-    assert f"Saved: paxiom show {path}" in failure
-    assert "ExampleFailedError" not in failure
-    steps = [line for line in shown.splitlines() if re.match(r" *\d+\. ", line)]
-    assert len(steps) >= 18
-    assert all(step in failure for step in steps)
-    assert re.search(r"receives client request [ab]$", steps[0])
-    assert re.search(r"receives Accepted\(Vote\(.*, [ab]\)\) from", steps[-1])
+    (path,) = tmp_path.glob("new/paxos-*.json")
+    assert f"Saved: paxiom show {path}" in notes(found)
+    assert trace_file.load(path) == found.report.trace
 
 
 @pytest.mark.thorough
 def test_a_correct_protocol_passes_as_a_test_case(tmp_path: Path) -> None:
-    """Nothing is saved."""
-    made = machine(paxos(), steps=30, directory=tmp_path)
-    made.TestCase.settings = settings(made.TestCase.settings, max_examples=2, database=None)
-    outcome = made.TestCase().run()
+    """The settings of the test case count, and nothing is saved."""
+    lengths = list[int]()
+    case = machine_of(
+        paxos(),
+        max_steps=8,
+        directory=tmp_path,
+        teardown=lambda self: lengths.append(len(self.run)),
+    ).TestCase
+    case.settings = settings(case.settings, max_examples=3, derandomize=True, database=None)
+    case().runTest()
 
-    assert outcome is not None
-    assert outcome.wasSuccessful()
-    assert made.stats.runs == 2 * RUNS_PER_EXAMPLE
+    assert len(lengths) == 3
+    assert max(lengths) == 8
     assert not list(tmp_path.iterdir())
 
 
@@ -225,7 +207,7 @@ def test_a_handler_that_raises_is_reported_with_its_trace() -> None:
         requests=Requests(nodes=node_ids(2), commands=("up",), per_node=9),
     )
     with pytest.raises(Violated) as caught:
-        run(model, runs=50, seed=1)
+        run_machine(machine_of(model))
     found = caught.value
 
     assert found.violation.name == RAISED
@@ -242,12 +224,14 @@ FIND = """
 import sys
 from paxiom.model_check.report.trace import files as trace_file
 from paxiom.model_check.target import find
-from paxiom.model_check.testing.stateful import Violated, run
+from paxiom import Violated
+from support.sampling import machine_of, run_machine
 
+model = find("paxos").given(["--mutant=IgnoresReportedVotes"]).model()
 try:
-    run(find("paxos").given(["--mutant=IgnoresReportedVotes"]).model(), runs=2000, seed=3)
+    run_machine(machine_of(model, max_steps=40), 200, phases=["generate"])
 except Violated as found:
-    sys.stdout.write(trace_file.dumps(found.document()))
+    sys.stdout.write(trace_file.dumps(found.report.trace))
 """
 
 
@@ -256,7 +240,7 @@ def test_the_same_seed_gives_the_same_run_whatever_the_hash_seed() -> None:
     found = [
         subprocess.run(  # noqa: S603 - our own interpreter
             [sys.executable, "-P", "-c", FIND],
-            env=os.environ | {"PYTHONHASHSEED": hash_seed},
+            env=os.environ | {"PYTHONHASHSEED": hash_seed, "PYTHONPATH": os.pathsep.join(sys.path)},
             capture_output=True,
             text=True,
             check=True,
@@ -281,11 +265,13 @@ def test_a_run_agrees_with_the_reference_semantics(
         model = replace(model, network=replace(model.network, capacity=capacity))
     try:
         schedule = Schedule(model, Random(seed), 12)  # noqa: S311 - no secrets
+        cursors = [*schedule]
     except ModelError:  # the initial messages exceed the capacity
         reject()
-    state = schedule.initial
+    trace = schedule.cursor.trace
+    state = trace.initial
     is_violated = bool(violated_by_state(model, state))
-    for step in schedule.steps:
+    for step in trace.steps:
         assert not is_violated
         assert step in successors(model, state)
         assert not step.pruned_by
@@ -295,8 +281,9 @@ def test_a_run_agrees_with_the_reference_semantics(
         )
 
     assert is_violated == bool(schedule.violation)
-    assert len(schedule.steps) <= 12
-    if len(schedule.steps) < 12 and not is_violated:
+    assert [len(each.trace) for each in cursors] == [*range(1, len(trace) + 1)]
+    assert len(trace.steps) <= 12
+    if len(trace.steps) < 12 and not is_violated:
         steps = successors(model, state)
         assert all(each.pruned_by or each.outcome.fault or each.target == state for each in steps)
 
@@ -305,7 +292,7 @@ def test_a_message_is_delivered_again_only_where_the_network_duplicates() -> Non
     for delivery, again in ((Delivery.ONCE, False), (Delivery.DUPLICATING, True)):
         model = replace(race(laps=2), network=Network(delivery=delivery))
 
-        assert bool(run(model, runs=20, steps=10, seed=1).moves[Move.DUPLICATE]) == again
+        assert bool(sample(model, runs=20, steps=10).moves[Move.DUPLICATE]) == again
 
 
 # --- model functions ---------------------------------------------------------------------------
@@ -351,67 +338,264 @@ def race(
     )
 
 
+class Races(ProtocolMachine):
+    """A model function."""
+
+    model = race
+
+
+class LongRaces(ProtocolMachine):
+    """A function without a name."""
+
+    model = partial(race, laps=20)
+
+
+class OneRace(ProtocolMachine):
+    """A model without a name."""
+
+    model = race(laps=20)
+
+
+def replay_command(error: BaseException) -> list[str]:
+    (command,) = re.findall(r"^Replay.*?: paxiom (.*)", notes(error), re.MULTILINE)
+    return shlex.split(command)
+
+
+def notes(error: BaseException) -> str:
+    return "\n".join(error.__notes__)
+
+
 @pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("machine", "configuration"),
+    [(Races, ["--laps 20 --nodes 2"]), (LongRaces, ["--nodes 2"]), (OneRace, [])],
+)
 def test_a_failure_names_the_smallest_configuration_and_replays(
-    tmp_path: Path, paxiom: Run
+    machine: type[ProtocolMachine], configuration: list[str], paxiom: Run
 ) -> None:
     with pytest.raises(Violated) as caught:
-        run(race, runs=400, seed=1, directory=tmp_path)
-    path = str(caught.value.path)
+        run_machine(machine, 100)
+    replayed = paxiom(*replay_command(caught.value))
 
-    assert "Configuration: --laps 20 --nodes 2\n" in str(caught.value)
-    assert str(caught.value).endswith("test_stateful.py:race --laps 20 --nodes 2")
+    assert re.findall("Configuration: (.*)", notes(caught.value)) == configuration
     assert len(caught.value.violation.trace) == 20
-    assert paxiom("replay", path, f"{__file__}:race").code == 1
+    assert replayed.code == 1
+    assert "rarely overtaken, after 20 steps" in replayed.out
 
 
 @pytest.mark.thorough
 def test_two_tests_of_one_model_keep_their_own_traces(tmp_path: Path) -> None:
-    for laps in (20, 21):
+    for nodes in (2, 3):
         with pytest.raises(Violated):
-            run(partial(race, laps=laps), runs=400, seed=1, directory=tmp_path)
+            run_machine(
+                machine_of(race(laps=20, nodes=nodes), directory=tmp_path), 100, **NO_SHRINK
+            )
 
     assert len([*tmp_path.iterdir()]) == 2
 
 
 @pytest.mark.thorough
-def test_a_partial_fixes_a_parameter_and_the_ranges_limit_the_faults() -> None:
-    stats = run(partial(race, laps=19), runs=200, seed=1)
+@pytest.mark.parametrize(("bounded", "is_limited"), [(None, True), (False, False)])
+def test_a_partial_fixes_a_parameter_and_the_ranges_limit_the_faults(
+    *, bounded: bool | None, is_limited: bool
+) -> None:
+    crashes = list[int]()
 
-    assert 0 < stats.moves["crash"] <= stats.runs
+    def count(self: ProtocolMachine) -> None:
+        crashes.append(sum(bool(step.fault) for step in self.run.trace.steps))
 
+    machine = machine_of(partial(race, laps=3), bounded=bounded, branch=None, teardown=count)
+    run_machine(machine)
 
-def test_a_function_with_nothing_to_vary_is_called_with_its_defaults() -> None:
-    with pytest.raises(Violated) as caught:
-        run(lambda: race(laps=20), runs=200, seed=1, cpu_seconds=1e9)
-
-    assert "Configuration" not in str(caught.value)
+    assert max(crashes) >= 1
+    assert (max(crashes) == 1) == is_limited
 
 
 @pytest.mark.thorough
-def test_the_example_database_replays_the_failure_of_each_test() -> None:
+def test_a_function_with_nothing_to_vary_is_called_with_its_defaults() -> None:
+    with pytest.raises(Violated) as caught:
+        run_machine(machine_of(lambda: race(laps=20)), 100, **NO_SHRINK)
+
+    assert "Configuration" not in notes(caught.value)
+
+
+@pytest.mark.thorough
+def test_the_example_database_and_a_blob_replay_a_failure() -> None:
     """A test that passes in between must not delete it."""
-    database = InMemoryExampleDatabase()
+    stored: dict[str, Any] = {"database": InMemoryExampleDatabase(), "derandomize": False}
+    machine = hypothesis.seed(1)(machine_of(race(laps=20), burst=None))
+    with pytest.raises(Violated) as caught:
+        run_machine(machine, 100, print_blob=True, **NO_SHRINK)
+    (blob,) = re.findall(r"@reproduce_failure(\(.*\))", notes(caught.value))
+    with pytest.raises(Violated):
+        run_machine(reproduce_failure(*literal_eval(blob))(machine), 1)
 
-    def test(laps: int, *phases: Phase) -> None:
-        case = machine(partial(race, laps=laps), directory=None).TestCase
-        case.settings = settings(case.settings, derandomize=False, database=database, phases=phases)
-        with suppress(SkipTest):  # raised if the database is empty and nothing is generated
-            case().runTest()
+    class Failing(ProtocolMachine):
+        model, directory = race(laps=20), None
 
     with pytest.raises(Violated):
-        test(20, Phase.generate)
-    test(19, Phase.reuse, Phase.generate)
+        run_machine(Failing, 1000, **stored, **NO_SHRINK)
+    run_machine(machine_of(race(laps=1)), 2, **stored)
     with pytest.raises(Violated):
-        test(20, Phase.reuse)
+        run_machine(Failing, phases=[Phase.reuse], **stored)
 
 
 @pytest.mark.thorough
 def test_a_refinement_check_keeps_the_bounds_that_size_its_spec() -> None:
-    stats = run(paxos(nodes=2, ballots=1, refinement=True), runs=20, seed=1)
+    model, bounds = paxos(nodes=2, ballots=1, refinement=True), list[object]()
+    machine = machine_of(model, teardown=lambda self: bounds.append(self.run.model.workloads))
+    run_machine(machine, 1)
 
-    assert stats.moves[Move.REQUEST] == stats.runs
+    assert bounds == [model.workloads]
 
 
-def test_the_time_limit_ends_a_test() -> None:
-    assert run(race, runs=10**6, cpu_seconds=-1).runs == 0
+def test_a_machine_needs_a_model_without_temporal_properties() -> None:
+    with pytest.raises(UserError, match="Machine has no model: in the body of the class"):
+        run_machine(machine_of(None))
+    with pytest.raises(UserError, match="expected a Model or a function that returns one"):
+        run_machine(machine_of("paxos"))
+    with pytest.raises(ModelError, match="which random tests cannot check"):
+        run_machine(machine_of(paxos(liveness=True)))
+
+
+# --- a subclass's own rules and invariants -----------------------------------------------------
+
+
+class Laps(ProtocolMachine):
+    """Its model violates nothing."""
+
+    model = race(laps=6, nodes=2)
+
+    @property
+    def laps(self) -> Any:
+        return self.run.nodes["n1"]
+
+
+class FalseForOneStep(Laps):
+    """Its invariant does not apply between rules."""
+
+    step = None  # type: ignore[assignment]
+
+    @precondition(lambda _: any(each.name == "burst" for each in traceback.extract_stack()))
+    @invariant()
+    def never_two(self) -> None:
+        assert self.laps != 2
+
+
+@pytest.mark.thorough
+def test_an_invariant_is_checked_in_the_middle_of_a_burst(paxiom: Run) -> None:
+    with pytest.raises(AssertionError, match="2 != 2") as caught:
+        run_machine(FalseForOneStep, 50)
+
+    assert len(re.findall(r"^ *\d+\. ", notes(caught.value), re.MULTILINE)) == 2
+    assert paxiom(*replay_command(caught.value)).code == 0
+
+
+@pytest.mark.thorough
+def test_an_invariant_is_checked_in_the_middle_of_a_rule() -> None:
+    class Machine(Laps):
+        step = burst = directory = None  # type: ignore[assignment]
+
+        @precondition(lambda self: not len(self.run))
+        @rule()
+        def three_laps(self) -> None:
+            for _ in range(3):
+                self.run.deliver("n1", "n1", "lap")
+
+        @rule()
+        def idle(self) -> None:
+            pass
+
+        @invariant()
+        def never_two(self) -> None:
+            assert self.laps != 2
+
+    with pytest.raises(AssertionError, match="2 != 2"):
+        run_machine(Machine, **NO_SHRINK)
+
+
+@pytest.mark.thorough
+def test_a_failing_rule_is_shown_after_the_calls_that_lead_to_it() -> None:
+    class Machine(Laps):
+        burst = directory = None  # type: ignore[assignment]
+
+        @rule()
+        def not_overtaken(self) -> None:
+            assert self.laps != 1
+
+    with pytest.raises(AssertionError, match="1 != 1") as caught:
+        run_machine(Machine, 50)
+
+    assert re.search(r"state.step\(step=deliver\(.n1., .n1., .lap.\)\)", notes(caught.value))
+
+
+@pytest.mark.thorough
+def test_a_subclass_with_state_of_its_own_sees_one_behaviour_step_by_step() -> None:
+    class Machine(Laps):
+        shared: ClassVar[list[int]] = []
+        lengths = Bundle[int]("lengths")
+
+        @initialize()
+        def begin(self) -> None:
+            self.run.deliver("n1", "n1", "lap")  # the invariant cannot run yet
+            self.lock, self.seen = Lock(), {"lengths": [len(self.run)]}
+            self.shared[:] = [len(self.run)]
+
+        @rule(target=lengths)
+        def look_ahead(self) -> int:
+            fork = self.run.fork(0)
+            fork.take(fork.enabled[0])
+            return len(self.run)
+
+        @rule(length=lengths)
+        def has_not_shrunk(self, length: int) -> None:
+            assert len(self.run) >= length
+
+        @invariant(check_during_init=True)
+        def has_a_run(self) -> None:
+            assert self.run
+
+        @invariant()
+        def misses_no_step(self) -> None:
+            with self.lock:
+                for seen in (self.seen["lengths"], self.shared):
+                    assert len(self.run) - seen[-1] in (0, 1)
+                    seen.append(len(self.run))
+
+    run_machine(Machine)
+
+
+USERS_TEST = """
+from hypothesis import settings, target
+from paxiom.protocols import paxos
+from paxiom.testing import ProtocolMachine
+from paxiom.impl.paxos import Paxos
+
+class Hasty(Paxos):
+    def value_to_propose(self, proposer):
+        return 1 / 0
+
+@settings(derandomize=True, deadline=None, stateful_step_count=4)
+class Machine(ProtocolMachine):
+    model = paxos(protocol=Hasty, nodes=2)
+    max_steps = 8
+
+    def teardown(self):
+        target(len(self.run), label="length of the run")
+
+TestMachine = Machine.TestCase
+"""
+
+
+@pytest.mark.thorough
+def test_pytest_shows_the_trace_and_statistics_but_not_our_source(paxiom: Run) -> None:
+    Path("sub").mkdir()
+    Path("sub/test_mine.py").write_text(USERS_TEST)
+    command = [sys.executable, "-m", "pytest", "--hypothesis-show-statistics", "sub"]
+    out = subprocess.run(command, capture_output=True, text=True, check=False).stdout  # noqa: S603
+    (replay,) = re.findall(r"Replay: paxiom (.*)", out)[:1]
+
+    assert "and its handler raises" in out
+    assert "length of the run" in out.partition("Hypothesis Statistics")[2]
+    assert not re.search(r"model_check/\S+\.py:\d+: ", out)
+    assert paxiom(*shlex.split(replay)).code == 1

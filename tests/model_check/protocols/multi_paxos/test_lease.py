@@ -10,9 +10,9 @@ from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 from paxiom.model_check.protocols.multi_paxos.lease_mutants import PromisesDuringLease
-from paxiom.model_check.testing.stateful import run
 from support.agreement import both_hold, holds, summary
 from support.faults import NONE_OR_ONE
+from support.sampling import sample
 
 ONE_WAITS = Network(delivery=Delivery.DUPLICATING, lossy=True, capacity=1)
 
@@ -87,7 +87,7 @@ def test_random_traces_hold_and_make_progress() -> None:
         network=Network(delivery=Delivery.DUPLICATING, lossy=True),
         faults=Faults(crashes=1),
     )
-    tally = run(with_faults, runs=20, steps=100, seed=1)
+    tally = sample(with_faults, runs=20, steps=100)
 
     assert tally.share("some value is read") > 0
     assert all(tally.moves[move] for move in ("crash", Move.DROP, Move.DUPLICATE))

@@ -8,10 +8,10 @@ from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.testing.stateful import run
 from support.agreement import both_hold, exhausted, holds, summary
 from support.fault_free import multi_paxos
 from support.faults import NONE_OR_ONE
+from support.sampling import sample
 
 NETWORKS = [
     Network(delivery=delivery, lossy=lossy, capacity=1)
@@ -132,7 +132,7 @@ def with_faults(nodes: int) -> Model:
 @pytest.mark.thorough
 @pytest.mark.parametrize("nodes", [3, pytest.param(5, marks=pytest.mark.slow)])
 def test_random_traces_hold_and_make_progress(nodes: int) -> None:
-    tally = run(with_faults(nodes), runs=40, steps=100, seed=1)
+    tally = sample(with_faults(nodes), runs=40, steps=100)
 
     assert tally.share("some leader") > 0.3
     assert tally.share("some commit") > 0.1

@@ -10,10 +10,11 @@ from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.raft.mutants.elections import VotesForAnyLog
-from paxiom.model_check.testing.stateful import Violated, run
+from paxiom.model_check.run import Violated
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.property import Subject, reachable
 from support.fault_free import raft
+from support.sampling import machine_of, run_machine, sample
 
 ELECT, COMMIT, CONFLICT = "some leader", "some commit", "logs conflict"
 TROUBLE = ("crash", Move.DROP, Move.DUPLICATE, Move.PARTITION, Move.RECOVER)
@@ -57,7 +58,7 @@ def test_random_traces_hold_and_make_progress(
 ) -> None:
     """Check the shares of runs that elect a leader, commit, and have conflicting logs."""
     model = with_faults(nodes)
-    tally = run(replace(model, properties=(*model.properties, logs_conflict)), runs=60, seed=1)
+    tally = sample(replace(model, properties=(*model.properties, logs_conflict)), runs=60)
 
     assert tally.share(ELECT) > elect
     assert tally.share(COMMIT) > commit
@@ -70,7 +71,7 @@ def test_random_traces_hold_and_make_progress(
 def test_a_vote_for_any_log_is_found() -> None:
     """The mutant ComparesLastTermsOnly. A leader then lacks a committed entry."""
     with pytest.raises(Violated) as caught:
-        run(with_faults(3, VotesForAnyLog), runs=350, seed=1)
+        run_machine(machine_of(with_faults(3, VotesForAnyLog)), 200)
 
     assert caught.value.violation.name in {
         "leader completeness",

@@ -10,10 +10,10 @@ from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.testing.stateful import run
 from support.agreement import both_hold, exhausted, holds, summary
 from support.fault_free import vr
 from support.faults import NONE_OR_ONE
+from support.sampling import sample
 
 NETWORKS = [
     Network(delivery=delivery, lossy=lossy, capacity=1)
@@ -111,7 +111,7 @@ def with_faults(nodes: int) -> Model:
 @pytest.mark.thorough
 @pytest.mark.parametrize("nodes", [3, pytest.param(5, marks=pytest.mark.slow)])
 def test_random_traces_hold_and_make_progress(nodes: int) -> None:
-    tally = run(with_faults(nodes), runs=20, steps=100, seed=1)
+    tally = sample(with_faults(nodes), runs=20, steps=100)
 
     assert tally.share("some commit") > 0.25
     assert tally.share("a primary inherits a commit") > 0.15

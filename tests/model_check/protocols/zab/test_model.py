@@ -12,10 +12,11 @@ from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.zab.mutants import DeliversUncommitted
-from paxiom.model_check.testing.stateful import Violated, run
+from paxiom.model_check.run import Violated
 from support.agreement import both_hold, exhausted, holds, summary
 from support.fault_free import zab
 from support.faults import NONE_OR_ONE
+from support.sampling import sample
 
 
 @pytest.mark.thorough(after=1)
@@ -96,7 +97,7 @@ def test_random_traces_hold_and_make_progress(
     nodes: int, lead: float, commit: float, carry: float
 ) -> None:
     """Check the shares of runs that elect, commit, and begin an epoch with a history."""
-    tally = run(with_faults(nodes), runs=60, steps=50 * (nodes - 1), seed=1)
+    tally = sample(with_faults(nodes), runs=60, steps=50 * (nodes - 1))
 
     assert tally.share("some leader") > lead
     assert tally.share("some commit") > commit
@@ -109,7 +110,7 @@ def test_random_traces_hold_and_make_progress(
 def test_random_tests_find_a_node_that_delivers_pending_transactions() -> None:
     """The mutant DeliversUncommitted."""
     with pytest.raises(Violated) as caught:
-        run(with_faults(3, DeliversUncommitted), runs=30, seed=1)
+        sample(with_faults(3, DeliversUncommitted), runs=30)
 
     assert caught.value.violation.name in {"durability", "state machine safety"}
 
