@@ -70,7 +70,7 @@ class _Test:
     failing: dict[str, Model] = field(default_factory=dict)  # by configuration, with warm caches
 
     def may_burst(self, seed: int, start: int, length: int) -> bool:
-        """After a failure, allow no new seed; and no new burst, if we shrink the trace ourselves."""
+        """After a failure, allow no new seed; and no new burst, if paxiom shrinks the trace."""
         if self.blamed is None:
             self.bursts.setdefault(seed, set()).add((start, length))
         return (
@@ -248,11 +248,13 @@ class ProtocolMachine(RuleBasedStateMachine):
 
     def __finish(self, purity: ExitStack, outer: BaseException | None, *, is_final: bool) -> None:
         """End an example. ``outer`` is any exception that was being handled when it began."""
-        error, test = sys.exception(), self.__test
-        if error is outer or isinstance(error, StopTest | UnsatisfiedAssumption):
-            error = None
+        error, test = None if sys.exception() is outer else sys.exception(), self.__test
+        if isinstance(error, StopTest | UnsatisfiedAssumption):
+            with suppress(ModelError):  # Hypothesis has discarded the example
+                purity.close()
+            return
         try:
-            purity.__exit__(type(error) if error else None, error, error and error.__traceback__)
+            purity.__exit__(*(sys.exc_info() if error else (None, None, None)))
             if isinstance(error, Violated):
                 confirm(error.model, error.violation)
         except ModelError as impure:

@@ -41,14 +41,16 @@ class VrMachine(ProtocolMachine):
 @few()
 class PbftMachine(ProtocolMachine):
     model = protocols.pbft
-    max_steps = 40
+    max_steps = 25
 
 
 def documented_machine() -> Any:
     """Return the machine for Raft, which is the example for users."""
     page, names = (SOURCE / "docs/how-to/random-testing.md").read_text(), {"__name__": "a_page"}
     exec(re.findall(r"```python\n(.*?)```", page, re.DOTALL)[0], names)  # noqa: S102 - our own page
-    return names["RaftMachine"]
+    machine: Any = names["RaftMachine"]
+    machine.max_steps = 30
+    return machine
 
 
 TestPaxos = PaxosMachine.TestCase

@@ -595,7 +595,7 @@ def test_pytest_shows_the_trace_and_statistics_but_not_our_source(paxiom: Run) -
     out = subprocess.run(command, capture_output=True, text=True, check=False).stdout  # noqa: S603
     (replay,) = re.findall(r"Replay: paxiom (.*)", out)[:1]
 
-    assert "and its handler raises" in out
+    assert "no handler raises, after 5 steps" in out
     assert "length of the run" in out.partition("Hypothesis Statistics")[2]
     assert not re.search(r"model_check/\S+\.py:\d+: ", out)
     assert paxiom(*shlex.split(replay)).code == 1
