@@ -5,6 +5,7 @@ The explorers and the solvers are imported when they are needed, since each take
 # ruff: noqa: PLC0415
 
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from functools import partial
 from inspect import signature
 from itertools import chain, islice
@@ -18,6 +19,7 @@ from paxiom.model_check import load
 from paxiom.model_check.explore import reference as reference_explorer
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Violation
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.errors import NoInstanceError, UserError
@@ -399,7 +401,12 @@ def _require_positive(**limits: object) -> None:
 
 
 def _explored(
-    target: Target, explore: Callable[[Model], Result], only: Sequence[str], without: Sequence[str]
+    target: Target,
+    explore: Callable[[Model], Result],
+    only: Sequence[str],
+    without: Sequence[str],
+    *,
+    shrink: bool = True,
 ) -> Report:
     with target.locating_errors():
         whole = target.model()
@@ -412,7 +419,7 @@ def _explored(
             return incomplete(model.name, INTERRUPTED)
         except MemoryError:
             return incomplete(model.name, "out of memory")
-        return _report(model, result, selection.left_out(whole))
+        return _report(model, result, selection.left_out(whole), shrink=shrink)
 
 
 def _onwards(run: Run, only: Sequence[str], without: Sequence[str], **options: Any) -> Report:
@@ -439,7 +446,7 @@ def _onwards(run: Run, only: Sequence[str], without: Sequence[str], **options: A
     for name in sorted(chosen.only.intersection(decided)):
         raise UserError(f"{name!r} depends on the steps of the run too: check the whole model")
     explore = partial(reference_explorer.explore, after=cursor.trace, **options)
-    report = _explored(Target.of(model), explore, only, [*chosen.without, *decided])
+    report = _explored(Target.of(model), explore, only, [*chosen.without, *decided], shrink=False)
     start = "after", f"the {steps} of the run; only what follows them is covered"
     method = "explorer", "the reference explorer, without symmetry or reduction"
     return report.replace(
@@ -456,7 +463,13 @@ def _instance(target: Target, result: SweepResult) -> Model:
     return target.as_configuration(result.instance, result.sweep.violating)
 
 
-def _report(model: Model, result: Result, left_out: Iterable[str]) -> Report:
+def _report(
+    model: Model, result: Result, left_out: Iterable[str], *, shrink: bool = True
+) -> Report:
+    if shrink and (found := result.violation):
+        # Without GST or a cycle, the explorer has left no step that could be removed.
+        is_plain = found.trace.gst is None and found.trace.cycle_start is None
+        result = replace(result, violation=shrink_violation(model, found, is_shortest=is_plain))
     report = with_base_class(search_report(model, result), model, built_in_base)
     names = ", ".join(dict.fromkeys(left_out))
     return report.replace(rows=(("left out", names), *report.rows)) if names else report

@@ -9,6 +9,7 @@ from typing import Any, Self, TypedDict, Unpack
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
+from paxiom.model_check.explore.liveness.lasso import judge_lasso
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Status
@@ -25,7 +26,7 @@ from paxiom.model_check.report.trace import files
 from paxiom.model_check.report.trace.calls import CRASH, OPTIONS, call_of
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import behaviour_document, record
-from paxiom.model_check.report.trace.replay import as_recorded, judge_lasso, rerun_exactly
+from paxiom.model_check.report.trace.replay import as_recorded, rerun_exactly
 from paxiom.model_check.semantics import environment as events
 from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.cursor import LONG, Cursor

@@ -7,12 +7,15 @@ result or, failing that, the recorded number. It chooses each node's initial sta
 """
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import NamedTuple
 
 from paxiom.impl.names import NodeId
+from paxiom.model_check.explore.liveness.lasso import judge_lasso
 from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, message_class, to_json
@@ -26,7 +29,8 @@ from paxiom.model_check.semantics.global_state import (
     boots_of,
     network_events,
 )
-from paxiom.model_check.semantics.trace import Trace
+from paxiom.model_check.semantics.trace import Trace, gst_suffix, same_step
+from paxiom.spec.property import Kind
 
 
 class TraceMismatchError(UserError):
@@ -139,33 +143,93 @@ def _violation(cursor: Cursor, name: str | None) -> Violation | None:
     return next((Violation.of(x, cursor.trace) for x in cursor.violated() if x.name == name), None)
 
 
+# --- shrinking ---------------------------------------------------------------------------------
+
+
 def shrink_violation(
-    model: Model, violation: Violation, must_stop: Callable[[], object] = lambda: None
+    model: Model,
+    violation: Violation,
+    must_stop: Callable[[], object] = lambda: None,
+    *,
+    is_shortest: bool = False,
 ) -> Violation:
-    """Shrink a counterexample until no single step can be removed.
+    """Shrink a counterexample until no step can be removed, and none can do without its fault.
 
     This is delta debugging (Zeller and Hildebrandt, IEEE TSE 28(2), 2002): remove chunks of
     decreasing size as long as the remaining steps still violate the same property. The result is a
-    local minimum; a shorter counterexample may exist. As soon as ``must_stop`` returns a true
-    value, the best counterexample so far is returned.
+    local minimum; a shorter counterexample may exist. With ``is_shortest``, only faults are tried.
+    After Ctrl-C, or once ``must_stop`` returns a true value, the best one so far is returned.
     """
     best, chunk = violation, max(1, len(violation.trace) // 2)
-    boots = start_of(model, violation.trace)
-    while True:
-        start, before, steps = 0, best, steps_of(best.trace)
-        while start < len(best.trace):
-            if must_stop():
-                return best
-            fewer = [*steps[:start], *steps[start + chunk :]]
-            candidate = rerun(model, fewer, best.name, start=boots).violation
-            if candidate and candidate.name == best.name and len(candidate.trace) < len(best.trace):
-                best, steps = candidate, steps_of(candidate.trace)
-            else:
-                start += chunk
-        if chunk > 1:
-            chunk //= 2
-        elif best is before:
-            return best
+    if any(x.name == best.name and x.kind is Kind.STAYS_REACHABLE for x in model.all_properties):
+        return best  # a replay cannot decide it
+    with suppress(KeyboardInterrupt):
+        while True:
+            start, before = 0, best
+            while start < len(best.trace):
+                edits = [] if is_shortest else [list[ScheduledStep]()]
+                for edit in edits + (_uninterrupted(best.trace.steps[start]) if chunk == 1 else []):
+                    if must_stop():
+                        return best
+                    candidate = _edited(model, best, slice(start, start + chunk), edit)
+                    if candidate and _size(candidate.trace) < _size(best.trace):
+                        best = candidate
+                        break
+                else:
+                    start += chunk
+            if chunk == 1 and best is before:
+                break
+            chunk = max(1, chunk // 2)
+    return best
+
+
+def _size(trace: Trace) -> tuple[int, int, int]:
+    """Count the steps, the faults, and the faults that interrupt a step."""
+    faults = [step for step in trace.steps if step.outcome.fault]
+    return len(trace), len(faults), sum(not isinstance(step.event, Fail) for step in faults)
+
+
+def _uninterrupted(step: Transition) -> list[list[ScheduledStep]]:
+    """Return what may replace an interrupted step: the whole step, its fault, or both in turn."""
+    if (fault := step.outcome.fault) is None or isinstance(step.event, Fail):
+        return []
+    whole = ScheduledStep(str(step.node), _json(step.event), alternative=step.outcome.alternative)
+    crash = ScheduledStep(str(step.node), _json(Fail(fault.label)), fault.phrase)
+    return [[whole], [crash], [whole, crash]]
+
+
+def _edited(
+    model: Model, violation: Violation, old: slice, new: list[ScheduledStep]
+) -> Violation | None:
+    """Replace some steps of a counterexample; return the result if it is still one."""
+    trace, name, steps = violation.trace, violation.name, steps_of(violation.trace)
+    steps[old] = new
+    gst, cycle_start = (
+        at if at is None or at <= old.start else old.start + len(new) + max(0, at - old.stop)
+        for at in (trace.gst, trace.cycle_start)
+    )
+    result = rerun(model, steps, name, gst=gst, start=start_of(model, trace))
+    found = result.violation
+    if cycle_start is not None and not found:
+        first = sum(number <= cycle_start for number in result.taken)
+        _, found = judge_lasso(model, replace(result.trace, cycle_start=first), name.__eq__)
+    return found if found and found.name == name and _is_searched(model, found.trace) else None
+
+
+def _is_searched(model: Model, trace: Trace) -> bool:
+    """Whether all steps are within the bounds, even after GST, and none in a cycle stutters."""
+    phase, suffix = gst_suffix(model, trace)
+    state = suffix.initial
+    for at, step in enumerate(suffix.steps):
+        same = step if trace.gst is None else same_step(phase, state, step)
+        if same is None or same.pruned_by:
+            return False
+        if phase.rounds and same not in States(phase).successors(state):
+            return False  # its rounds are too far apart
+        if suffix.cycle_start is not None and at >= suffix.cycle_start and same.target == state:
+            return False
+        state = same.target or state
+    return True
 
 
 # --- matching steps ----------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 """Validate a single lasso: check that its cycle closes, is fair and violates a property."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from paxiom.impl.protocol import Fairness
@@ -14,15 +14,15 @@ from paxiom.model_check.explore.liveness.check import (
     worst,
 )
 from paxiom.model_check.explore.liveness.graph import Action, Graph, GraphResult
-from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import Fire, Recover
 from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import GlobalState, Transition
-from paxiom.model_check.semantics.trace import Trace
-from paxiom.spec.property import Property
+from paxiom.model_check.semantics.trace import Trace, gst_suffix
+from paxiom.spec.property import Kind, Property
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +43,28 @@ class FairnessConstraint:
     def is_starved(self) -> bool:
         """Whether the cycle starves this action, and is therefore unfair."""
         return self.fairness is not Fairness.NONE and self.taken is None and self.disabled is None
+
+
+def judge_lasso(
+    model: Model, lasso: Trace, is_chosen: Callable[[str], bool]
+) -> tuple[str | None, Violation | None]:
+    """Return why a trace is not a fair lasso, or the first chosen property that it violates."""
+    assert lasso.cycle_start is not None
+    phase, suffix = gst_suffix(model, lasso)
+    if (lasso.gst or 0) > lasso.cycle_start or not closes(phase, suffix):
+        first, last = lasso.cycle_start + 1, len(lasso)
+        steps = f"steps {first} to {last} do" if first < last else f"step {last} does"
+        return f"{steps} not lead back to the start of the cycle: the trace is not a lasso", None
+    if starved := next((x for x in fairness_constraints(phase, suffix) if x.is_starved), None):
+        reason = f"{starved.step.outcome.action!r} at {starved.step.node} is enabled"
+        return f"the cycle is not fair: {reason}, but never taken", None
+    is_live = any(is_progress(phase, x) for x in _enabled(States(phase), suffix.end).values())
+    exempt = [Kind.STAYS_REACHABLE, *([Kind.AT_TERMINAL_STATES] if is_live else [])]
+    for prop in phase.temporal_properties:
+        is_checked = is_chosen(prop.name) and prop.kind not in exempt
+        if is_checked and verdict_on(phase, suffix, prop) is Verdict.VIOLATED:
+            return None, Violation.of(prop, lasso)
+    return None, None
 
 
 def closes(model: Model, trace: Trace) -> bool:

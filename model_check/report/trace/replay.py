@@ -4,11 +4,10 @@ Replaying on the same model is a regression test for a bug. Replaying a mutant's
 the correct protocol shows the purpose of the mutated rule.
 """
 
-from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from paxiom.model_check.explore.confirmation import confirm
-from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
+from paxiom.model_check.explore.liveness.lasso import judge_lasso, verdict_on
 from paxiom.model_check.explore.rerun import Rerun, ScheduledStep, TraceMismatchError, rerun
 from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.model.environment import Status
@@ -17,7 +16,7 @@ from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.model_check.report.trace.messages import discards
 from paxiom.model_check.report.trace.recording import behaviour_document
-from paxiom.model_check.semantics.trace import Trace, gst_suffix
+from paxiom.model_check.semantics.trace import gst_suffix
 from paxiom.spec.property import Kind, Property
 
 
@@ -120,26 +119,6 @@ def _check_lasso(model: Model, recorded: TraceDocument, result: Rerun, prop: Pro
     lasso = replace(result.trace, cycle_start=first)
     changed, violation = judge_lasso(model, lasso, lambda name: name == prop.name)
     return replace(result, changed=changed, violation=violation)
-
-
-def judge_lasso(
-    model: Model, lasso: Trace, is_chosen: Callable[[str], bool]
-) -> tuple[str | None, Violation | None]:
-    """Return why a trace is not a fair lasso, or the first chosen property that it violates."""
-    assert lasso.cycle_start is not None
-    phase, suffix = gst_suffix(model, lasso)
-    if (lasso.gst or 0) > lasso.cycle_start or not closes(phase, suffix):
-        first, last = lasso.cycle_start + 1, len(lasso)
-        steps = f"steps {first} to {last} do" if first < last else f"step {last} does"
-        return f"{steps} not lead back to the start of the cycle: the trace is not a lasso", None
-    if starved := next((x for x in fairness_constraints(phase, suffix) if x.is_starved), None):
-        reason = f"{starved.step.outcome.action!r} at {starved.step.node} is enabled"
-        return f"the cycle is not fair: {reason}, but never taken", None
-    for prop in phase.temporal_properties:
-        is_checked = is_chosen(prop.name) and prop.kind is not Kind.STAYS_REACHABLE
-        if is_checked and verdict_on(phase, suffix, prop) is Verdict.VIOLATED:
-            return None, Violation.of(prop, lasso)
-    return None, None
 
 
 def mismatch_text(model: Model, recorded: TraceDocument, number: int) -> str:
