@@ -13,6 +13,9 @@ class Ballot:
     round: Round
     proposer: NodeId
 
+    def __str__(self) -> str:
+        return f"Ballot({self.round}, {self.proposer})"
+
 
 def ballot_above(node: NodeId, known: Iterable[Ballot | None]) -> Ballot:
     """Return the lowest ballot of ``node`` that is above all ``known`` ones."""

@@ -51,6 +51,9 @@ class Zxid:
     epoch: Round
     counter: int
 
+    def __str__(self) -> str:
+        return f"Zxid({self.epoch}, {self.counter})"
+
 
 @dataclass(frozen=True, slots=True)
 class Transaction:

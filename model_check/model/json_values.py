@@ -5,7 +5,7 @@ Everything is printed from its JSON form, so that a live trace and a saved one l
 - None, booleans, numbers and strings are unchanged. A label is a string, as in Python.
 - A tuple is a list. A set is ``{"$set": [...]}`` and a map is ``{"$map": [[key, value], ...]}``;
   both are sorted.
-- ``{"$": "Ballot", "round": 1, "proposer": "n1"}`` is a dataclass or a named tuple. If its
+- ``{"$": "Entry", "term": 1, "command": "a"}`` is a dataclass or a named tuple. If its
   class defines ``__str__``, that text is stored under ``"$text"`` and printed in place of the
   fields.
 - ``{"$enum": "Timer", "name": "RETRY"}``, ``{"$bytes": "00ff"}``, ``{"$int": "0x..."}`` and
@@ -30,7 +30,7 @@ MAX_SHOWN_BYTES = 64  # text abbreviates a longer value of type bytes
 class Change(TypedDict):
     """A difference between two JSON forms, located at the innermost field that differs.
 
-    A small dataclass may be reported as one value instead. ``before`` is missing if a map key or
+    A small dataclass with its own ``__str__`` is one value. ``before`` is missing if a map key or
     an attribute was added, and ``after`` if one was deleted. ``added`` and ``removed`` hold set
     members, or the items appended to a list.
     """
@@ -44,8 +44,8 @@ class Change(TypedDict):
 
 MAX_NESTING = 200  # levels; well below Python's recursion limit
 LARGEST_INT = 2**53  # larger integers lose precision in other JSON parsers
-# A dataclass with at most this many fields is printed without the field names.
-MAX_POSITIONAL_FIELDS = 3
+FEW_FIELDS = 3  # a dataclass with more fields is printed without the empty ones
+EMPTY: tuple[Json, ...] = (None, [], {"$set": []}, {"$map": []})
 ANONYMOUS = "Object"  # the class of JSON objects without a type, which only their keys explain
 MAX_INLINE = 40  # a dataclass whose text has more characters is compared field by field
 UNQUOTED_STRING = re.compile(r"(?!(?:None|True|False)$)[^\W\d][\w.:@/-]*")
@@ -243,19 +243,13 @@ def _pair(pair: Json) -> str:
 
 
 def _arguments(kind: str, parts: dict[str, Json]) -> str:
-    """Format fields by position if they are few and none is a boolean, otherwise by name.
-
-    Anonymous objects always have the named form. Empty fields are omitted from it.
-    """
-    is_small = kind != ANONYMOUS and len(parts) <= MAX_POSITIONAL_FIELDS
-    if is_small and not any(isinstance(each, bool) for each in parts.values()):
-        return _comma_separated(list(parts.values()))
-    nonempty = {name: each for name, each in parts.items() if not _is_empty(each)}
-    return ", ".join(f"{plain(name)}={short(each)}" for name, each in nonempty.items())
-
-
-def _is_empty(value: Json) -> bool:
-    return value is None or value is False or value in ([], {"$set": []}, {"$map": []})
+    """Format fields by name. The class explains a single field, unless that is a boolean."""
+    values = list(parts.values())
+    if kind != ANONYMOUS and len(values) == 1 and not isinstance(values[0], bool):
+        return short(values[0])
+    if kind == ANONYMOUS or len(parts) > FEW_FIELDS:
+        parts = {name: each for name, each in parts.items() if each not in EMPTY}
+    return ", ".join(f"{plain(name)}={short(each)}" for name, each in parts.items())
 
 
 # --- differences -------------------------------------------------------------------------------
@@ -284,6 +278,8 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
         case {"$set": list(old)}, {"$set": list(new)}:
             added = [each for each in new if each not in old]
             removed = [each for each in old if each not in new]
+            if _by_key(old).keys() == _by_key(new).keys() != set():
+                return _keyed_changes(*(_by_key(each, path) for each in (old, new)))
             return [{"path": path, "added": added, "removed": removed}]
         case {"$map": list(old)}, {"$map": list(new)}:
             return _keyed_changes(
@@ -316,16 +312,20 @@ def _has_other_attributes(before: dict[str, Json], after: dict[str, Json]) -> bo
 
 
 def _is_atomic(before: dict[str, Json], after: dict[str, Json]) -> bool:
-    """Whether to report a changed dataclass as a whole rather than field by field.
+    """Whether to report a changed dataclass as a whole, as in "ballot: 1.n1 -> 1.n2"."""
+    is_small = len(_field_names(after)) <= FEW_FIELDS and len(short(after)) <= MAX_INLINE
+    return is_small and before.get("$text") != after.get("$text")
 
-    For example, "ballot 1.n1 -> 1.n2" is clearer than "proposer n1 -> n2".
-    """
-    names = _field_names(after)
-    if len(names) > MAX_POSITIONAL_FIELDS or len(short(after)) > MAX_INLINE:
-        return False
-    all_scalars = all(isinstance(after[name], str | int | float) for name in names)
-    all_changed = all(sort_key(before[name]) != sort_key(after[name]) for name in names)
-    return "$text" in after or all_scalars or all_changed
+
+def _by_key(members: list[Json], path: str = "") -> dict[str, Json]:
+    """Return a set of records by their paths, or nothing unless their first fields are keys."""
+    keyed = {}
+    for each in members:
+        if isinstance(each, dict) and len(names := _field_names(each)) > 1:
+            key = each[names[0]]
+            label = "" if isinstance(key, str) else f"{names[0]}="  # a number looks like an index
+            keyed[f"{path}[{label}{short(key)}]"] = each
+    return keyed if len(keyed) == len(members) else {}
 
 
 def _field_names(value: dict[str, Json]) -> list[str]:

@@ -84,7 +84,8 @@ class Baseline:
     def applied_to(self, report: Report) -> Report:
         """Add the claim that the counts are unchanged, or record them."""
         if report.verdict is Verdict.VIOLATED or report.stopped:
-            return _with_row(report, "not compared: the search was incomplete")
+            why = "was incomplete" if report.stopped else "found a violation"
+            return _with_row(report, f"not compared: the search {why}")
         new = _entry(report)
         if self.update:
             old = _record(self.path, self.name, new)

@@ -298,8 +298,9 @@ def _not_stored(
     have = holders(first)
     who = f"only {' and '.join(have)}" if have else "none"
     down_nodes = f", and {replicas.count(None)} more may (down)" if None in replicas else ""
+    nodes = f"{len(names)} nodes" if len(names) > 1 else "1 node"
     return Explanation(
-        f"At index {first.index} {first.entry} is committed, but of {len(names)} nodes "
+        f"At index {first.index} {first.entry} is committed, but of {nodes} "
         f"{who} {'have' if len(have) > 1 else 'has'} it there{down_nodes}.",
         (first,),
     )

@@ -30,7 +30,7 @@ from paxiom import (
     reachable,
     replay,
 )
-from paxiom.protocols import paxos_dueling
+from paxiom.protocols import paxos_dueling, raft
 from support.command import script
 
 
@@ -264,3 +264,13 @@ def test_figure_8_has_the_logs_of_the_paper() -> None:
     assert parts["d"][:5] == ["13"] * 5
     assert parts["e"] == ["124", "124", "124", "1", "13", "committed:", "3"]
     assert without.split()[-3:] == ["violates", "leader", "completeness"]
+
+
+def test_the_node_crashes_not_the_timer() -> None:
+    run = Run(raft())
+    run.fire("n1", "election", crash_after=1)
+    run.fire("n2", "election")
+    text = " ".join(str(run).replace("│", "").replace("┆", "").split())
+
+    assert "fires at n1, but n1 crashes after 1 effect" in text
+    assert "to n1, n3 stay in flight" in text

@@ -1,5 +1,6 @@
 """Traces as text: numbered steps, each with its node, event and state changes."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import Enum
@@ -38,6 +39,12 @@ ABBREVIATION_THRESHOLD = 40
 NODE_STYLE = "bold cyan"
 BAD = "bold red"
 DIM = "dim"
+FATES = {  # of one message, and of several
+    "lost": ("is lost", "are lost"),
+    "duplicated": ("arrives more than once", "arrive more than once"),
+    "discarded": ("is discarded", "are discarded"),
+    "in flight": ("stays in flight", "stay in flight"),
+}
 
 
 class Detail(Enum):
@@ -188,16 +195,18 @@ def _lane_lines(
         zip(document.steps, analysis.causal_steps, strict=True),
         _notes(document, analysis),
     )
+    prop = document.property
+    all_sends = view.detail is Detail.ALL or not prop
+    all_sends |= bool(prop and (prop.kind.is_temporal or prop.subject.reads_messages))
     for is_relevant, group in groupby(
         pairs, key=lambda each: each[1].relevant or view.detail is Detail.ALL
     ):
         if is_relevant:
-            for step, causal_step in group:
+            for step, _ in group:
                 if note := notes.get(step.number):
                     yield from lanes.note(note)
-                yield from lanes.step(
-                    step, _step_lines(step, causal_step, analysis, lanes.text_width)
-                )
+                lines = _step_lines(step, analysis, lanes.text_width, all_sends=all_sends)
+                yield from lanes.step(step, lines)
         else:
             numbers = [causal_step.number for _, causal_step in group]
             yield from lanes.note(_omitted(numbers))
@@ -212,9 +221,10 @@ def _omitted(numbers: list[int]) -> Text:
 
 
 def _step_lines(
-    step: StepRecord, causal_step: CausalStep, analysis: CausalAnalysis, width: int
+    step: StepRecord, analysis: CausalAnalysis, width: int, *, all_sends: bool
 ) -> Iterator[Text]:
-    """Describe a step and its changes; list the sent messages that do not arrive exactly once."""
+    """Describe a step, its changes and its messages."""
+    causal_step = analysis.causal_steps[step.number - 1]
     sent = analysis.messages[causal_step.received - 1].sent[0] if causal_step.received else 0
     is_delayed = sent not in (0, causal_step.number - 1) and not step.untrusted
     yield headline(step, sent if is_delayed else None)
@@ -223,27 +233,26 @@ def _step_lines(
         effects = list(group)
         if kind[0] not in ("send", "Persist"):
             yield from _effect(effects)
-    yield from _irregular_deliveries(causal_step, analysis)
+    yield from _sends(causal_step, analysis, all_sends=all_sends)
     yield from _outcome(step)
     for name in step.violates:
         yield Text.assemble(("violates ", BAD), (plain(name), BAD))
 
 
-def _irregular_deliveries(causal_step: CausalStep, analysis: CausalAnalysis) -> Iterator[Text]:
-    """Describe messages that do not arrive, or arrive more than once."""
-    sent = (analysis.messages[number - 1] for number in causal_step.sent)
-    messages = [each for each in sent if each.body != END_OF_STREAM]
-    irregular = [
-        each for each in messages if each.sent[0] == causal_step.number and each.fate != "delivered"
-    ]
-    for (body, fate), group in groupby(irregular, key=lambda each: (short(each.body), each.fate)):
-        receivers = ", ".join(short(each.to) for each in group)
-        fate_text = {
-            "lost": "is lost",
-            "duplicated": "arrives more than once",
-            "discarded": "is discarded",
-        }.get(fate, "stays in flight")
-        yield Text.assemble((body, "bold"), (f" to {receivers} {fate_text}", DIM))
+def _sends(step: CausalStep, analysis: CausalAnalysis, *, all_sends: bool) -> Iterator[Text]:
+    """List the messages that a relevant step receives, and those that the network mishandles."""
+    receivers = defaultdict[tuple[str, str], list[str]](list)
+    for each in (analysis.messages[number - 1] for number in step.sent):
+        is_received = any(analysis.causal_steps[end.step - 1].relevant for end in each.ends)
+        matters = all_sends or is_received or each.fate not in ("delivered", "in flight")
+        if matters and each.sent[0] == step.number and each.body != END_OF_STREAM:
+            receivers[short(each.body), each.fate].append(short(each.to))
+    for (body, fate), nodes in receivers.items():
+        to = f" to {', '.join(nodes)}"
+        if fate == "delivered":
+            yield Text.assemble(("sends ", DIM), (body, "bold"), to)
+        else:
+            yield Text.assemble((body, "bold"), (f"{to} {FATES[fate][len(nodes) > 1]}", DIM))
 
 
 def _in_flight(entry: InFlightRecord) -> str:
@@ -269,7 +278,8 @@ def headline(step: StepRecord, sent: int | None = None) -> Text:
     elif step.fault is not None and step.event.get("$") != "Fail":
         completed = len(step.effects)
         when = f"after {count(completed, 'effect')}" if completed else "before any effect"
-        line.append(f", but {plain(step.fault)} {when}", BAD)
+        who = f"{plain(step.node)} " if step.event.get("$") == "Fire" else ""
+        line.append(f", but {who}{plain(step.fault)} {when}", BAD)
     return line
 
 

@@ -50,7 +50,12 @@ function stepHead(trace, step) {
     changes.length > 0 && h("ul", { class: "tree" }, changes.map(renderChange)),
     h("ul", { class: "tree" }, effectsOf(stepRecord)),
     (quorums ?? []).map(({ field, members }) =>
-      h("p", {}, `finds a quorum (${plain(field)}): ${members.map(plain).join(", ")}`),
+      h(
+        "p",
+        {},
+        field === "quorum" ? "finds a quorum: " : `finds a quorum (${plain(field)}): `,
+        members.map(plain).join(", "),
+      ),
     ),
     step > 0 &&
       h(

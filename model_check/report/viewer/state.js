@@ -5,7 +5,6 @@ import { leads } from "./trace.js";
 import { fieldsOf, isEmpty, isObject, plain, same, shapeOf, short } from "./values.js";
 
 const LONG = 64; // characters; longer values are expanded field by field
-const SHORT = 32; // characters; shorter values are compared as a whole
 
 const field = (name) => h("span", { class: "field" }, plain(name));
 
@@ -55,7 +54,7 @@ export function renderChange({ path, before, after, added = [], removed = [] }) 
 export function differences(before, after, path = "") {
   if (same(before, after)) return [];
   const isRecord = shapeOf(before) === "record" && before.$ === after?.$;
-  if (!isRecord || (path && short(after).length < SHORT)) return [{ path, before, after }];
+  if (!isRecord || (path && before.$text !== after.$text)) return [{ path, before, after }];
   return fieldsOf(after).flatMap((name) =>
     differences(before[name], after[name], path ? `${path}.${name}` : name),
   );

@@ -2,8 +2,8 @@
 
 const BARE = /^(?!(?:None|True|False)$)[\p{L}_][\p{L}\p{N}_.:@/-]*$/u;
 const INVISIBLE = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu;
-const POSITIONAL = 3; // records with at most this many fields are shown without field names
-const ANONYMOUS = "Object"; // except JSON objects without a type, which only their keys explain
+const FEW_FIELDS = 3; // a record with more fields is shown without the empty ones
+const ANONYMOUS = "Object"; // the class of JSON objects without a type, which only their keys explain
 
 /** Whether `value` is an object with fields, not a list. */
 export const isObject = (value) =>
@@ -74,19 +74,17 @@ const pair = (value) =>
 
 function args(value) {
   const parts = Object.entries(value).filter(([name]) => name !== "$");
-  const isSmall = value.$ !== ANONYMOUS && parts.length <= POSITIONAL;
-  if (isSmall && !parts.some(([, each]) => typeof each === "boolean")) {
-    return commaSeparated(parts.map(([, each]) => each));
-  }
+  const isTyped = value.$ !== ANONYMOUS;
+  if (isTyped && parts.length === 1 && typeof parts[0][1] !== "boolean") return short(parts[0][1]);
   return parts
-    .filter(([, each]) => !isEmpty(each))
+    .filter(([, each]) => (isTyped && parts.length <= FEW_FIELDS) || !isEmpty(each))
     .map(([name, each]) => `${plain(name)}=${short(each)}`)
     .join(", ");
 }
 
-/** Whether `value` is None, False, or an empty list, set or map. */
+/** Whether `value` is None, or an empty list, set or map. */
 export function isEmpty(value) {
-  if (value === null || value === undefined || value === false) return true;
+  if (value === null || value === undefined) return true;
   const members = Array.isArray(value) ? value : (value.$set ?? value.$map);
   return Array.isArray(members) && members.length === 0;
 }

@@ -80,7 +80,7 @@ class Unspeakably(Opaque):
 def test_a_dataclass_keeps_its_type_and_its_field_names() -> None:
     assert to_json(Prepare(Ballot(1, N1))) == {
         "$": "Prepare",
-        "ballot": {"$": "Ballot", "round": 1, "proposer": "n1"},
+        "ballot": {"$": "Ballot", "$text": "Ballot(1, n1)", "round": 1, "proposer": "n1"},
     }
 
 
@@ -175,8 +175,8 @@ def test_the_form_of_a_set_does_not_depend_on_insertion_order(
         (Colour.RED, "RED"),
         (b"\x01", "0x01"),
         (2**60, "0x1000000000000000"),
-        (Accept(Ballot(1, N1), A), "Accept(Ballot(1, n1), a)"),
-        (Promise(Ballot(1, N1), None), "Promise(Ballot(1, n1), None)"),
+        (Accept(Ballot(1, N1), A), "Accept(ballot=Ballot(1, n1), value=a)"),
+        (Promise(Ballot(1, N1), None), "Promise(ballot=Ballot(1, n1), accepted=None)"),
         (Zxid(3, 4), "3.4"),
         ((Zxid(3, 4), A), "(3.4, a)"),
         ((GENESIS, BLOCK), "(genesis, b1(a)<-b3(b))"),
@@ -191,7 +191,8 @@ def test_many_fields_are_named_and_empty_ones_left_out() -> None:
     server = Server(N1, used=Ballot(2, N1))
 
     assert (
-        short(to_json(server)) == "Server(id=n1, acceptor=Acceptor(None, None), used=Ballot(2, n1))"
+        short(to_json(server))
+        == "Server(id=n1, acceptor=Acceptor(promised=None, accepted=None), used=Ballot(2, n1))"
     )
 
 
@@ -202,6 +203,13 @@ def test_boolean_fields_are_printed_with_their_names() -> None:
         granted: bool
 
     assert short(to_json(Reply(3, granted=True))) == "Reply(term=3, granted=True)"
+
+
+def test_false_is_never_left_out() -> None:
+    reply = {"$": "Reply", "term": 0, "success": False, "hint": None, "entries": []}
+
+    assert short(reply) == "Reply(term=0, success=False)"
+    assert short({"$": "Reply", "success": False}) == "Reply(success=False)"
 
 
 JSON = st.recursive(
@@ -266,13 +274,29 @@ def test_a_change_is_shown_at_its_field() -> None:
     ]
 
 
-def test_a_value_that_changed_in_every_field_is_one_change() -> None:
+def test_a_small_record_changes_field_by_field() -> None:
     before = Acceptor(Ballot(1, N1), Vote(Ballot(1, N1), A))
     after = Acceptor(Ballot(2, N1), Vote(Ballot(2, N1), B))
 
     assert [each["path"] for each in difference(Stable(before), Stable(after))] == [
         "acceptor.promised",  # not acceptor.promised.round
-        "acceptor.accepted",
+        "acceptor.accepted.ballot",
+        "acceptor.accepted.value",
+    ]
+
+
+def test_a_changed_member_of_a_set_of_records_is_found_by_its_first_field() -> None:
+    def peers(*pairs: tuple[object, int]) -> Any:
+        return {"$set": [{"$": "Peer", "node": node, "match": match} for node, match in pairs]}
+
+    before = peers(("n2", 0), ("n3", 0))
+
+    assert changes(before, peers(("n2", 0), ("n3", 1)), "peers") == [
+        {"path": "peers[n3].match", "before": 0, "after": 1}
+    ]
+    assert changes(peers((7, 0)), peers((7, 1)), "peers")[0]["path"] == "peers[node=7].match"
+    assert changes(before, peers(("n2", 0), ("n3", 0), ("n3", 1)), "peers") == [
+        {"path": "peers", "added": peers(("n3", 1))["$set"], "removed": []}
     ]
 
 

@@ -164,7 +164,8 @@ def test_an_incomplete_search_is_neither_compared_nor_recorded(
     ran = counter(*CHECK, *words, *more)
 
     assert ran.code == code
-    assert "not compared: the search was incomplete" in said(ran)
+    why = "found a violation" if code == 1 else "was incomplete"
+    assert f"not compared: the search {why}" in said(ran)
     assert Path("counts.json").read_bytes() == before
 
 

@@ -49,14 +49,15 @@ def test_each_step_describes_who_did_what_and_what_changed(
     assert lines[1].strip() == "No two decisions have different values."
     assert asked
     node, value = asked.groups()
-    assert [line.strip() for line in lines[first + 1 : first + 5]] == [
+    assert [line.strip() for line in lines[first + 1 : first + 6]] == [
         f"used: None -> Ballot(1, {node})",
-        f"proposer: None -> Proposer(ballot=Ballot(1, {node}), value={value})",
+        f"proposer: None -> Proposer(ballot=Ballot(1, {node}), value={value},",
+        "asked_for_votes=False)",
         "persist used",
         f"send Prepare(Ballot(1, {node})) to n1, n2",
     ]
     assert re.fullmatch(
-        rf" 2\. n[12] receives Prepare\(Ballot\(1, {node}\)\) from (n[12]|itself)", lines[first + 5]
+        rf" 2\. n[12] receives Prepare\(Ballot\(1, {node}\)\) from (n[12]|itself)", lines[first + 6]
     )
 
 
@@ -66,9 +67,11 @@ def test_the_end_shows_what_breaks_the_property(stubborn: tuple[Result, dict[str
     end = text_of(document).split("Violation, after step 18")[1]
 
     assert "proposed = {a, b}" in end
-    assert {"Decision(n1, a)", "Decision(n2, b)"} <= set(re.findall(r"Decision\(.*?\)", end)) or {
-        "Decision(n1, b)",
-        "Decision(n2, a)",
+    assert {"Decision(node=n1, value=a)", "Decision(node=n2, value=b)"} <= set(
+        re.findall(r"Decision\(.*?\)", end)
+    ) or {
+        "Decision(node=n1, value=b)",
+        "Decision(node=n2, value=a)",
     } <= set(re.findall(r"Decision\(.*?\)", end))
 
 
@@ -131,7 +134,7 @@ def test_a_crash_is_shown_with_the_effects_before_it_and_what_it_left() -> None:
     assert f"1. n1 receives client request x, but crashes after {told}" in lines
     assert "left on disk: 1" in lines
     assert restart["action"] == "recover"
-    assert lines[lines.index("2. n1 restarts") + 1] == f"now: Count(1, {BACK})"
+    assert lines[lines.index("2. n1 restarts") + 1] == f"now: Count(saved=1, heard={BACK})"
 
 
 def test_an_error_shows_what_was_raised_and_in_which_state() -> None:

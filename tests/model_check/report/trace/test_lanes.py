@@ -110,12 +110,15 @@ Shortest counterexample to peace: 7 steps of drawn
    │    │    │
 1. ●    │    │  n1 receives client request go
    │    │    │    heard: 0 -> 1
+   │    │    │    sends hello to n1, n3
    │    │    │    hello to n2 is lost
 2. ├────┼───►●  n3 receives hello from n1
    │    │    │    heard: 0 -> 1
 3. ●    │    │  n1 receives hello from itself (step 1)
+   │    │    │    sends hey to n2
 4. ├───✗│    │  the network loses hello from n1 to n2
 5. ├───►✗    │  n2 receives hey from n1 (step 3), but crashes after 1 effect
+   │    ┆    │    sends ouch to n1
    │    ┆    │    left on disk: nothing
 6. ●◄───┤    │  n1 receives ouch from n2
    │    ┆    │    bye to n3 stays in flight
@@ -139,12 +142,15 @@ def test_irrelevant_steps_are_folded() -> None:
     text = drawn(document())
 
     assert [line for line in WHOLE.splitlines() if line not in text.splitlines()] == [
+        "   │    │    │    sends hello to n1, n3",
         "2. ├────┼───►●  n3 receives hello from n1",
         "4. ├───✗│    │  the network loses hello from n1 to n2",
+        "   │    ┆    │    sends ouch to n1",
         "6. ●◄───┤    │  n1 receives ouch from n2",
         "   │    ┆    │    bye to n3 stays in flight",
     ]
     assert "   ⋮    ⋮    ⋮  step 2 is not relevant (--detail all)" in text
+    assert "   │    │    │    sends hello to n1\n" in text
 
 
 def test_a_terminal_without_unicode_gets_ascii() -> None:

@@ -43,11 +43,14 @@ def test_the_rule_prevents_the_violation(mutant: KnownMutant) -> None:
 @pytest.mark.parametrize(
     ("name", "description"),
     [
-        ("paxos.VotesDespitePromise", "n2 ignores Accept(Ballot(1, n1), a) from n1 at step "),
+        (
+            "paxos.VotesDespitePromise",
+            "n2 ignores Accept(ballot=Ballot(1, n1), value=a) from n1 at step ",
+        ),
         ("raft.CountsOldVotes", " ignores RequestVoteResponse(term=1, granted=True) from "),
         (
             "raft.AlwaysTruncates",
-            " and state.stable.log has Entry(1, a); disk.log has Entry(1, a).",
+            " and state.stable.log has Entry(term=1, command=a); disk.log has Entry(term=1, ",
         ),
         (
             "raft.RespondsBeforePersisting",

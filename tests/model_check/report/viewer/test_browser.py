@@ -33,7 +33,9 @@ def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
     assert now(tab) == "18"
     assert "violates agreement" in tab.inner_text("#panel")
     selected = tab.locator('#steps-1 [aria-selected="true"]')
-    assert "n1 receives Accepted(Vote(Ballot(1, n1), a)) from n3" in selected.inner_text()
+    assert (
+        "n1 receives Accepted(Vote(ballot=Ballot(1, n1), value=a)) from n3" in selected.inner_text()
+    )
     assert "✗ agreement" in selected.inner_text()
     assert "a" in tab.locator(".card.own ins").all_inner_texts()
 

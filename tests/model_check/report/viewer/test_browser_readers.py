@@ -153,4 +153,4 @@ def test_a_trace_of_a_thousand_steps_is_shown_and_searched_by_the_browser(reader
     row = tab.locator("#step-1-999").bounding_box()
     assert row
     assert 0 < row["y"] < 800
-    assert tab.evaluate("find('Token(3, 101)')")
+    assert tab.evaluate("find('Token(last=3, round=101)')")

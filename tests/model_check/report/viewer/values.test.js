@@ -14,7 +14,7 @@ test("odd values are shown, whatever they are", () => {
   assert.equal(short({ $set: "no list" }), "{$set: 'no list'}");
   assert.equal(short({ $map: [1, [2, 3]] }), "{1, 2: 3}");
   assert.equal(short({ $: 7 }), "{$: 7}");
-  assert.equal(short({ $: "Ping", on: true, off: false }), "Ping(on=True)");
+  assert.equal(short({ $: "Ping", on: true, off: false }), "Ping(on=True, off=False)");
 });
 
 test("non-printable and bidirectional control characters are escaped", () => {
@@ -37,7 +37,7 @@ test("values are distinguished by shape, kind and key", () => {
     "tick",
     "3",
   ]);
-  assert.ok([null, false, [], { $set: [] }, { $map: [] }].every(isEmpty));
-  assert.ok(![0, "", true, [0], {}].some(isEmpty));
+  assert.ok([null, [], { $set: [] }, { $map: [] }].every(isEmpty));
+  assert.ok(![0, "", true, false, [0], {}].some(isEmpty));
   assert.notEqual(keyOf("1"), keyOf(1));
 });
