@@ -228,7 +228,7 @@ def simulate(  # noqa: D417 - the other arguments are those of check
     return _explored(Target.of(model), explore, properties, without)
 
 
-def replay(model: AnyModel, trace: TraceDocument | Path | str) -> Report:
+def replay(model: AnyModel, trace: TraceDocument | Path | str, *, pdb: int | None = None) -> Report:
     """Take the steps of a trace in a model, ignoring its bounds, and judge the trace's property.
 
     The verdict is VIOLATED, PASSED, or INCOMPLETE if a temporal property is still pending.
@@ -236,9 +236,11 @@ def replay(model: AnyModel, trace: TraceDocument | Path | str) -> Report:
     Args:
         model: A model, or a function that returns one.
         trace: The ``trace`` of a report, or the file in which a trace or a report was saved.
+        pdb: The number of a step. The debugger stops once, at the start of that step's handler.
 
     Raises:
-        UserError: If a step is not enabled, or a lasso is no longer a fair cycle.
+        UserError: If a step is not enabled, a lasso is no longer a fair cycle, or the step ``pdb``
+            has no handler to stop in.
     """
     if isinstance(trace, Path | str):
         trace = files.load(Path(trace))
@@ -247,7 +249,7 @@ def replay(model: AnyModel, trace: TraceDocument | Path | str) -> Report:
     target = Target.of(model)
     with target.locating_errors():
         instance = target.model()
-        report = replay_report(instance, trace)
+        report = replay_report(instance, trace, pdb)
         return with_base_class(report, instance, built_in_base)
 
 

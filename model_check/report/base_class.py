@@ -8,10 +8,16 @@ from typing import Any
 
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import suggestion
-from paxiom.model_check.model.source import layers, location_of_rules, map_layers, overrides
+from paxiom.model_check.model.source import (
+    SourceLocation,
+    layers,
+    location_of_rules,
+    map_layers,
+    overrides,
+)
 from paxiom.model_check.report.report import Report
 from paxiom.model_check.report.trace.divergence import divergence
-from paxiom.model_check.report.trace.format import TraceDocument
+from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.model_check.report.trace.replay import compare_replay
 
 
@@ -23,7 +29,8 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
     kinds = [type(each) for each in layers(model.protocol)]
     changed = [(kind, base) for kind in kinds if (base := base_of(kind))]
     kind, base = changed[0] if changed else (kinds[0], None)
-    report = report.replace(location=location_of_rules(kind, Path.cwd()))
+    steps = report.trace.steps if report.violated and report.trace else []
+    report = report.replace(location=_own_line(steps) or location_of_rules(kind, Path.cwd()))
     if base is None:
         return report
     if kind.__name__ not in model.name:
@@ -34,8 +41,11 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
     if not (report.violated and report.trace and rules):
         return report
     restored = f"{base.__name__}.{rules[0]}" if len(rules) == 1 else base.__name__
-    difference = f"With {restored}, {_difference(model, kind, base, report.trace)}"
-    return report.replace(rows=(("base class", difference), *report.rows))
+    number, difference = _difference(model, kind, base, report.trace)
+    return report.replace(
+        rows=(("base class", f"With {restored}, {difference}"), *report.rows),
+        location=_own_line([each for each in steps if each.number == number]) or report.location,
+    )
 
 
 def _misspelt(kind: type, base: type, rules: Sequence[str]) -> Iterator[str]:
@@ -50,7 +60,17 @@ def _misspelt(kind: type, base: type, rules: Sequence[str]) -> Iterator[str]:
                 yield f"{kind.__name__}.{name} overrides no method of {base.__name__}{hint}"
 
 
-def _difference(model: Model, kind: type, base: type, trace: TraceDocument) -> str:
+def _own_line(steps: list[StepRecord]) -> SourceLocation | None:
+    """Return the last line of the user's code, or of a mutant, that decided one of ``steps``."""
+    own = (x.lines for x in steps[::-1] if x.lines and x.lines.own and Path(x.lines.file).is_file())
+    return next((SourceLocation(each.file, each.line) for each in own), None)
+
+
+def _difference(
+    model: Model, kind: type, base: type, trace: TraceDocument
+) -> tuple[int | None, str]:
+    """Return the first step that differs with the base class, and how it differs."""
+
     def restore(layer: Any) -> Any:
         if type(layer) is not kind:
             return layer
@@ -61,6 +81,7 @@ def _difference(model: Model, kind: type, base: type, trace: TraceDocument) -> s
         return replace(phase, protocol=map_layers(phase.protocol, restore), after_gst=after)
 
     try:
-        return divergence(trace, compare_replay(restored(model), trace))
+        comparison = compare_replay(restored(model), trace)
+        return comparison.diverges_at, divergence(trace, comparison)
     except Exception:  # noqa: BLE001 - the properties may read what only the subclass has
-        return "these steps cannot be replayed in this model."
+        return None, "these steps cannot be replayed in this model."

@@ -16,12 +16,15 @@ from paxiom.model_check.report.trace.replay import (
     mismatch_text,
     rerun_recorded,
 )
+from paxiom.model_check.report.trace.source_lines import debug
 
 
-def replay_report(model: Model, recorded: TraceDocument) -> Report:
+def replay_report(model: Model, recorded: TraceDocument, pdb: int | None = None) -> Report:
     """Replay a trace without the model's bounds; see :func:`paxiom.replay`."""
     model = unbounded(as_recorded(model, recorded), len(recorded.steps))
     outcome = rerun_recorded(model, recorded)
+    if pdb is not None and not (outcome.mismatch and pdb >= outcome.mismatch):
+        debug(model, outcome.trace, pdb)
     comparison = compare_with_recorded(model, recorded, outcome)
     rows: tuple[Row, ...] = ()
     if comparison.diverges_at is not None:

@@ -148,6 +148,25 @@ class FoundQuorumRecord(Struct, frozen=True, kw_only=True):
     members: list[str]
 
 
+class SourceRecord(Struct, frozen=True, kw_only=True):
+    """The text of a function that a step executed; ``first`` is the number of its first line."""
+
+    file: str
+    function: str
+    first: int
+    text: str
+
+
+class LinesRecord(Struct, frozen=True, kw_only=True):
+    """The line that decided a step, and all the lines that its handler executed."""
+
+    file: str
+    line: int
+    function: str
+    own: bool  # whether that line is the user's or a mutant's
+    executed: list[tuple[int, int]]  # an index into the document's sources, and a line number
+
+
 class InitialRecord(Struct, frozen=True, kw_only=True):
     """The initial state."""
 
@@ -189,6 +208,7 @@ class StepRecord(EventRecord, frozen=True, kw_only=True):
     examples: list[str]
     untrusted: bool = False
     alternative: Alternative | None = None  # set if the handler offers several steps
+    lines: LinesRecord | None = None
 
 
 class FairnessRecord(EventRecord, frozen=True, kw_only=True):
@@ -245,6 +265,7 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     bound: str | None = None  # the bound that the last step exceeds
     gst: int | None = None  # the step after which GST occurs
     confirmed: bool | UnsetType = UNSET  # true if live nodes of existing code reproduced the trace
+    sources: list[SourceRecord] = []
 
     def __post_init__(self) -> None:
         """Check constraints that the types cannot express; ``msgspec`` adds the location."""

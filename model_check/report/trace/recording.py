@@ -1,7 +1,7 @@
 """Convert a trace to a :class:`~paxiom.model_check.report.trace.format.TraceDocument`.
 
 Besides the steps, a document records the observations that properties read, the properties that
-each step violates or first satisfies, and the quorums that each handler found.
+each step violates or first satisfies, and the quorums and lines of each handler.
 """
 
 import copy
@@ -33,6 +33,7 @@ from paxiom.model_check.report.trace.format import (
     FoundQuorumRecord,
     InFlightRecord,
     InitialRecord,
+    LinesRecord,
     LocalRecord,
     ModelSummary,
     NetworkSummary,
@@ -46,6 +47,7 @@ from paxiom.model_check.report.trace.format import (
     ViolatedProperty,
     paxiom_version,
 )
+from paxiom.model_check.report.trace.source_lines import Sources, executed_lines, handler_of
 from paxiom.model_check.semantics.adapter import Adapter, adapters, with_views
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.model_check.semantics.environment import (
@@ -56,7 +58,6 @@ from paxiom.model_check.semantics.environment import (
     Lose,
     Outcome,
     is_adapted,
-    outcomes,
 )
 from paxiom.model_check.semantics.global_state import (
     Flight,
@@ -110,7 +111,8 @@ def _document(
     *,
     shortest: bool,
 ) -> TraceDocument:
-    initial, steps = record(model, trace)
+    sources = Sources()
+    initial, steps = record(model, trace, sources)
     end_model, end = gst_suffix(model, trace)
     prop = next(
         (each for each in model.all_properties if violation and each.name == violation.name), None
@@ -133,6 +135,7 @@ def _document(
         bound=trace.steps[-1].pruned_by if trace.steps else None,
         gst=trace.gst,
         confirmed=True if verdict == "VIOLATED" and adapters(model) else UNSET,
+        sources=[*sources.values()],
     )
 
 
@@ -191,8 +194,10 @@ def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Mo
 # --- states and steps --------------------------------------------------------------------------
 
 
-def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]:
-    """Return the initial state and the steps of a trace as records."""
+def record(
+    model: Model, trace: Trace, sources: Sources | None = None
+) -> tuple[InitialRecord, list[StepRecord]]:
+    """Return the initial state and the steps as records; with ``sources``, also their lines."""
     unreached = [prop for prop in model.properties if prop.kind is Kind.REACHABLE]
     trace = trace if model.message_properties else _without_undelivered(trace)
     boots = boots_of(model, trace.initial)
@@ -231,6 +236,7 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
         local = state.locals[model.nodes.index(step.node)]
         both_up = local.state is not None and outcome.local.state is not None
         before, state = state, after or state
+        quorums, lines = _call_again(model, local, step, sources)
         steps.append(
             StepRecord(
                 **{**_event(step), "source": to_json(source)},
@@ -245,7 +251,8 @@ def record(model: Model, trace: Trace) -> tuple[InitialRecord, list[StepRecord]]
                 flight=_flight(model, flight),
                 history=to_json(state.history),
                 shows=to_json(shown(model, outcome.local)),
-                quorums=_quorums(model, local, step),
+                quorums=quorums,
+                lines=lines,
                 violates=_violated(phases, before, step),
                 examples=_first_satisfied(model, state, unreached),
                 untrusted=source in model.nodes
@@ -424,10 +431,12 @@ class _RecordingQuorums:
         return False
 
 
-def _quorums(model: Model, local: LocalState, step: Transition) -> list[FoundQuorumRecord]:
-    """Call the handler once more, and record the quorums that it finds."""
+def _call_again(
+    model: Model, local: LocalState, step: Transition, sources: Sources | None
+) -> tuple[list[FoundQuorumRecord], LinesRecord | None]:
+    """Call the handler once more; return the quorums that it finds, and the lines it executes."""
     if is_adapted(model, local):
-        return []
+        return [], None
     found: dict[tuple[str, frozenset[NodeId]], None] = {}
     protocol = copy.copy(model.protocols[local.role])
     for name, system in _quorum_systems(protocol):
@@ -435,15 +444,14 @@ def _quorums(model: Model, local: LocalState, step: Transition) -> list[FoundQuo
         object.__setattr__(protocol, name, _RecordingQuorums(name, system, found))
     if model.roles:
         protocol = Roles(**{**model.roles, [*model.roles][local.role]: protocol})
-    instrumented = replace(model, protocol=protocol, after_gst=None)
-    for _ in outcomes(instrumented, step.node, local, step.event):
-        break
+    handler = handler_of(replace(model, protocol=protocol, after_gst=None), local, step)
+    lines = handler and executed_lines(model, step, handler, sources)
     return [
         FoundQuorumRecord(
             field=name, members=[str(node) for node in model.nodes if node in members]
         )
         for name, members in found
-    ]
+    ], lines
 
 
 def _quorum_systems(protocol: object) -> Iterator[tuple[str, QuorumSystem]]:

@@ -85,7 +85,7 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
     has_lanes = lanes.fits and analysis.causal_steps and not document.model.transition_system
     if view.detail is Detail.DETAILS or not has_lanes:
         yield from _initial_state(document, width)
-        yield from _steps(document, _notes(document, analysis), width)
+        yield from _steps(document, _notes(document, analysis), width, view.detail)
     else:
         yield from _lane_lines(document, analysis, lanes, view)
     if document.property:
@@ -162,7 +162,9 @@ def _notes(document: TraceDocument, analysis: CausalAnalysis) -> dict[int, Text]
     return {number: Text(plain(note), "bold") for number, note in notes.items()}
 
 
-def _steps(document: TraceDocument, notes: dict[int, Text], width: int) -> Iterator[Text]:
+def _steps(
+    document: TraceDocument, notes: dict[int, Text], width: int, detail: Detail
+) -> Iterator[Text]:
     """List the steps, each with all its effects and state changes."""
     margin = _margin(document)
     disks = {each.node: each.disk for each in document.initial.nodes}
@@ -170,7 +172,7 @@ def _steps(document: TraceDocument, notes: dict[int, Text], width: int) -> Itera
         if note := notes.get(step.number):
             yield from hang(margin, note, width)
         head = Text(f"{step.number:>{len(margin) - 2}}. ", "bold")
-        yield from hang(head, headline(step), width)
+        yield from hang(head, headline(step) + _location(step, detail), width)
         lines = [*map(_change, step.changes), *_effects(step, disks), *_outcome(step)]
         for line in lines:
             yield from hang(margin + "  ", line, width)
@@ -227,7 +229,7 @@ def _step_lines(
     causal_step = analysis.causal_steps[step.number - 1]
     sent = analysis.messages[causal_step.received - 1].sent[0] if causal_step.received else 0
     is_delayed = sent not in (0, causal_step.number - 1) and not step.untrusted
-    yield headline(step, sent if is_delayed else None)
+    yield headline(step, sent if is_delayed else None) + _location(step)
     yield from packed(map(_change, step.changes), width)
     for kind, group in groupby(step.effects, key=_group_key):
         effects = list(group)
@@ -281,6 +283,14 @@ def headline(step: StepRecord, sent: int | None = None) -> Text:
         who = f"{plain(step.node)} " if step.event.get("$") == "Fire" else ""
         line.append(f", but {who}{plain(step.fault)} {when}", BAD)
     return line
+
+
+def _location(step: StepRecord, detail: Detail = Detail.LANES) -> Text:
+    """Name the line that decided a step, to follow its headline."""
+    if step.lines is None:
+        return Text()
+    function = f" in {step.lines.function}" if detail is Detail.DETAILS else ""
+    return Text(plain(f"  {step.lines.file.rpartition('/')[2]}:{step.lines.line}{function}"), DIM)
 
 
 def _alternative(alternative: Alternative | None) -> str:

@@ -2,6 +2,7 @@
 
 import { headlineOf } from "./diagram.js";
 import { h, linked, section, stepLink } from "./dom.js";
+import { sourceOf } from "./source.js";
 import { cards, differences, renderChange, valueOf } from "./state.js";
 import { disjoint, leads } from "./trace.js";
 import { plain, short } from "./values.js";
@@ -13,6 +14,7 @@ const STEPS_MAX = 3; // steps listed for each property
 export function panelOf(trace, step, { other, extra }) {
   const quorums = trace.quorums(step);
   const { flight, history } = trace.at(step);
+  const lines = trace.steps[step]?.lines;
   const isSystem = trace.document.model.transition_system;
   const copies = flight.reduce((sum, each) => sum + each.copies, 0);
   return [
@@ -20,6 +22,7 @@ export function panelOf(trace, step, { other, extra }) {
     extra,
     other &&
       section("apart", `Compared with: ${plain(other.title)}`, comparison(trace, other, step)),
+    lines && section("source", "Source", sourceOf(trace.document.sources, lines)),
     hasLogs(trace) && section("log", "Logs", logTable(trace, step)),
     quorums.length > 0 && section("quorum", "Quorums found so far", quorumTable(trace, quorums)),
     section("nodes", isSystem ? "Variables" : "Nodes", cards(trace, step)),

@@ -36,7 +36,12 @@ def module_of(value: object) -> str:
 
 def is_user_defined(value: object) -> bool:
     """Whether ``value`` is defined by the user, rather than by paxiom or a library."""
-    return _is_user_package(module_of(value).partition(".")[0])
+    return is_user_module(module_of(value))
+
+
+def is_user_module(module: str) -> bool:
+    """Whether a module is the user's, rather than part of paxiom or of a library."""
+    return _is_user_package(module.partition(".")[0])
 
 
 def is_standard(module: str) -> bool:
@@ -74,7 +79,7 @@ def raised_at(error: BaseException) -> str:
         file, module = frame.f_code.co_filename, str(frame.f_globals.get("__name__"))
         if file != "<string>":  # the generated methods of a dataclass
             lines.append(f"{file}:{line}")
-            if _is_user_package(module.partition(".")[0]):
+            if is_user_module(module):
                 own_lines.append(lines[-1])
     return (own_lines or lines)[-1].removeprefix(f"{pathlib.Path.cwd()}{os.sep}")
 

@@ -1,0 +1,216 @@
+"""From a step to the code: call its handler once more, under a tracer or under the debugger.
+
+"Own" code is the user's, or a mutant's. Of paxiom's code, only the methods of protocols and
+services are recorded. Adapters have no lines: they remember their steps, and run no code again.
+"""
+
+import linecache
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
+from inspect import isgeneratorfunction
+from operator import is_
+from pathlib import Path
+from traceback import walk_tb
+from types import CodeType, FrameType
+from typing import Any
+
+from paxiom.impl.protocol import Protocol, Step
+from paxiom.impl.service import Service
+from paxiom.impl.transition_system import TransitionSystem, arguments_of
+from paxiom.model_check.model.environment import Status
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.source import layers, overrides
+from paxiom.model_check.report.trace.format import LinesRecord, SourceRecord
+from paxiom.model_check.semantics.environment import (
+    Deliver,
+    Fire,
+    LocalState,
+    Recover,
+    handler_call_for,
+    in_order,
+    is_adapted,
+    sort_concurrent,
+)
+from paxiom.model_check.semantics.global_state import Transition
+from paxiom.model_check.semantics.purity.user_code import definition, is_user_module
+from paxiom.model_check.semantics.trace import Trace
+
+Sources = dict[CodeType, SourceRecord]  # the functions that a trace has executed, in order
+
+
+def handler_of(model: Model, local: LocalState, step: Transition) -> partial[Any] | None:
+    """Return the call that computed a step from the state ``local`` of its node, if any."""
+    node, event = step.node, step.event
+    if local.status is Status.BYZANTINE and isinstance(event, Deliver):
+        receive, envelope = model.adversary(node).byzantine_receive, event.envelope
+        return partial(receive, local.state, node, envelope.source, envelope.message)
+    is_running = local.status is Status.UP or isinstance(event, Recover)
+    call = handler_call_for(model, node, local, event) if is_running else None
+    return call and partial(call.handler, *call.arguments)
+
+
+@dataclass(eq=False)
+class _Call:
+    """One call of a function; for a generator, one stretch up to a ``yield``."""
+
+    frame: FrameType
+    arguments: list[object]
+    is_own: bool
+    lines: list[int] = field(default_factory=list)  # the last is the one at which it returned
+    result: object = None
+
+    def delegates_to(self, other: "_Call") -> bool:
+        """Whether this only passes its arguments to ``super()``, and hands back the result."""
+        return (
+            other.frame.f_code.co_name == self.frame.f_code.co_name
+            and other.frame.f_code is not self.frame.f_code
+            and other.result is self.result
+            and all(map(is_, other.arguments, self.arguments))
+        )
+
+
+def _tracer(calls: list[_Call], frame: FrameType, *_: object) -> Callable[..., Any] | None:
+    """Follow a function that starts, and append it to ``calls`` when it ends."""
+    code, module = frame.f_code, str(frame.f_globals.get("__name__"))
+    if code.co_name.startswith(("<", "__")):
+        return None
+    arguments = [frame.f_locals.get(name) for name in code.co_varnames[: code.co_argcount]]
+    is_ours = module.startswith(("paxiom.impl.", "paxiom.model_check.protocols."))
+    call = _Call(frame, arguments, "mutants" in module if is_ours else is_user_module(module))
+    is_method = is_ours and bool(arguments) and isinstance(arguments[0], Protocol | Service)
+    if not (call.is_own or is_method) or module in (Protocol.__module__, arguments_of.__module__):
+        return None
+
+    def follow(frame: FrameType, event: str, result: object) -> Callable[..., Any]:
+        call.lines.append(frame.f_lineno or code.co_firstlineno)
+        if event == "return":
+            call.result = result
+            calls.append(call)
+        return follow
+
+    return follow
+
+
+def executed_lines(
+    model: Model, step: Transition, handler: partial[Any], sources: Sources | None
+) -> LinesRecord | None:
+    """Call a step's handler; unless ``sources`` is None, trace it and add to ``sources``."""
+    calls, offers, raising = list[_Call](), list[tuple[Any, int]](), list[FrameType]()
+    previous = sys.gettrace()
+    try:
+        if sources is not None:
+            sys.settrace(partial(_tracer, calls))
+        result = handler()
+        for each in result if isinstance(result, Iterator) else ():
+            offers.append((each, len(calls)))
+    except KeyboardInterrupt:
+        raise
+    except BaseException as error:  # noqa: BLE001 - the step already says what its handler raised
+        raising = [frame for frame, _ in walk_tb(error.__traceback__)]
+    finally:
+        if sources is not None:
+            sys.settrace(previous)
+    if sources is None or bool(raising) != bool(step.outcome.error):
+        return None
+    with suppress(Exception):  # lines are an aid, and must never cost the verdict
+        start, end = _stretch(model, step, offers) if offers and not raising else (0, len(calls))
+        known = [each for each in calls[:end] if _add_source(each.frame, sources)]
+        if recent := [each for each in calls[start:end] if each in known]:
+            raised = [each for each in recent[::-1] if each.frame in raising]
+            raised.sort(key=lambda each: (each.is_own, raising.index(each.frame)), reverse=True)
+            call = raised[0] if raised else _deciding(model, step, recent)
+            source, order = sources[call.frame.f_code], [*sources]
+            executed = ((order.index(x.frame.f_code), line) for x in known for line in x.lines)
+            return LinesRecord(
+                file=source.file,
+                line=call.lines[-1],
+                function=source.function,
+                own=call.is_own,
+                executed=[*dict.fromkeys(executed)],
+            )
+    return None
+
+
+def _stretch(model: Model, step: Transition, offers: list[tuple[Any, int]]) -> tuple[int, int]:
+    """Return the range of the calls that led a generator to the alternative that was taken."""
+    steps = [Step(each.state, sort_concurrent(model.nodes, each.effects)) for each, _ in offers]
+    number, _ = step.outcome.alternative or (1, 1)
+    at = steps.index(in_order(model, set(steps))[number - 1])
+    start, end = offers[at - 1][1] if at else 0, offers[at][1]
+    return start if start < end else 0, end
+
+
+def _deciding(model: Model, step: Transition, calls: list[_Call]) -> _Call:
+    """Choose the call that decided a step, among calls in the order in which they ended.
+
+    Own code comes first, unless it only delegates to ``super()``. Then, in this order: the
+    innermost method that overrides a rule of another protocol; the innermost function that makes a
+    Step from the message; the innermost that makes a Step; the outermost function.
+    """
+    active = [x for at, x in enumerate(calls) if not any(map(x.delegates_to, calls[:at]))]
+    chosen = [each for each in active if each.is_own] or active
+    rules = {
+        f"{each.owner.__qualname__}.{each.name}"
+        for layer in layers(model.protocol_of(step.node))
+        for each in overrides(type(layer))
+    }
+    overriding = [x for x in chosen if x.is_own and x.frame.f_code.co_qualname in rules]
+    making = [
+        each
+        for each in chosen
+        if isinstance(each.result, Step) and not any(isinstance(x, Step) for x in each.arguments)
+    ]
+    messages = [step.event.envelope.message] if isinstance(step.event, Deliver) else []
+    handling = [x for x in making if any(y is z for y in x.arguments for z in messages)]
+    return [*overriding, *handling, *making, chosen[-1]][0]
+
+
+def _add_source(frame: FrameType, sources: Sources) -> bool:
+    """Add the function of a frame to ``sources``; return False if no file has its text."""
+    code = frame.f_code
+    if code not in sources and Path(code.co_filename).is_file() and (node := definition(code)):
+        file, module = Path(code.co_filename).resolve(), frame.f_globals["__name__"]
+        if file.is_relative_to(Path.cwd()):
+            file = file.relative_to(Path.cwd())
+        elif module.startswith("paxiom."):
+            file = Path(*module.split(".")).with_suffix(".py")
+        text = linecache.getlines(code.co_filename)[code.co_firstlineno - 1 : node.end_lineno]
+        sources[code] = SourceRecord(
+            file=file.as_posix(),
+            function=code.co_qualname,
+            first=code.co_firstlineno,
+            text="".join(text).rstrip(),
+        )
+    return code in sources
+
+
+def debug(model: Model, trace: Trace, number: int) -> None:
+    """Call the handler of a step under pdb; raise UserError if that is not possible."""
+    from pdb import Pdb  # noqa: PLC0415 - it imports readline, which may write to a terminal
+
+    if not 1 <= number <= len(trace):
+        raise UserError(f"--pdb {number}: choose one of the replay's steps, 1 to {len(trace)}")
+    step = trace.steps[number - 1]
+    state = (trace.steps[number - 2].target if number > 1 else None) or trace.initial
+    local = state.locals[model.nodes.index(step.node)]
+    handler, protocol = handler_of(model, local, step), model.protocol_of(step.node)
+    subject = f"--pdb {number}: {step.outcome.action!r} at {step.node}"
+    if handler is None:
+        raise UserError(f"{subject} calls no handler: choose a step that shows a file and a line")
+    if is_adapted(model, local):
+        raise UserError(f"{subject} runs existing code through an adapter: log from that code")
+    if isinstance(protocol, TransitionSystem) and isinstance(step.event, Fire):
+        method = protocol.actions[type(step.event.timer).__name__].method
+        handler = partial(method, protocol, local.state, *arguments_of(step.event.timer))
+    if isgeneratorfunction(handler):  # its code runs only when it is iterated over
+        handler = partial(list, handler())
+    previous = sys.gettrace()
+    try:
+        with suppress(Exception):  # the report says what the handler raises
+            Pdb(nosigint=True).runcall(handler)
+    finally:
+        sys.settrace(previous)
