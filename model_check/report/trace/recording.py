@@ -430,6 +430,9 @@ class _RecordingQuorums:
             return True
         return False
 
+    def __getattr__(self, name: str) -> object:
+        return getattr(self.system, name)
+
 
 def _call_again(
     model: Model, local: LocalState, step: Transition, sources: Sources | None

@@ -10,14 +10,15 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
-from inspect import isgeneratorfunction
+from inspect import getargvalues, isgeneratorfunction
+from itertools import pairwise
 from operator import is_
 from pathlib import Path
 from traceback import walk_tb
 from types import CodeType, FrameType
 from typing import Any
 
-from paxiom.impl.protocol import Protocol, Step
+from paxiom.impl.protocol import Effect, Protocol, Step
 from paxiom.impl.service import Service
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
 from paxiom.model_check.model.environment import Status
@@ -60,30 +61,32 @@ class _Call:
     frame: FrameType
     arguments: list[object]
     is_own: bool
+    started: int  # how many calls had ended before
     lines: list[int] = field(default_factory=list)  # the last is the one at which it returned
     result: object = None
 
     def delegates_to(self, other: "_Call") -> bool:
         """Whether this only passes its arguments to ``super()``, and hands back the result."""
-        return (
-            other.frame.f_code.co_name == self.frame.f_code.co_name
-            and other.frame.f_code is not self.frame.f_code
-            and other.result is self.result
-            and all(map(is_, other.arguments, self.arguments))
-        )
+        if other.result is not self.result or not all(map(is_, other.arguments, self.arguments)):
+            return False
+        code, kinds = self.frame.f_code, type(next(iter(self.arguments), None)).__mro__
+        methods = (f"{x.__qualname__}.{code.co_name}" for x in kinds if code.co_name in vars(x))
+        return (code.co_qualname, other.frame.f_code.co_qualname) in pairwise(methods)
 
 
-def _tracer(calls: list[_Call], frame: FrameType, *_: object) -> Callable[..., Any] | None:
+def _tracer(calls: list[_Call], frame: FrameType, *_event: object) -> Callable[..., Any] | None:
     """Follow a function that starts, and append it to ``calls`` when it ends."""
     code, module = frame.f_code, str(frame.f_globals.get("__name__"))
     if code.co_name.startswith(("<", "__")):
         return None
-    arguments = [frame.f_locals.get(name) for name in code.co_varnames[: code.co_argcount]]
+    names, rest, _, values = getargvalues(frame)
+    arguments = [*map(values.get, names), *values.get(rest or "", ())]
     is_ours = module.startswith(("paxiom.impl.", "paxiom.model_check.protocols."))
-    call = _Call(frame, arguments, "mutants" in module if is_ours else is_user_module(module))
+    is_own = "mutants" in module if is_ours else is_user_module(module)
     is_method = is_ours and bool(arguments) and isinstance(arguments[0], Protocol | Service)
-    if not (call.is_own or is_method) or module in (Protocol.__module__, arguments_of.__module__):
+    if not (is_own or is_method) or module in (Protocol.__module__, arguments_of.__module__):
         return None
+    call = _Call(frame, arguments, is_own, len(calls))
 
     def follow(frame: FrameType, event: str, result: object) -> Callable[..., Any]:
         call.lines.append(frame.f_lineno or code.co_firstlineno)
@@ -120,10 +123,10 @@ def executed_lines(
         start, end = _stretch(model, step, offers) if offers and not raising else (0, len(calls))
         known = [each for each in calls[:end] if _add_source(each.frame, sources)]
         if recent := [each for each in calls[start:end] if each in known]:
-            raised = [each for each in recent[::-1] if each.frame in raising]
-            raised.sort(key=lambda each: (each.is_own, raising.index(each.frame)), reverse=True)
-            call = raised[0] if raised else _deciding(model, step, recent)
+            raised = [each for each in recent if each.frame in raising]
+            call = max(raised, key=lambda x: x.is_own) if raised else _deciding(model, step, recent)
             source, order = sources[call.frame.f_code], [*sources]
+            known = sorted(known[::-1], key=lambda each: each.started)
             executed = ((order.index(x.frame.f_code), line) for x in known for line in x.lines)
             return LinesRecord(
                 file=source.file,
@@ -148,7 +151,7 @@ def _deciding(model: Model, step: Transition, calls: list[_Call]) -> _Call:
     """Choose the call that decided a step, among calls in the order in which they ended.
 
     Own code comes first, unless it only delegates to ``super()``. Then, in this order: the
-    innermost method that overrides a rule of another protocol; the innermost function that makes a
+    innermost method that overrides a rule of another protocol; the innermost helper that makes a
     Step from the message; the innermost that makes a Step; the outermost function.
     """
     active = [x for at, x in enumerate(calls) if not any(map(x.delegates_to, calls[:at]))]
@@ -162,11 +165,12 @@ def _deciding(model: Model, step: Transition, calls: list[_Call]) -> _Call:
     making = [
         each
         for each in chosen
-        if isinstance(each.result, Step) and not any(isinstance(x, Step) for x in each.arguments)
+        if isinstance(each.result, Step)
+        and not any(isinstance(x, Step | Effect) for x in each.arguments)  # it only wraps them
     ]
     messages = [step.event.envelope.message] if isinstance(step.event, Deliver) else []
     handling = [x for x in making if any(y is z for y in x.arguments for z in messages)]
-    return [*overriding, *handling, *making, chosen[-1]][0]
+    return [*overriding, *(each for each in handling if each is not calls[-1]), *making, chosen[-1]][0]
 
 
 def _add_source(frame: FrameType, sources: Sources) -> bool:

@@ -3,12 +3,14 @@
 import { h } from "./dom.js";
 import { plain } from "./values.js";
 
-/** The function that decided the step, and then the others, each folded. */
+/** The function that decided the step, and then, folded, the others in the order of their calls. */
 export function sourceOf(sources, { file, line, executed }) {
-  const functions = sources.flatMap((source, index) => {
+  const functions = [...new Set(executed.map(([index]) => index))].flatMap((index) => {
+    const source = sources[index];
+    if (!source) return [];
     const ran = new Set(executed.filter(([at]) => at === index).map(([, number]) => number));
     const decided = source.file === file && ran.has(line) ? line : null;
-    return ran.size ? [{ decided, element: listing(source, ran, decided) }] : [];
+    return [{ decided, element: listing(source, ran, decided) }];
   });
   const [deciding, others] = [true, false].map((wanted) =>
     functions.filter(({ decided }) => Boolean(decided) === wanted).map(({ element }) => element),

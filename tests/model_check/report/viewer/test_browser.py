@@ -283,3 +283,24 @@ def test_a_trace_of_existing_code_states_its_evidence(reader: Reader, adapter: s
     assert "nodes with equal" in tab.inner_text("#why")
     assert now(tab) == "3"
     assert "voted" in tab.inner_text("#panel")
+
+
+def test_the_panel_shows_the_source_with_the_executed_lines(reader: Reader) -> None:
+    document = zoo_run("raft-snapshots.ReadsCompactedEntry")
+    hostile = "</script><img src=x onerror=alert(1)>"
+    for source in document["sources"]:
+        source["text"] = source["text"].replace("def ", f"def {hostile}\u202e")
+    vote = next(x["number"] for x in document["steps"] if x["action"] == "receive RequestVote")
+    tab = reader.show(document, fragment=f"#step={vote}")
+    listing = tab.locator(".source > .listing")
+
+    assert "granted=True" in listing.locator(".decided").inner_text()
+    assert "self.may_grant_vote(" in listing.locator("mark").first.inner_text()
+    assert "granted=False" in listing.inner_text()
+    assert "granted=False" not in "".join(listing.locator("mark").all_inner_texts())
+    assert f"{hostile}\\u202eon_request_vote" in listing.inner_text()
+    assert tab.locator("#panel img").count() == 0
+    tab.locator(".source .others > summary").click()
+    assert "Raft.is_up_to_date" in tab.inner_text(".source .others")
+    press(tab, "Home")
+    assert tab.locator(".source").count() == 0
