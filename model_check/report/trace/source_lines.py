@@ -152,7 +152,8 @@ def _deciding(model: Model, step: Transition, calls: list[_Call]) -> _Call:
 
     Own code comes first, unless it only delegates to ``super()``. Then, in this order: the
     innermost method that overrides a rule of another protocol; the innermost helper that makes a
-    Step from the message; the innermost that makes a Step; the outermost function.
+    Step from the message; the innermost that makes a Step; the outermost function. A helper of one
+    line, or one that is given the step or its effects, makes no decision.
     """
     active = [x for at, x in enumerate(calls) if not any(map(x.delegates_to, calls[:at]))]
     chosen = [each for each in active if each.is_own] or active
@@ -166,11 +167,17 @@ def _deciding(model: Model, step: Transition, calls: list[_Call]) -> _Call:
         each
         for each in chosen
         if isinstance(each.result, Step)
-        and not any(isinstance(x, Step | Effect) for x in each.arguments)  # it only wraps them
+        and not any(isinstance(x, Step | Effect) for x in each.arguments)
+        and len(set(each.lines)) > 1
     ]
     messages = [step.event.envelope.message] if isinstance(step.event, Deliver) else []
     handling = [x for x in making if any(y is z for y in x.arguments for z in messages)]
-    return [*overriding, *(each for each in handling if each is not calls[-1]), *making, chosen[-1]][0]
+    return [
+        *overriding,
+        *(each for each in handling if each is not calls[-1]),
+        *making,
+        chosen[-1],
+    ][0]
 
 
 def _add_source(frame: FrameType, sources: Sources) -> bool:

@@ -214,7 +214,7 @@ def test_steps_are_traced_only_when_a_trace_is_shown(
     run = Run(mine["dice"]())
     run.fire("a", "roll", alternative=1)
 
-    assert "roll" in repr(run.enabled())
+    assert "roll" in repr(run.enabled)
     assert not installed
     assert str(run)
     assert installed
@@ -227,21 +227,19 @@ def test_steps_are_traced_only_when_a_trace_is_shown(
 )
 def test_the_debugger_stops_once_at_the_first_line(
     paxiom: command.Run,
-    monkeypatch: pytest.MonkeyPatch,
-    *,
     answer: str,
     name: str,
     function: str,
     comment: str,
 ) -> None:
     paxiom("check", f"mine.py:{name}", "--reference", "--trace", "bug.json")
-    monkeypatch.setattr(sys, "stdin", io.StringIO(f"p 6 * 7\n{answer}\n"))
+    words = "replay", "bug.json", f"mine.py:{name}", "--pdb", "1", "--detail", "details"
 
-    ran = paxiom("replay", "bug.json", f"mine.py:{name}", "--pdb", "1", "--detail", "details")
+    ran = paxiom(*words, stdin=f"p 6 * 7\n{answer}\n".encode())
 
     stops = re.findall(r"mine\.py\((\d+)\)(\w+)", ran.out)
     assert stops == [(str(marked(comment)), function)]
-    assert re.search(r"\b42\n.*VIOLATED", ran.out, re.DOTALL)
+    assert "(Pdb) 42\n(Pdb) VIOLATED" in ran.out
     assert re.search(r"mine\.py:\d+\s+in\s+(increment|Counter\.add)", ran.out)
     assert (ran.code, ran.err) == (1, "")
 
