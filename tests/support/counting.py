@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 from typing import Any
 
+from msgspec import structs
+
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.impl.protocol import Decide, Effect, Persist, Protocol, Send, Step
@@ -26,8 +28,10 @@ class Stubborn(Paxos):
 
 
 def text_of(trace: TraceDocument | dict[str, Any], width: int = 80) -> str:
-    """Render a trace in full detail."""
+    """Render a trace in full detail, but without source lines."""
     document = read(trace) if isinstance(trace, dict) else trace
+    steps = [structs.replace(each, lines=None) for each in document.steps]
+    document = structs.replace(document, steps=steps)
     return as_text(trace_lines(document, width, View(Detail.DETAILS)))
 
 

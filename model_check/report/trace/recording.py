@@ -448,7 +448,7 @@ def _call_again(
     if model.roles:
         protocol = Roles(**{**model.roles, [*model.roles][local.role]: protocol})
     handler = handler_of(replace(model, protocol=protocol, after_gst=None), local, step)
-    lines = handler and executed_lines(model, step, handler, sources)
+    lines = executed_lines(model, step, handler, sources) if handler else None
     return [
         FoundQuorumRecord(
             field=name, members=[str(node) for node in model.nodes if node in members]

@@ -51,7 +51,7 @@ def handler_of(model: Model, local: LocalState, step: Transition) -> partial[Any
         return partial(receive, local.state, node, envelope.source, envelope.message)
     is_running = local.status is Status.UP or isinstance(event, Recover)
     call = handler_call_for(model, node, local, event) if is_running else None
-    return call and partial(call.handler, *call.arguments)
+    return partial(call.handler, *call.arguments) if call else None
 
 
 @dataclass(eq=False)
@@ -126,7 +126,8 @@ def executed_lines(
             raised = [each for each in recent if each.frame in raising]
             call = max(raised, key=lambda x: x.is_own) if raised else _deciding(model, step, recent)
             source, order = sources[call.frame.f_code], [*sources]
-            known = sorted(known[::-1], key=lambda each: each.started)
+            known.reverse()  # of two calls with the same start, the outer one ended later
+            known.sort(key=lambda each: each.started)
             executed = ((order.index(x.frame.f_code), line) for x in known for line in x.lines)
             return LinesRecord(
                 file=source.file,

@@ -31,7 +31,7 @@ class Stubborn(Paxos):
 
 model = paxos(protocol=Stubborn, nodes=2, ballots=2)
 """
-RULE = STUBBORN.splitlines().index("    def value_to_propose(self, proposer):") + 1
+RULE = STUBBORN.splitlines().index("        return proposer.value") + 1
 
 TOY = """
 from paxiom.spec.logic.formulas import *
