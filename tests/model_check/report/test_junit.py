@@ -1,6 +1,7 @@
 """JUnit reports of searches and proofs."""
 
 import json
+import re
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -81,10 +82,10 @@ def test_a_violation_is_one_failure_with_its_trace(paxiom: Run) -> None:
         "no handler raises",
     }
     lines = EXAMPLE.read_text().splitlines()
-    at = lines.index("class Coordinator(Protocol[State, str]):")
     file, _, line = properties(suite)["source"].rpartition(":")
     assert file == str(EXAMPLE)
-    assert int(line) in (at, at + 1)  # of the decorator, or of the class
+    assert lines[int(line) - 1].lstrip().startswith("return ")
+    assert re.findall(r"two_phase_commit\.py:(\d+)", ran.out)[-1] == line  # the last step's
 
 
 def test_an_incomplete_search_has_errors_and_no_passed_case(paxiom: Run) -> None:
