@@ -7,11 +7,14 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
+from typing import Any
 
 import pytest
 
+from paxiom import Violated
+from paxiom.model_check.model.errors import ModelCheckWarning
 from support.checkout import SOURCE
-from support.command import Run, script
+from support.command import COMMAND, Run, script
 from support.shown import require_shown
 
 # Each command of these pages may need the files that earlier ones wrote.
@@ -29,6 +32,12 @@ WALKTHROUGHS = (
     "docs/how-to/existing-code.md",
     "docs/how-to/rules.md",
     "docs/how-to/sweep.md",
+)
+PAGES_WITH_PROGRAMS = (
+    "reference/command",
+    "reference/protocols",
+    "how-to/random-testing",
+    "how-to/stepping",
 )
 TESTED_ELSEWHERE = ("docs/tutorial/cluster.md", "docs/how-to/members.md")
 PAGES = {
@@ -97,15 +106,39 @@ def test_a_walkthrough_works_as_written(paxiom: Run, page: str) -> None:
 @pytest.mark.thorough
 @pytest.mark.usefixtures("readers_files")
 def test_the_pytest_examples_have_the_stated_outcomes(tmp_path: Path) -> None:
-    """The README's test fails with its counterexample, and those of the other pages pass."""
+    """The README's two tests fail with a counterexample, and those of the other pages pass."""
     files = ["test_election.py", "test_vote.py", "test_sweep.py"]
     command = [sys.executable, "-m", "pytest", "-q", *files]
 
     ran = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)  # noqa: S603 - our own pages
 
-    assert "1 failed, 5 passed in" in ran.stdout
-    assert "FAILED test_vote.py" in ran.stdout
+    assert "2 failed, 5 passed in" in ran.stdout
+    assert ran.stdout.count("FAILED test_vote.py") == 2
     assert "violates one leader" in ran.stdout
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("readers_files")
+def test_the_tutorial_leads_to_the_debugger_and_a_regression_test(paxiom: Run) -> None:
+    paxiom("check", "election.py", "--crashes=1", "--trace=bug.json")
+    (session,) = re.findall(r"```console\n(.*?)```", PAGES[WALKTHROUGHS[2]], re.DOTALL)
+    command, *lines = session.splitlines()
+    typed = "\n".join(each.removeprefix("(Pdb) ") for each in lines if each.startswith("(Pdb) "))
+    debugged = subprocess.run(  # noqa: S603 - our own page
+        [*COMMAND, *command.split()[2:]], input=typed, capture_output=True, text=True, check=False
+    )
+    assert all(each in debugged.stdout for each in lines if not each.startswith("(Pdb) "))
+
+    def run_test(source: str) -> None:
+        names: dict[str, Any] = {"__file__": "test_bug.py"}
+        exec(source, names)  # noqa: S102 - our own script
+        names["test_one_leader"]()
+
+    test = paxiom("show", "bug.json", "--format=test").out
+    with pytest.raises(Violated):
+        run_test(test)
+    with pytest.warns(ModelCheckWarning, match="add diverges_at=7"):
+        run_test(test.replace("election.py", "durable.py"))
 
 
 @pytest.mark.thorough
@@ -184,11 +217,7 @@ def test_a_protocol_has_about_the_stated_size(path: str, lines: str) -> None:
 @pytest.mark.usefixtures("readers_files")
 @pytest.mark.parametrize(
     "block",
-    [
-        block
-        for page in ("reference/command", "reference/protocols", "how-to/random-testing")
-        for block in python(f"docs/{page}.md")
-    ],
+    [block for page in PAGES_WITH_PROGRAMS for block in python(f"docs/{page}.md")],
 )
 def test_a_python_block_runs(paxiom: Run, block: str, monkeypatch: pytest.MonkeyPatch) -> None:
     assert paxiom("--version").code == 0  # changes to the reader's directory

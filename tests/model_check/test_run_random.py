@@ -28,7 +28,7 @@ def models(first: int) -> list[Model]:
 def reachable_by_calls(model: Model) -> set[GlobalState]:
     """Take each enabled step by the call that it prints as, which must select exactly that step."""
     numbers = (range(1, len(all_boots(model, node)) + 1) for node in model.nodes)
-    starts = (dict(zip(model.nodes, each, strict=True)) for each in product(*numbers))
+    starts = (dict[str, int](zip(model.nodes, each, strict=True)) for each in product(*numbers))
     runs = [Run(model, start=each, properties=["no handler raises"]) for each in starts]
     seen = {run._cursor.state for run in runs}
     for run in runs:  # the list grows during the loop

@@ -259,7 +259,7 @@ def test_a_violation_is_shown_with_its_instance(paxiom: Run, fix: Fix) -> None:
     assert ran.code == 1
     assert shown.startswith(f"VIOLATED {LENDING}: only guests, after 4 steps")
     assert "scope Node: node0, owner scope trusts: (owner, node0) scope owner: node1" in shown
-    assert steps_in(ran.out)[1:] == ["give(owner)", "lend(owner, node0)", "enter(node0)"]
+    assert steps_in(ran.out)[1:] == ["give(owner)", "lend(m=owner, n=node0)", "enter(node0)"]
     assert junit_cases() == {"only guests": ["failure"]}
 
 
@@ -271,7 +271,7 @@ def test_a_saved_trace_replays_in_its_own_instance(paxiom: Run, fix: Fix) -> Non
 
     assert json.loads(ran.out)["trace"] == json.loads(Path("t.json").read_text())
     assert "only guests" in Path("t.html").read_text()
-    assert "lend(owner, node0)" in paxiom("show", "t.json").out
+    assert "lend(m=owner, n=node0)" in paxiom("show", "t.json").out
     assert paxiom(*replay).code == 1
     assert "4 steps" in paxiom(*replay).out
     assert "fixes the instance: omit --node" in refused(paxiom(*replay, "--node", "3"))

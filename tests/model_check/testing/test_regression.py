@@ -160,7 +160,7 @@ def test_a_trace_from_python_needs_the_name_of_its_model(paxiom: Run) -> None:
 
 
 def test_a_trace_without_a_violation_cannot_be_exported_as_a_test(paxiom: Run) -> None:
-    changes = {"property": None, "verdict": "EXAMPLE", "evidence": []}
+    changes: dict[str, Any] = {"property": None, "verdict": "EXAMPLE", "evidence": []}
     save(read(zoo_run("raft.ForgetsVote") | changes), Path("run"))
 
     assert "this trace violates nothing" in refused(paxiom("show", "run", "-o", "test_it.py"))
