@@ -184,7 +184,7 @@ class TransitionSystem(Protocol[State, Never]):
         ...     "The total is never 1."
         ...     return total != 1
         >>> check(Model(name="counter", protocol=Counter(5), properties=(never_one,)))
-        <counter: HOLDS, 5 states>
+        <HOLDS  counter: 1 property, in every reachable state within these bounds>
 
     """
 

@@ -20,7 +20,7 @@ from paxiom.model_check.explore import reference as reference_explorer
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import shrink_violation
-from paxiom.model_check.explore.result import INTERRUPTED, Result, Violation
+from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.errors import NoInstanceError, UserError
 from paxiom.model_check.model.model import Model
@@ -432,8 +432,8 @@ def _onwards(run: Run, only: Sequence[str], without: Sequence[str], **options: A
     chosen = Selection.of([model], only, without)
     if run._violation and chosen.is_chosen(run._violation.name):
         return run._report()
-    if cursor.has_raised:
-        return violation_report(model, Violation.of(None, cursor.trace))
+    if violation := run._first_violation(chosen):  # noqa: SLF001
+        return violation_report(model, violation)
     states = [cursor.trace.initial, *(each.target for each in cursor.trace.steps if each.target)]
     decided = [  # the search sees only the last state, but these depend on the earlier ones too
         each.name
@@ -447,6 +447,8 @@ def _onwards(run: Run, only: Sequence[str], without: Sequence[str], **options: A
     ]
     for name in sorted(chosen.only.intersection(decided)):
         raise UserError(f"{name!r} depends on the steps of the run too: check the whole model")
+    if decided and all(x.name in decided for x in model.properties if chosen.is_chosen(x.name)):
+        raise UserError("every property depends on the steps of the run too: check the whole model")
     explore = partial(reference_explorer.explore, after=cursor.trace, **options)
     report = _explored(Target.of(model), explore, only, [*chosen.without, *decided], shrink=False)
     start = "after", f"the {steps} of the run; only what follows them is covered"

@@ -325,7 +325,16 @@ class Run:
             advice = "; if it exceeds the model's bounds, pass bounded=False" * bounded
             raise TraceMismatchError(f"{error}{advice}") from None
         run._selection, run._cursor, run._violation = Selection(), outcome.cursor, outcome.violation
+        run._violation = run._violation or run._first_violation(Selection())  # noqa: SLF001
         return run
+
+    def _first_violation(self, selection: Selection) -> Violation | None:
+        """Check the selected properties on all steps so far."""
+        cursor: Cursor | None = self._cursor
+        first = None
+        while cursor:
+            first, cursor = violation_at(cursor, selection) or first, cursor.previous
+        return first
 
     def __repr__(self) -> str:
         return f"<Run of {self.model.name}: {count(len(self), 'step')}>"
@@ -385,7 +394,7 @@ class Run:
         steps = [each for each in at_node if isinstance(each.event, kind)]
         for narrow in filters:
             steps = narrow(steps)
-        ending, details = _endings(kind, choice)
+        ending, details = endings(kind, choice)
         matches = self._narrowed(ending(steps), [*hints, *details])
         usable = [each for each in matches if not each.pruned_by]
         if len({(each.target, each.outcome.error) for each in usable}) == 1:
@@ -419,16 +428,21 @@ class Run:
     def _move(self, cursor: Cursor) -> None:
         """Go on to ``cursor``, unless a property cannot be evaluated there."""
         __tracebackhide__ = True
-        violated = [each for each in cursor.violated() if self._selection.is_chosen(each.name)]
+        violation = violation_at(cursor, self._selection)
         self._cursor = cursor
-        if cursor.has_raised or violated:
-            self._fail(Violation.of(violated[0] if violated else None, cursor.trace))
+        self._fail(violation)
 
     def _fail(self, violation: Violation | None) -> None:
         __tracebackhide__ = True
         if violation:
             self._violation = self._violation or violation
             raise Violated(self.model, violation)
+
+
+def violation_at(cursor: Cursor, selection: Selection) -> Violation | None:
+    """Return what the last step violates: a selected property, or that no handler raises."""
+    violated = next((each for each in cursor.violated() if selection.is_chosen(each.name)), None)
+    return Violation.of(violated, cursor.trace) if violated or cursor.has_raised else None
 
 
 def _boots(model: Model, start: Mapping[str, int]) -> list[Outcome]:
@@ -482,7 +496,7 @@ def _matching(pattern: object, value_of: Callable[[Any], Hashable]) -> Filter:
     return narrow
 
 
-def _endings(kind: type, choice: Mapping[str, Any]) -> tuple[Filter, list[Filter]]:
+def endings(kind: type, choice: Mapping[str, Any]) -> tuple[Filter, list[Filter]]:
     """Return the filter for the fault that ends a step, and those for the rest of ``choice``."""
     for name in (each for each in choice if each not in Choice.__annotations__):
         raise StepError(f"a step has no option {name!r}; see paxiom.Choice")

@@ -102,7 +102,7 @@ class Model:
         ...     "No node is greeted twice."
         ...     return heard <= 1
         >>> model = Model(protocol=Hello(node_ids(3)), properties=(at_most_one,))
-        >>> check(model).violation.name
+        >>> check(model).violated
         'at most one'
 
     """
@@ -131,6 +131,8 @@ class Model:
     _unrefined: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
     _warnings: tuple[str, ...] = ()  # about the spec that the model was made from
     _shows_discards: bool = False  # see with_discards()
+    # The nodes whose limit on requests was lifted. A request there rules out no deadlock.
+    _unlimited: frozenset[NodeId] = field(default=frozenset(), repr=False, compare=False)
     _origin: Mapping[str, Any] | None = field(default=None, compare=False, repr=False)
     _cache: dict[Hashable, dict[Any, Any]] = field(  # caches of the explorers
         init=False, default_factory=lambda: defaultdict(dict), compare=False, repr=False

@@ -21,12 +21,14 @@ def unbounded(model: Model, steps: int) -> Model:
     }
     resets = model.network.resets and max(steps, model.network.resets)
     synchrony = model.synchrony
+    counted = {node for node, each in model.requests_at.items() if each.per_node is not None}
     if synchrony:  # lifting its limit does not make a client certain to cause heartbeats
-        limited = {node for node, workload in model.requests_at.items() if workload.per_node}
+        limited = {node for node in counted if model.requests_at[node].per_node}
         synchrony = replace(synchrony, limited=synchrony.limited | limited)
     lifted = replace(
         model,
         synchrony=synchrony,
+        _unlimited=model._unlimited | counted,
         bounds=(),
         timer_budgets=frozendict(),
         faults=replace(model.faults, **limits),

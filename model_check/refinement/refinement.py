@@ -480,7 +480,7 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
         ...         return history | {Fact("leader", (event.node,))}
         >>> model = raft(nodes=2, terms=1, noop=False, requests=0)
         >>> mapping = Refinement(Election().system, {Node: model.nodes})
-        >>> check(refined(model, Leaders(), mapping)).violation is None
+        >>> check(refined(model, Leaders(), mapping)).violated is None
         True
 
     """

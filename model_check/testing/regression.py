@@ -1,29 +1,43 @@
 """Counterexamples as regression tests."""
 
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 from typing import Any
 from warnings import warn
 
+from paxiom.impl.names import NodeId
 from paxiom.model_check import api
 from paxiom.model_check.explore.coverage import declared
+from paxiom.model_check.explore.liveness.lasso import judge_lasso
 from paxiom.model_check.explore.rerun import rerun, start_of, steps_of
-from paxiom.model_check.model.errors import ModelCheckWarning
+from paxiom.model_check.model.errors import ModelCheckWarning, UserError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.layout import count
-from paxiom.model_check.run import Filter, Run, StepError, Violated, is_kind, matchers
-from paxiom.model_check.semantics.cursor import LONG
-from paxiom.model_check.semantics.global_state import Transition, successors
+from paxiom.model_check.run import (
+    Filter,
+    Run,
+    StepError,
+    Violated,
+    endings,
+    is_kind,
+    matchers,
+    violation_at,
+)
+from paxiom.model_check.semantics.cursor import LONG, Cursor
+from paxiom.model_check.semantics.environment import all_boots
+from paxiom.model_check.semantics.global_state import Transition, boot_combinations, successors
 from paxiom.model_check.semantics.in_flight import envelopes_of
 from paxiom.model_check.target import Target, find, split_mutant
 from paxiom.spec.property import Kind
 
+VARIANTS = 64  # behaviours that follow a script at once
 NEARBY_STATES = 2000  # states to search for a message that the run itself does not send
 
 
@@ -39,6 +53,8 @@ def regression(
     """Give a :class:`~paxiom.Run` for the steps of a counterexample, without the model's bounds.
 
     A fix usually disables a step. Such steps are skipped with a warning, and the rest are taken.
+    An edit may also renumber alternatives, or move a crash point. So if the steps as written
+    violate nothing, they are tried with the other initial states, alternatives and crash points.
     ``paxiom show TRACE -o test_bug.py`` writes such a test.
 
     Args:
@@ -59,11 +75,16 @@ def regression(
     (name,) = Selection.of([instance, unrefined], violates, ()).only
     if name not in (RAISED, *(each.name for each in instance.all_properties)):
         instance = unrefined
-    is_searched = any(
-        each.name == name and each.kind is Kind.STAYS_REACHABLE for each in instance.properties
-    )
-    run = _Lenient(instance, start=start, bounded=is_searched, properties=[name])
+    kinds_of_name = {each.kind for each in instance.properties if each.name == name}
+    if Kind.REACHABLE in kinds_of_name:
+        raise UserError(f"no behaviour violates {name!r}, which is @reachable: name an invariant")
+    is_searched, written = Kind.STAYS_REACHABLE in kinds_of_name, dict(start or {})
+    offered = {str(node): len(all_boots(instance, node)) for node in instance.nodes}
+    outdated = {node: 1 for node, n in offered.items() if not _is_start(written.get(node), n)}
+    run = _Lenient(instance, start=written | outdated, bounded=is_searched, properties=[name])
+    run.diverges_at = 1 if outdated else None
     yield run
+    run.try_variants()
     if instance is not unrefined:
         trace, relaxed = run._cursor.trace, unbounded(unrefined, LONG)
         again = rerun(relaxed, steps_of(trace), name, start=start_of(run.model, trace))
@@ -89,12 +110,61 @@ def regression(
         )
 
 
+def _is_start(number: int | None, offered: int) -> bool:
+    return offered == 1 if number is None else 1 <= number <= offered
+
+
 class _Lenient(Run):
     """A run that takes the closest step that is enabled, or none."""
 
     calls = 0
     diverges_at: int | None = None
     undelivered: tuple[object, ...] = ()  # the kinds of message whose steps were skipped
+    script: tuple[Callable[[Cursor], Iterable[Cursor | None]], ...] = ()  # each call's variants
+
+    def stabilize(self) -> None:
+        __tracebackhide__ = True
+        self.script += (lambda cursor: [cursor.stabilized()],)
+        super().stabilize()
+
+    def forever(self) -> AbstractContextManager[None]:  # type: ignore[override]
+        self.script += (lambda x: [replace(x, trace=replace(x.trace, cycle_start=len(x.trace)))],)
+        return super().forever()
+
+    def _choose(
+        self,
+        node: str,
+        kind: type,
+        choice: Mapping[str, Any],
+        *filters: Filter,
+        hints: Sequence[Filter] = (),
+    ) -> None:
+        __tracebackhide__ = True
+
+        def variants(cursor: Cursor) -> Iterator[Cursor]:
+            steps = [x for x in cursor.steps(NodeId(node)) if isinstance(x.event, kind)]
+            for narrow in (*filters, endings(kind, choice)[0]):
+                steps = narrow(steps)
+            for narrow in hints:
+                steps = narrow(steps) or steps
+            return (cursor.after(each) for each in steps if not each.pruned_by)
+
+        self.script += (variants,)
+        super()._choose(node, kind, choice, *filters, hints=hints)
+
+    def try_variants(self) -> None:
+        """Follow the script from every initial state, with each alternative and crash point."""
+        __tracebackhide__ = True
+        model = self.model
+        cursors = [Cursor.start(model, x) for x in islice(boot_combinations(model), VARIANTS)]
+        for variants in (lambda cursor: [cursor], *self.script):
+            after = (x for each in cursors for x in [*filter(None, variants(each))] or [each])
+            cursors = [*{(x.state, x.has_raised): x for x in after}.values()]
+            for each in cursors:
+                self._fail(violation_at(each, self._selection))
+            del cursors[VARIANTS:]
+        for each in (x for x in cursors if x.trace.cycle_start is not None):
+            self._fail(judge_lasso(model, each.trace, self._selection.is_chosen)[1])
 
     def _message(
         self, kind: type, source: str | None, to: str, message: object, choice: dict[str, Any]

@@ -24,7 +24,7 @@ from weakref import WeakKeyDictionary
 from hypothesis import Phase, event, reject, settings
 from hypothesis import strategies as st
 from hypothesis.control import cleanup, current_build_context
-from hypothesis.errors import StopTest, UnsatisfiedAssumption
+from hypothesis.errors import DeadlineExceeded, StopTest, UnsatisfiedAssumption
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from paxiom.model_check.explore.confirmation import confirm
@@ -279,6 +279,9 @@ class ProtocolMachine(RuleBasedStateMachine):
             if Phase.shrink in self.__phases:
                 error.violation = shrink_violation(model, error.violation)
             document = trace_document(model, error.violation, shortest=False)
+        elif isinstance(error, DeadlineExceeded):
+            document = None
+            lines.append("No property failed. Bursts take long: use @settings(deadline=None).")
         elif isinstance(error, ModelError) or not hasattr(self, "run"):
             document = None
         else:

@@ -105,7 +105,7 @@ def test_diagnostics_change_nothing(model: Model) -> None:
 
 SEARCH_ALL = """
 import pickle, sys
-from paxiom import check
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.rerun import steps_of
 from support.scripted import invariant, model_of
 for protocol, parts in pickle.load(sys.stdin.buffer):

@@ -18,7 +18,7 @@ from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.environment import Fire, Recover
+from paxiom.model_check.semantics.environment import ClientRequest, Fire, Recover
 from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
@@ -58,13 +58,23 @@ def judge_lasso(
     if starved := next((x for x in fairness_constraints(phase, suffix) if x.is_starved), None):
         reason = f"{starved.step.outcome.action!r} at {starved.step.node} is enabled"
         return f"the cycle is not fair: {reason}, but never taken", None
-    is_live = any(is_progress(phase, x) for x in _enabled(States(phase), suffix.end).values())
-    exempt = [Kind.STAYS_REACHABLE, *([Kind.AT_TERMINAL_STATES] if is_live else [])]
-    for prop in phase.temporal_properties:
-        is_checked = is_chosen(prop.name) and prop.kind not in exempt
-        if is_checked and verdict_on(phase, suffix, prop) is Verdict.VIOLATED:
+    live = [
+        step
+        for step in _enabled(States(phase), suffix.end).values()
+        if is_progress(phase, step)
+        and not (isinstance(step.event, ClientRequest) and step.node in phase._unlimited)
+    ]
+    problem = None
+    for prop in (each for each in phase.temporal_properties if is_chosen(each.name)):
+        if prop.kind is Kind.AT_TERMINAL_STATES and live:
+            if lasso.cycle_start == len(lasso):
+                reason = f"{live[0].outcome.action!r} at {live[0].node} is enabled"
+                problem = f"the last state is not terminal: {reason}"
+        elif prop.kind is not Kind.STAYS_REACHABLE and (
+            verdict_on(phase, suffix, prop) is Verdict.VIOLATED
+        ):
             return None, Violation.of(prop, lasso)
-    return None, None
+    return problem, None
 
 
 def closes(model: Model, trace: Trace) -> bool:

@@ -98,7 +98,7 @@ def test_a_step_is_an_action_with_named_elements(eager: Model) -> None:
     steps = trace.steps
 
     assert headline(steps[0]).plain in ("spec: prepare(round1)", "spec: prepare(round2)")
-    assert headline(steps[-1]).plain.startswith("spec: cast(node0, round1, value")
+    assert headline(steps[-1]).plain.startswith("spec: cast(n=node0, r=round1, v=value")
     assert {each["path"] for each in steps[0].changes} == {"prepared"}
 
 
@@ -259,7 +259,7 @@ def test_a_violation_of_a_user_spec_is_replayed(paxiom: Run, tmp_path: Path) -> 
 
     assert (ran.code, again.code) == (1, 1)
     assert "VIOLATED" in ran.out.splitlines()[0]
-    assert "spec: cast(node0, round1, value" in again.out
+    assert "spec: cast(n=node0, r=round1, v=value" in again.out
 
 
 def test_the_options_of_a_spec_are_its_sizes(paxiom: Run) -> None:

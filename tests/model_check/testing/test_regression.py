@@ -8,9 +8,27 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+import msgspec
 import pytest
 
-from paxiom import Model, NodeId, Send, Step, StepError, Violated, check
+import paxiom
+from paxiom import (
+    Faults,
+    Model,
+    NodeId,
+    Persist,
+    Protocol,
+    Requests,
+    Send,
+    Step,
+    StepError,
+    Subject,
+    Violated,
+    always,
+    at_terminal_states,
+    check,
+    replay,
+)
 from paxiom.model_check.model.errors import ModelCheckWarning
 from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.report.trace.files import save
@@ -165,3 +183,91 @@ def test_a_trace_without_a_violation_cannot_be_exported_as_a_test(paxiom: Run) -
 
     assert "this trace violates nothing" in refused(paxiom("show", "run", "-o", "test_it.py"))
     assert not Path("test_it.py").exists()
+
+
+@dataclass(frozen=True)
+class Edited(Protocol[str, Any]):
+    """Gets to "wrong" by its start, by an alternative, or by a crash between two writes."""
+
+    bug: str
+    extra: tuple[str, ...] = ()  # harmless additions, which renumber what follows them
+    nodes: tuple[NodeId, ...] = (NodeId("n1"),)
+
+    def start(self, node: NodeId) -> Any:
+        states = [*self.extra, "new", *(["unsafe"] if self.bug == "start" else [])]
+        return (Step(each, [Persist("ok")]) for each in states)
+
+    def timers(self, state: str) -> tuple[str, ...]:
+        return ("go",) if state in ("new", "unsafe") else ()
+
+    def fire(self, state: str, timer: object) -> Any:
+        writes = [*self.extra, *(["wrong"] if self.bug == "write" else []), "ok"]
+        is_wrong = self.bug == "alternative" or state == "unsafe"
+        states = [*self.extra, "ok", *(["wrong"] if is_wrong else [])]
+        return (Step(each, [*map(Persist, writes)]) for each in states)
+
+    def recover(self, node: NodeId, record: Any) -> Any:
+        return Step(record)
+
+
+@always(Subject.NODE)
+def never_wrong(state: str) -> bool:
+    return state != "wrong"
+
+
+def script_of(model: Model) -> str:
+    trace = check(model, reference=True).trace
+    assert trace is not None
+    return to_pytest(msgspec.structs.replace(trace, origin=read(zoo_run(MUTANT)).origin)).decode()
+
+
+MUTANT = "raft.ForgetsVote"  # lends its origin to a model that has no name
+
+
+@pytest.mark.filterwarnings("ignore:.*If that is the fix")
+@pytest.mark.parametrize("bug", ["start", "alternative", "write"])
+def test_a_harmless_edit_does_not_disarm_a_script(bug: str) -> None:
+    model = Model(protocol=Edited(bug), properties=(never_wrong,), faults=Faults(crashes=1))
+    script = script_of(model)
+
+    with pytest.raises(Violated):
+        execute(script, replace(model, protocol=Edited(bug, ("extra",))))
+    execute(script, replace(model, protocol=Edited("none")))
+
+
+class Stuck(Protocol[int, Any]):
+    """Counts requests."""
+
+    nodes = (NodeId("n1"),)
+
+    def start(self, node: NodeId) -> Any:
+        return Step(0)
+
+    def request(self, state: int, command: object) -> Any:
+        return Step(state + 1)
+
+
+def test_a_deadlock_remains_one_without_the_limit_on_requests() -> None:
+    @at_terminal_states(Subject.NODE)
+    def served_twice(state: int) -> bool:
+        return state == 2
+
+    requests = Requests(nodes=Stuck.nodes, commands=("c",))
+    model = Model(protocol=Stuck(), properties=(served_twice,), requests=requests)
+    trace = check(model, reference=True).trace
+    assert trace is not None
+
+    assert replay(model, trace).violated == "served twice"
+    with pytest.raises(Violated):
+        execute(script_of(model), model)
+    with pytest.raises(StepError, match="not terminal"), paxiom.Run(model).forever():
+        pass
+
+
+def test_a_loaded_run_is_checked_against_every_property() -> None:
+    run = paxiom.Run(Model(protocol=Edited("alternative"), properties=()))
+    run.fire("n1", alternative=2)
+
+    loaded = paxiom.Run.load(run.trace, replace(run.model, properties=(never_wrong,)))
+
+    assert loaded.violated == "never wrong"

@@ -249,7 +249,7 @@ def test_a_byzantine_node_is_marked(tab: "Page") -> None:
     tab.get_by_role("group", name="n1").locator("summary").click()
     take(tab, "n1 is Byzantine from the start")
     now(tab, 1)
-    take(tab, "n2 receives PrePrepare(0, 1, c1#1) from n1 (Byzantine)")
+    take(tab, "n2 receives PrePrepare(view=0, slot=1, request=c1#1) from n1 (Byzantine)")
     now(tab, 2)
 
     assert tab.locator(".card .bad").all_inner_texts() == ["Byzantine"]

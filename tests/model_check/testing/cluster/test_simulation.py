@@ -88,7 +88,7 @@ def test_the_command_reports_the_runs_that_passed(paxiom: Run) -> None:
 
     assert ran.code == 0
     assert " ".join(ran.out.split()) == (
-        "PASSED 2 simulated runs, 420 calls, 14 faults, "
+        "PASSED kv: 2 simulated runs, 420 calls, 14 faults, "
         "2 with a leader failure and concurrent calls"
     )
 
@@ -100,7 +100,7 @@ def test_a_failure_is_repeated_by_its_seed(paxiom: Run) -> None:
     title, _, options = ran.out.splitlines()[0].partition("; repeat it with ")
 
     assert ran.code == 1
-    assert title.startswith("VIOLATED  seed ")
+    assert title.startswith("VIOLATED  kv: seed ")
     assert "which is impossible" in " ".join(ran.out.split())
     assert paxiom(*command, *options.split()).out == ran.out
 
