@@ -27,9 +27,10 @@ from paxiom import (
     always,
     at_terminal_states,
     check,
+    reachable,
     replay,
 )
-from paxiom.model_check.model.errors import ModelCheckWarning
+from paxiom.model_check.model.errors import ModelCheckWarning, UserError
 from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.report.trace.files import save
 from paxiom.testing import regression
@@ -271,3 +272,17 @@ def test_a_loaded_run_is_checked_against_every_property() -> None:
     loaded = paxiom.Run.load(run.trace, replace(run.model, properties=(never_wrong,)))
 
     assert loaded.violated == "never wrong"
+
+
+def test_nothing_passes_for_want_of_a_property_to_check() -> None:
+    @reachable(Subject.NODE)
+    def can_be_ok(state: str) -> bool:
+        return state == "ok"
+
+    run = paxiom.Run(Model(protocol=Edited("none"), properties=(can_be_ok,)))
+    run.fire("n1")
+
+    with pytest.raises(UserError, match="every property depends on the steps"):
+        check(run)
+    with pytest.raises(UserError, match="name an invariant"), regression(run.model, "can be ok"):
+        pass
