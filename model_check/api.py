@@ -229,7 +229,7 @@ def simulate(  # noqa: D417 - the other arguments are those of check
 
 
 def replay(model: AnyModel, trace: TraceDocument | Path | str, *, pdb: int | None = None) -> Report:
-    """Take the steps of a trace in a model, ignoring its bounds, and judge the trace's property.
+    """Take the steps of a trace in a model, ignoring its bounds, and check the trace's property.
 
     The verdict is VIOLATED, PASSED, or INCOMPLETE if a temporal property is still pending.
 

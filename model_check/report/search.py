@@ -95,7 +95,7 @@ def _properties(model: Model, result: Result) -> Iterator[Report]:
         each.name in temporal for each in (model.after_gst or model).temporal_properties
     )
 
-    def judge(name: str, kind: Kind) -> tuple[Verdict, str]:
+    def verdict_of(name: str, kind: Kind) -> tuple[Verdict, str]:
         if result.violation and result.violation.name == name:
             return Verdict.VIOLATED, ""
         if kind is Kind.REACHABLE and result.examples.get(name):
@@ -118,7 +118,7 @@ def _properties(model: Model, result: Result) -> Iterator[Report]:
         *claims,
         (RAISED, Kind.STEP, "No handler raises an exception."),
     ):
-        verdict, summary = judge(name, kind)
+        verdict, summary = verdict_of(name, kind)
         yield Report(name=name, verdict=verdict, summary=summary, description=description)
 
 

@@ -66,7 +66,7 @@ class Session:
     def _open(self, recorded: TraceDocument) -> None:
         model = as_recorded(self.model, recorded)
         if recorded.property and recorded.property.kind is Kind.STAYS_REACHABLE:
-            self.notes.append(f"{recorded.property.name} cannot be judged on a single trace.")
+            self.notes.append(f"{recorded.property.name} cannot be checked on a single trace.")
             recorded = msgspec.structs.replace(recorded, property=None, verdict="EXAMPLE")
         comparison = compare_replay(model, recorded)
         difference = f"On the current model, {divergence(recorded, comparison)}"
