@@ -37,6 +37,7 @@ from paxiom.model_check.explore.engine.code_cache import CodeCache
 ENTRIES: dict[str, "Entry"] = {}  # the entry points imported so far, keyed by "module.name"
 MAX_PROCESSES = 4  # more would not help: one entry point takes a third of the compilation time
 LARGE_GROUPS, TEMPORAL = "symmetry with many permutations", "temporal properties"
+COVERING = "the covering search"
 ANY_CPU = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
 
 _OPTIONS = {"_nrt": False, "no_cfunc_wrapper": True}

@@ -1,5 +1,6 @@
 """The engine's entry point, which runs a breadth-first search and assembles the result."""
 
+import gc
 import signal
 import threading
 from collections import Counter
@@ -19,7 +20,7 @@ from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
-from paxiom.model_check.explore.engine.handover import Handover, covering_obstacle
+from paxiom.model_check.explore.engine.handover import PAUSED, covered, covering_obstacle, is_large
 from paxiom.model_check.explore.engine.limits import SearchLimits, Watchdog
 from paxiom.model_check.explore.engine.liveness import check_liveness
 from paxiom.model_check.explore.engine.memory import infrequent_gc, spill_directory
@@ -31,6 +32,7 @@ from paxiom.model_check.explore.gst import search_after_gst
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation, verdict_of
 from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import GlobalState
@@ -61,8 +63,8 @@ def explore(
     ``reduce`` enables partial-order reduction and dead-message elimination, which preserve the
     verdict and the length of a shortest counterexample. If these reductions are unsound for a
     model, the engine searches the full state space, and the result gives the reason. Unless
-    ``shortest`` is true, a reduced search that grows large takes turns with the covering search,
-    whose counterexamples may be longer; see :mod:`.handover`.
+    ``shortest`` is true, a reduced search on a duplicating network that grows large hands over to
+    the covering search, whose counterexamples may be longer; see :mod:`.handover`.
 
     ``workers`` is the number of threads (default: all cores); it does not affect the result. The
     search ends early, as INCOMPLETE, when it has found ``max_states`` distinct states, has run for
@@ -95,36 +97,35 @@ def explore(
         reason = _unreduced_reason(model, deadlock=deadlock) if reduce else ""
         reduced = reduce and not reason
         effective_group = group if group and group.order > 1 else None
-        search = new_search(
-            model, effective_group, workers, reduced=reduced, communicator=communicator
-        )
-        search.tables.reduction.unreduced_reason = reason
+
+        def start() -> Search:
+            search = new_search(
+                model, effective_group, workers, reduced=reduced, communicator=communicator
+            )
+            search.tables.reduction.unreduced_reason = reason
+            return search
+
         memory = max_memory or int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
         limits = SearchLimits(states=max_states, seconds=max_seconds, memory=memory)
-        watchdog = Watchdog(search, limits, on_progress)
+        watchdog = Watchdog(start(), limits, on_progress)
+        may_cover = not shortest and model.network.delivery is Delivery.DUPLICATING
         obstacle = covering_obstacle(
-            model, has_checkpoints=bool(writer), is_distributed=bool(communicator)
+            watchdog.search, has_checkpoints=bool(writer), is_distributed=bool(communicator)
         )
-
-        def resume_search(pause: Callable[[], str | None]) -> None:
-            _run(search, lambda: _must_stop(search, watchdog, writer) or pause(), reader)
-
-        handover = Handover(search, resume_search, watchdog, not shortest, obstacle)
-        # A partition may not stop on its own: all of them must stop after the same superstep.
-        if search.communicator.count == 1:
-            search.memory_limit = watchdog.over_memory
-        # Partitions must compute equal tables, which a time limit does not ensure.
-        guesses = nullcontext() if communicator else search.tables.handlers.guesses.watched()
-        with closing(search):
-            with interruptible(watchdog), guesses:
-                try:
-                    handover.run()
-                except OSError as error:
-                    search.communicator.abort(error)
-                    search.stopped = (
-                        f"cannot store more states in {spill_directory()}: {error.strerror}"
-                    )
-                    search.violations, search.lost_successors = [], True
+        with ExitStack() as stack:
+            stack.callback(lambda: watchdog.search.close())  # noqa: PLW0108 - it may be replaced
+            with interruptible(watchdog):
+                _search(watchdog, reader, writer, pauses=may_cover and not obstacle)
+                if watchdog.search.stopped == PAUSED:
+                    outcome = covered(watchdog, _result(watchdog, compile_seconds, None, None))
+                    if isinstance(outcome, Result):
+                        return outcome
+                    # The tables are full of what the covering search has guessed, so start afresh.
+                    watchdog.search.close()
+                    watchdog.search, obstacle = start(), outcome
+                    gc.collect()
+                    _search(watchdog, reader, writer, pauses=False)
+                search = watchdog.search
                 liveness, violation = None, None
                 if model.temporal_properties and not (search.violations or search.stopped):
                     search.stopped = watchdog.over_memory(graph_size(search.store))
@@ -137,8 +138,10 @@ def explore(
             trace = None
             if deadlock and nearest_deadlock is not None:
                 trace = trace_of(search, ViolationSite(0, nearest_deadlock))
-            result = _result(search, watchdog, compile_seconds, liveness, violation)
-            result = handover.result(replace(result, deadlocks=count, deadlock=trace))
+            result = _result(watchdog, compile_seconds, liveness, violation)
+            reasons = [result.unreduced_reason, obstacle if may_cover and is_large(search) else ""]
+            reason = "; ".join(filter(None, reasons))
+            result = replace(result, deadlocks=count, deadlock=trace, unreduced_reason=reason)
             if not model.after_gst or result.violation or result.stopped:
                 return result
             return _check_after_gst(search, result, limits, on_progress, reduce=reduce)
@@ -190,6 +193,33 @@ def _directories(
             writer = stack.enter_context(closing(Checkpoint(checkpoint, seconds)))
             writer.require_empty()
         yield reader, writer
+
+
+def _search(
+    watchdog: Watchdog, reader: Checkpoint | None, writer: Checkpoint | None, *, pauses: bool
+) -> None:
+    """Run the breadth-first search to its end or, if it ``pauses``, until it has grown large."""
+    search, is_alone = watchdog.search, watchdog.search.communicator.count == 1
+
+    def must_stop() -> str | None:
+        # A level with a violation is always finished.
+        is_due = pauses and is_large(search) and not search.violations
+        return _must_stop(search, watchdog, writer) or (PAUSED if is_due else None)
+
+    # A partition may not stop on its own: all of them must stop after the same superstep. And they
+    # must compute equal tables, which a time limit does not ensure.
+    search.memory_limit = watchdog.over_memory if is_alone else None
+    search.stopped = PAUSED if pauses and is_large(search) else None
+    with search.tables.handlers.guesses.watched() if is_alone else nullcontext():
+        try:
+            _run(search, must_stop, reader)
+        except OSError as error:
+            search.communicator.abort(error)
+            search.stopped = f"cannot store more states in {spill_directory()}: {error.strerror}"
+            search.violations, search.lost_successors = [], True
+    if search.violations and search.stopped == PAUSED:
+        search.stopped = None
+        _search(watchdog, None, writer, pauses=False)
 
 
 def _must_stop(search: Search, watchdog: Watchdog, writer: Checkpoint | None) -> str | None:
@@ -286,12 +316,12 @@ def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[Non
 
 
 def _result(
-    search: Search,
     watchdog: Watchdog,
     compile_seconds: float,
     liveness: LivenessResult | None,
     violation: Violation | None,
 ) -> Result:
+    search = watchdog.search
     model, store, tables = search.model, search.store, search.tables
     # Count the components now, because reconstructing a counterexample may add more.
     components = sum(tables.native.component_counts)

@@ -82,7 +82,7 @@ class InvariantChecker:
             self._property_groups.append(
                 PropertyGroup(subject, subject_ranks, groups, self._trie.new_root())
             )
-        self._groups = self._native_groups(tables.slots)
+        self.groups = self._native_groups(tables.slots)
         self._look_up = direct(packed.check_invariants)
         self.messages = (
             MessageChecker(tables, self.examples) if self.model.message_properties else None
@@ -135,7 +135,13 @@ class InvariantChecker:
             for rank in self._violated(row)
         ]
 
+    def violated_by(self, group: int, observations: Sequence[int]) -> list[int]:
+        """Return the ranks of the properties of ``groups[group]`` that observations violate."""
+        properties = self._property_groups[self.groups[group, 0]]
+        return self._evaluate(properties, tuple(observations[: len(properties.groups[0])]))
+
     def _native_groups(self, longest: int) -> NDArray[np.int64]:
+        """Return a row for each group: the number of its properties, its slots, and then -1."""
         rows = [
             [properties.root, *group, *[-1] * (longest - len(group))]
             for properties in self._property_groups
@@ -157,7 +163,7 @@ class InvariantChecker:
             store.shards[shard].words,
             states,
             self.tables.objects.observation_of,
-            self._groups,
+            self.groups,
             self._trie.pairs,
             self._trie.values,
             numbers,

@@ -46,7 +46,7 @@ class Watchdog:
     def __call__(self, covering: Progress | None = None) -> str | None:
         """Report progress if it is due, and return the reason to stop, if there is one.
 
-        While the covering search runs, it passes its own progress.
+        The covering search passes its own progress, and watches its memory itself.
         """
         limits, states = self.limits, covering.states if covering else self.search.store.count
         if self.interrupted or self.search.communicator.interrupted:
@@ -61,7 +61,11 @@ class Watchdog:
         if self.on_progress:
             progress = covering or self.progress(self.phase)
             self.on_progress(replace(progress, memory=self._resident()))
-        return self.over_memory()
+        return None if covering else self.over_memory()
+
+    def has_room(self, size: int) -> bool:
+        """Whether ``size`` more bytes would stay within the memory limit."""
+        return not self.limits.memory or self._resident() + size <= self.limits.memory
 
     def over_memory(self, size: int = 0) -> str | None:
         """Return the reason to stop if ``size`` more bytes would exceed the memory limit.
@@ -69,7 +73,7 @@ class Watchdog:
         Before giving up, this method moves the visited set to disk and checks the limit again.
         """
         limit, store = self.limits.memory, self.search.store
-        if not limit or self._resident() + size <= limit:
+        if not limit or self.has_room(size):
             return None
         if store.on_disk:
             return f"reached {limit / 1e9:.2f} GB of memory"

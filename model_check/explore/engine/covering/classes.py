@@ -6,7 +6,7 @@ learns more. A verdict stands only if no class that the search relied on has spl
 """
 
 import operator
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Hashable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -15,7 +15,7 @@ from hashlib import blake2b
 import numpy as np
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.engine.covering.steps import LocalSteps, Memo
+from paxiom.model_check.explore.engine.covering.steps import LocalSteps, Memo, decoded
 from paxiom.model_check.explore.engine.tables.outcomes import has_effect
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
@@ -35,8 +35,8 @@ UNKNOWN, NO_EFFECT = 0, 1  # the other entries of the table of behaviours number
 class MessageClasses:
     """Chooses a representative for each message, by the graph as it was at the last ``learn``."""
 
-    def __init__(self, steps: LocalSteps, poll: Callable[[], None]) -> None:
-        self._steps, self._poll, self._handlers = steps, poll, steps.tables.handlers
+    def __init__(self, steps: LocalSteps) -> None:
+        self._steps, self._handlers = steps, steps.tables.handlers
         # Speculative calls use a copy of the model, so that they do not fill the original's caches.
         self._speculative_model = replace(steps.model)
         self._behaviours: Numbers = np.zeros((0, 0), np.int32)  # by row and message
@@ -50,7 +50,7 @@ class MessageClasses:
         self.forget()
 
     def forget(self) -> None:
-        """Discard the representatives, for a new pass."""
+        """Discard the representatives, which only least local states have, for a new pass."""
         self._handlers.call = operator.call
         self.representatives = Memo[int, Memo[int, int]](
             lambda local: Memo(partial(self._representative, local, {b"": DEAD}))
@@ -64,13 +64,13 @@ class MessageClasses:
 
     def future(self, local: int, message: int) -> Hashable:
         """Return a value that is equal for equivalent messages, and ``b""`` for dead ones."""
-        _, least, to_least = self._steps.to_least[local]
+        least, to_least = self._steps.to_least[local]
         if least not in self._later:
             return message
         return self._futures[least, self._steps.message_images[message][to_least[0]]]
 
     def _future(self, key: tuple[int, int]) -> Hashable:
-        steps, (rows, messages) = self._steps, self._cells(*key)
+        rows, messages = self._cells(*key)
         found = self._behaviours[rows, messages]
         if not found.all():
             missing = found == UNKNOWN
@@ -80,11 +80,9 @@ class MessageClasses:
                 if self._behaviours[row, message] == UNKNOWN:
                     self._behaviours[row, message] = self._behaviour(self._least[row], message)
             found = self._behaviours[rows, messages]
-            self._poll()
-        if found.max() == NO_EFFECT:
-            return b""
-        queue = steps.objects.envelopes[key[1]].source if steps.is_fifo else None
-        return queue, blake2b(found.tobytes(), digest_size=32).digest()
+        return (
+            b"" if found.max() == NO_EFFECT else blake2b(found.tobytes(), digest_size=32).digest()
+        )
 
     def _cells(self, least: int, message: int) -> tuple[Numbers, Numbers]:
         """Return the cells of the table that hold the future of a message."""
@@ -118,8 +116,7 @@ class MessageClasses:
                 found = guess(
                     list, outcomes(model, envelope.to, state, Deliver(envelope), once=True)
                 )
-            blocks_queue = steps.is_fifo and not found
-            if not (blocks_queue or any(has_effect(state, each) for each in found)):
+            if not any(has_effect(state, each) for each in found):
                 return NO_EFFECT
             behaviour = frozenset(
                 (
@@ -136,6 +133,11 @@ class MessageClasses:
 
     def _number(self, behaviour: Hashable) -> int:
         return self._numbers.setdefault(behaviour, NO_EFFECT + 1 + len(self._numbers))
+
+    @property
+    def has_unknown_states(self) -> bool:
+        """Whether the graph has gained local states, in which every message is a class."""
+        return len(self._steps.successors) > len(self._later)
 
     def learn(self) -> bool:
         """Adopt the present graph of local states; return whether no class in use has split."""
@@ -157,7 +159,7 @@ class MessageClasses:
             yield from ((local, old, new) for old, new in chosen.items() if old != new)
 
     def _find_later_states(self) -> None:
-        steps, count = self._steps, self._steps.interned
+        steps, count = self._steps, len(self._steps.objects.locals)
         images = np.tile(np.arange(count, dtype=np.int32), (len(steps.elements), 1))
         generators = [
             np.array([steps.objects.local_images.image(by, each) for each in range(count)])
@@ -179,7 +181,7 @@ class MessageClasses:
                     else:
                         stack += image[sorted(steps.successors.get(origin, ()))[::-1]].tolist()
             reached[start] = np.flatnonzero(seen).astype(np.int32)
-            self._poll()
+            steps.check_limits()
         rows = np.zeros(count, np.int32)
         for each in sorted(set(steps.successors) - set(self._rows)):
             self._rows[each] = len(self._least)
@@ -195,19 +197,14 @@ class MessageClasses:
 
         A call that fails splits its class. Returns whether none did.
         """
-        steps, keys = self._steps, set[tuple[int, int]]()
+        steps, used = self._steps, np.zeros(self._behaviours.shape, np.bool_)
         for local, message, _ in self._replaced():
-            _, least, to_least = steps.to_least[local]
-            keys.add((least, steps.message_images[message][to_least[0]]))
-        used = np.zeros(self._behaviours.shape, np.bool_)
-        for key in keys:
-            used[self._cells(*key)] = True
+            used[self._cells(local, message)] = True
         for row, message in np.argwhere(used).tolist():
             local = self._least[row]
             with suppress(ModelError):
-                _, records = steps.evaluate(local, message)
+                records = decoded(steps.evaluate(local, message))
                 steps.idle_actions.update(
                     x.action for x in records if x.target == local and not x.operations
                 )
-            self._poll()
         return self.learn()

@@ -1,25 +1,35 @@
 """The steps of single nodes, as numbers, and the graph of local states that they form."""
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable
-from functools import partial
-from typing import NamedTuple, TypeVar
+from collections.abc import Callable
+from itertools import chain
+from typing import Any, NamedTuple, TypeVar
 
 from paxiom.model_check.explore.engine.kernel import encoding
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    action_of,
+    flags_of,
+    key_high,
+    key_low,
+    make_key,
+    operation_number,
+    operation_slot,
+)
 from paxiom.model_check.explore.engine.tables.images import elements
-from paxiom.model_check.explore.engine.tables.outcomes import LIVE, LOCAL_EVENTS, records_in
+from paxiom.model_check.explore.engine.tables.outcomes import (
+    LIVE,
+    LOCAL_EVENTS,
+    NO_STATE,
+    records_in,
+)
 from paxiom.model_check.explore.engine.tables.steps import Tables
-from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.environment import LocalState
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
 
-LOST, PRUNED = int(encoding.LOST), int(encoding.PRUNED)
-RAISED, VIOLATION = int(encoding.RAISED), int(encoding.VIOLATION)
+LOST, PRUNED, VIOLATION = int(encoding.LOST), int(encoding.PRUNED), int(encoding.VIOLATION)
 
 
 class GiveUp(Exception):  # noqa: N818 - not an error
@@ -42,7 +52,6 @@ class Memo(dict[Key, Value]):
 class Record(NamedTuple):
     """One outcome of an event; ``kernel.encoding`` describes the fields."""
 
-    event: int  # a message, or LOCAL_EVENTS
     target: int
     action: int
     flags: int
@@ -53,36 +62,33 @@ class LocalSteps:
     """The outcomes of events, from the handler cache, and the images of objects under symmetry.
 
     The elements of the symmetry group are numbered, and 0 is the identity. An object's *images* are
-    a list with one entry for each element. The least image represents its orbit.
+    a list with one entry for each element. The least image represents its orbit, and only least
+    local states are asked for their steps.
     """
 
-    def __init__(
-        self, model: Model, symmetry: Symmetry | None, check_limits: Callable[[], None]
-    ) -> None:
+    def __init__(self, tables: Tables, check_limits: Callable[[], None]) -> None:
         self.check_limits = check_limits  # precedes each use of a handler, which may be slow
-        # With ``reduced``, the tables report an action property that a stuttering step violates.
-        self.model, self.tables = model, Tables(model, symmetry, reduced=True)
-        self.tables.handlers.dead_messages = None
-        self.objects = objects = self.tables.objects
-        self.is_fifo = model.network.delivery is Delivery.FIFO
+        self.model, self.tables, self.objects = tables.model, tables, tables.objects
+        objects, symmetry = tables.objects, tables.symmetry
         self.elements, self.factors = elements(symmetry) if symmetry else ({(): 0}, [])
-        self.local_images = self._images(lambda by, x: objects.local_images.image(by, x))  # noqa: PLW0108
-        self.message_images = self._images(lambda by, x: objects.envelope_images.image(by, x))  # noqa: PLW0108
-        self.operation_images = self._images(objects.renamed_operation)
-        self.slot_images = self._images(lambda by, slot: objects.slot_images[by][slot])
+        self.local_images = self.images(lambda by, x: objects.local_images.image(by, x))  # noqa: PLW0108
+        self.message_images = self.images(lambda by, x: objects.envelope_images.image(by, x))  # noqa: PLW0108
+        self.operation_images = self.images(objects.renamed_operation)
+        self.slot_images = self.images(lambda by, slot: objects.slot_images[by][slot])
         self.to_least = Memo(self._to_least)
-        # For each local state and event that the search has met, the outcomes that it must take.
-        self.records = Memo[int, Memo[int, list[Record]]](
-            lambda local: Memo(partial(self._records, local))
-        )
+        self.parts = Memo(self._parts)
+        # For each local state and event that has been met, the outcomes that the search must take.
+        self.records = Memo(self._records)
+        self.unchecked = dict[tuple[int, int], list[int]]()  # encoded outcomes, to be confirmed
+        self._checked = dict[int, list[int]]()  # those that the breadth-first search has not stored
         self.successors = defaultdict[int, set[int]](set)  # of each least local state
         self.failed = set[tuple[int, int]]()  # local states, each with a message that fails there
         self.edges = 0  # grows whenever ``successors`` or ``failed`` does
-        self.interned = 0  # the orbits of this many local states are complete, even after an error
-        self.actions = set[int]()  # those that the current pass has found to be enabled
         self.idle_actions = set[int]()  # those that lose or ignore a message
 
-    def _images(self, image: Callable[[int, int], int]) -> Memo[int, list[int]]:
+    def images(self, image: Callable[[int, int], int]) -> Memo[int, list[int]]:
+        """Return a table of all images, given those under each generator."""
+
         def images(number: int) -> list[int]:
             found = [number]
             for earlier, generator in self.factors:
@@ -91,11 +97,21 @@ class LocalSteps:
 
         return Memo(images)
 
-    def _to_least(self, local: int) -> tuple[int, int, list[int]]:
-        """Return the size of a value's stabilizer, its least image, and the elements giving it."""
+    def _to_least(self, local: int) -> tuple[int, list[int]]:
+        """Return a value's least image, and the elements that give it."""
         least = min(images := self.local_images[local])
-        found = [element for element, image in enumerate(images) if image == least]
-        return len(found), least, found
+        return least, [element for element, image in enumerate(images) if image == least]
+
+    def _parts(self, words: tuple[int, ...]) -> tuple[tuple[int, ...], frozenset[int]]:
+        """Return the operations on the budgets and the history, and the messages of the others."""
+        nodes = self.objects.history_slot
+        sent = (self.content(word) for word in words if operation_slot(word) < nodes)
+        others = tuple(word for word in words if operation_slot(word) >= nodes)
+        return others, frozenset(chain.from_iterable(sent))
+
+    def content(self, word: int) -> tuple[Any, ...]:
+        """Return the messages, monitor events or costs of an operation."""
+        return self.objects.operations[operation_number(word)]
 
     def state(self, local: int) -> LocalState:
         """Return the local state that has this number."""
@@ -103,13 +119,26 @@ class LocalSteps:
         assert isinstance(state, LocalState)
         return state
 
-    def evaluate(self, local: int, event: int) -> tuple[bool, Iterable[Record]]:
-        """Return whether an event has an effect, and its outcomes. The handler is fully checked."""
-        key, tables = encoding.make_key(local, event), self.tables
-        if key not in tables.outcomes.starts:
+    def learn_from_cache(self) -> None:
+        """Add the steps that the breadth-first search has met to the graph."""
+        least = self.objects.local_orbits().tolist()
+        for key in self.tables.outcomes.starts:
+            if least[local := key_high(key)] == local and self._is_stored(key):
+                self.records[local, key_low(key)]
+
+    def _is_stored(self, key: int) -> bool:
+        outcomes = self.tables.outcomes
+        start = outcomes.starts.get(key)
+        return start is not None and not outcomes.words[start] & encoding.SPECULATIVE
+
+    def evaluate(self, local: int, event: int) -> list[int]:
+        """Return the encoded outcomes of an event. Purity and symmetry are fully checked."""
+        if self._is_stored(key := make_key(local, event)):
+            return self.tables.outcomes.words_at(key)
+        if key not in self._checked:
             self.check_limits()
             try:
-                tables.handlers.resolve([key])
+                orbit = self.tables.handlers.evaluate_orbit(key)
             except ModelError as error:
                 if self.objects.unfinished:
                     raise GiveUp("it met a value that is not symmetric") from error
@@ -118,40 +147,46 @@ class LocalSteps:
                     self.failed.update(zip(*images, strict=True))
                     self.edges += 1
                 raise
-            finally:
-                self.interned = len(self.objects.locals)
+            self._checked |= {each: orbit[each] for each in orbit if key_high(each) == local}
             self.require_stuttering()
-        words = tables.outcomes.words_at(key)
-        return bool(words[0] & LIVE), map(partial(decoded, event), records_in(words))
+        return self._checked[key]
 
     def require_stuttering(self) -> None:
         """Give up if a step that changes no observation can violate an action property."""
         if reason := self.tables.reduction.unreduced_reason:
             raise GiveUp(reason)
 
-    def _records(self, local: int, event: int) -> list[Record]:
-        _, least, to_least = self.to_least[local]
-        kept, successors = list[Record](), self.successors[least]
-        is_live, records = self.evaluate(local, event)
-        self.edges -= len(successors)
-        successors.add(least)
-        for record in records:
-            if event == LOCAL_EVENTS or (is_live and not record.flags & LOST):
+    def _records(self, key: tuple[int, int]) -> list[Record]:
+        local, event = key
+        kept, successors = list[Record](), self.successors[local]
+        words = self.unchecked.get(key) or self.evaluate(local, event)
+        for record in decoded(words):
+            if event == LOCAL_EVENTS or (words[0] & LIVE and not record.flags & LOST):
                 kept.append(record)
-            # Losing or ignoring a message only serves to advance a queue, and that can wait until
-            # the node is up. A fault during a step without effect is a fault between two steps.
+            # Losing or ignoring a message leads to a covered state. A fault during a step without
+            # effect is a fault between two steps.
             elif record.target == local:
                 self.idle_actions.add(record.action)
-                if self.is_fifo and self.state(local).status is not Status.DOWN:
-                    kept.append(record)
+        self.edges -= len(successors)
+        successors.add(local)
         for record in kept:
-            if not record.flags & (PRUNED | RAISED):
-                successors.update(map(self.local_images[record.target].__getitem__, to_least))
+            if not record.flags & NO_STATE:
+                images = self.local_images[record.target]
+                successors.update(images[element] for element in self.to_least[local][1])
         self.edges += len(successors)
-        return kept
+        return [each for each in kept if not any(self._exceeds(other, each) for other in kept)]
+
+    def _exceeds(self, one: Record, other: Record) -> bool:
+        """Whether one step differs from the other only in sending more, so that it covers it."""
+        if one[:3] != other[:3]:
+            return False
+        (rest, sent), (other_rest, fewer) = self.parts[one.operations], self.parts[other.operations]
+        return rest == other_rest and sent > fewer
 
 
-def decoded(event: int, words: list[int]) -> Record:
-    """Decode the record of an outcome."""
-    target, info, *operations = words
-    return Record(event, target, encoding.action_of(info), encoding.flags_of(info), (*operations,))
+def decoded(words: list[int]) -> list[Record]:
+    """Decode the outcomes of an event."""
+    return [
+        Record(target, action_of(info), flags_of(info), (*operations,))
+        for target, info, *operations in records_in(words)
+    ]

@@ -1,16 +1,23 @@
-"""Replays the steps of a covering search on global states, with real names and real messages."""
+"""Turns a path of stored states into a trace, with real names and real messages."""
 
-from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from itertools import islice
+
+import numpy as np
 
 from paxiom.model_check.explore.engine.covering.classes import MessageClasses
-from paxiom.model_check.explore.engine.covering.closures import Closure, Components
-from paxiom.model_check.explore.engine.covering.steps import RAISED, LocalSteps, Record, decoded
-from paxiom.model_check.explore.engine.tables.outcomes import LOCAL_EVENTS
+from paxiom.model_check.explore.engine.covering.steps import LocalSteps
+from paxiom.model_check.explore.engine.covering.tables import CoveringTables
+from paxiom.model_check.explore.engine.kernel import covering as kernel
+from paxiom.model_check.explore.engine.kernel.maps import I64
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.semantics.environment import Deliver, Envelope, Lose
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.environment import Envelope, Lose
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
+    boot_combinations,
+    booted,
     observation,
     steps_at,
     violated_by_state,
@@ -18,98 +25,145 @@ from paxiom.model_check.semantics.global_state import (
 )
 from paxiom.model_check.semantics.trace import ReplayError, Trace
 
+Path = tuple[Transition, ...]
+Class = tuple[int, Hashable]  # a receiver, and what a message can still do there
+
 
 class Witness:
-    """Follows a path of stored states with steps of the reference semantics.
+    """Follows the ancestors of a row with steps of the reference semantics.
 
-    The search only selects among the enabled steps, so no fault in it can produce a false trace.
+    A row has only the step that left a closure, so the silent steps are found again here. The rows
+    merely select among the enabled steps, so no fault in the search can produce a false trace.
     """
 
     def __init__(
-        self,
-        steps: LocalSteps,
-        classes: MessageClasses,
-        components: Components,
-        initial: GlobalState,
+        self, model: Model, steps: LocalSteps, classes: MessageClasses, tables: CoveringTables
     ) -> None:
-        self._steps, self._classes, self._components = steps, classes, components
-        self._initial = self._before = self._state = initial
+        self._model, self._steps, self._classes, self._tables = model, steps, classes, tables
+        self._objects, self._nodes = steps.objects, range(len(model.nodes))
         self._taken = list[Transition]()
-        self._permutations = [*steps.elements]
-        self._to_real = 0  # the element that maps the current stored state to the real one
+        self._to_real = 0  # the element that maps the latest row to the real state
 
-    def rename(self, element: int) -> None:
-        """Account for the search's having replaced the current state by one of its images."""
-        pairs = zip(self._permutations[element], self._permutations[self._to_real], strict=True)
-        self._to_real = self._steps.elements[tuple(real for _, real in sorted(pairs))]
+    def violation(
+        self, number: int, observed: Mapping[int, int], stepping: int | None
+    ) -> Violation:
+        """Return a trace to a violation in the closures of a row; raise ReplayError if it fails.
 
-    def take(self, closure: Closure, member: int, last: Record | None = None) -> None:
-        """Take the silent steps that lead to a member of a closure, and then ``last``."""
-        edges = [(member, last)] if last else []
-        while edge := closure.members[member]:
-            edges.append(edge)
-            member = edge[0]
-        for source, record in reversed(edges):
-            self._step(self._components.local_of(source), record)
-
-    def _step(self, local: int, record: Record) -> None:
-        """Take the real step that corresponds to ``record``."""
-        steps, element = self._steps, self._to_real
-        local = steps.local_images[local][element]
-        target = (
-            record.target if record.flags & RAISED else steps.local_images[record.target][element]
-        )
-        words = {steps.operation_images[each][element] for each in record.operations}
-        if record.event == LOCAL_EVENTS:
-            candidates = self._enabled(local)[None]
-        else:
-            candidates = self._receptions(local, steps.message_images[record.event][element])
-        for step in candidates:
-            real = decoded(0, steps.tables.encoder.encode(local, step.event, step.outcome))
-            if (real.target, real.flags, set(real.operations)) == (target, record.flags, words):
-                self._append(step)
-                return
-        raise ReplayError(f"{steps.model.name}: cannot reproduce step {len(self._taken) + 1}")
-
-    def _enabled(self, local: int) -> defaultdict[Envelope | None, list[Transition]]:
-        """Return the enabled steps of a node, by the message that they deliver or lose."""
-        enabled = defaultdict[Envelope | None, list[Transition]](list)
-        for step in steps_at(self._steps.model, self._state, self._steps.objects.locals[local][0]):
-            envelope = step.event.envelope if isinstance(step.event, Deliver | Lose) else None
-            enabled[envelope].append(step)
-        return enabled
-
-    def _receptions(self, local: int, representative: int) -> list[Transition]:
-        """Return the steps of a real message that is equivalent to ``representative``."""
-        objects, future, is_fifo = self._steps.objects, self._classes.future, self._steps.is_fifo
-        source = objects.envelopes[representative].source
-        while True:
-            for envelope, found in self._enabled(local).items():
-                if envelope is None or (is_fifo and envelope.source != source):
-                    continue
-                if future(local, objects.envelope(envelope)) == future(local, representative):
-                    return found
-                if is_fifo:  # the search has dropped this message as dead
-                    self._append(found[0])
-                    break
-            else:
-                return []
-
-    def _append(self, step: Transition) -> None:
-        if step.pruned_by:
-            raise ReplayError(f"{self._steps.model.name}: a step exceeds {step.pruned_by!r}")
-        self._taken.append(step)
-        self._before, self._state = self._state, step.target or self._state
-
-    def violation(self) -> Violation:
-        """Return the violation that the steps end in; raise ReplayError if there is none."""
-        model, trace = self._steps.model, Trace(self._initial, tuple(self._taken))
-        violated = []
-        for last in trace.steps[-1:]:
-            if last.outcome.error:
+        Either the nodes in ``observed`` violate an invariant with those observations, or the node
+        ``stepping`` has a violating step.
+        """
+        model, t, lineage = self._model, self._tables.t, list[I64]()
+        while t.rows[number, kernel.PARENT]:
+            lineage.append(row := t.rows[number])
+            number = row[kernel.PARENT]
+        starts = next(islice(boot_combinations(model), number - kernel.SUCCESSOR - 1, None))
+        self._before = self._state = initial = booted(model, starts)
+        for row in reversed(lineage):
+            self._follow(row)
+        for slot, shown in observed.items():
+            self._reach_observation(slot, shown)
+        if stepping is not None:
+            self._take(self._steps.slot_images[stepping][self._to_real], self._violates)
+        trace, violated = Trace(initial, tuple(self._taken)), []
+        if stepping is not None:
+            if trace.steps[-1].outcome.error:
                 return Violation.of(None, trace)
-            observation(model, last.outcome.local)  # the search has deferred any error in it
-            violated += violated_by_step(model, self._before, last)
+            violated = violated_by_step(model, self._before, trace.steps[-1])
         if violated := violated or violated_by_state(model, self._state):
             return Violation.of(violated[0], trace)
         raise ReplayError(f"{model.name}: the path of the covering search violates no property")
+
+    def _follow(self, row: I64) -> None:
+        """Take the step that led to a row, and then those that only added messages."""
+        steps, objects, products = self._steps, self._objects, self._tables.t.products
+        node = steps.slot_images[row[kernel.NODE]][self._to_real]
+        sent = steps.parts[self._tables.words(row[kernel.LABEL])][1]
+        sent_now = {objects.envelopes[steps.message_images[x][self._to_real]] for x in sent}
+        inverse = products[row[kernel.ELEMENT]].argmin()
+        self._to_real = by = int(products[inverse, self._to_real])
+        numbers = row[kernel.STATE : kernel.STATE + len(self._nodes) + 2].tolist()
+        values = dict(objects.locals[steps.local_images[x][by]] for x in numbers)
+        expected = [values[slot] for slot in sorted(values)]
+        if row[kernel.DEPTH]:
+            self._take(
+                node,
+                lambda _, step: (
+                    _values(step.target) == expected and sent_now.issubset(step.outcome.sent)
+                ),
+            )
+        messages = (x for each in self._nodes for x in self._tables.inbox(row, each))
+        needed = self._classes_of(objects.envelopes[steps.message_images[x][by]] for x in messages)
+        while missing := needed - self._in_flight():
+            self._take(
+                None,
+                lambda _, step: (
+                    _values(step.target) == expected
+                    and not missing.isdisjoint(self._classes_of(step.outcome.sent))
+                ),
+            )
+
+    def _reach_observation(self, slot: int, shown: int) -> None:
+        objects, node = self._objects, self._steps.slot_images[slot][self._to_real]
+        having = np.flatnonzero(objects.observation_of[: len(objects.locals)] == shown).tolist()
+        local = next(each for each in having if objects.locals[each][0] == slot)
+        image = self._steps.local_images[local][self._to_real]
+        wanted = objects.observations[objects.observation_of[image]]
+
+        def is_wanted(before: GlobalState, step: Transition) -> bool:
+            after = step.target
+            is_quiet = after and (after.history, after.budgets) == (before.history, before.budgets)
+            return bool(is_quiet) and observation(self._model, step.outcome.local) == wanted
+
+        if observation(self._model, self._state.locals[node]) != wanted:
+            self._take(node, is_wanted)
+
+    def _violates(self, before: GlobalState, step: Transition) -> bool:
+        if step.outcome.error:
+            return True
+        observation(self._model, step.outcome.local)  # the search has deferred any error in it
+        return bool(violated_by_step(self._model, before, step))
+
+    def _take(self, node: int | None, is_goal: Callable[[GlobalState, Transition], bool]) -> None:
+        """Take silent steps of a node, or of any one node, and then a step that is a goal."""
+        for each in self._nodes if node is None else [node]:
+            for before, path in self._paths(each):
+                if is_goal(before, path[-1]):
+                    self._taken += path
+                    self._before, self._state = before, path[-1].target or before
+                    return
+        raise ReplayError(f"{self._model.name}: cannot reproduce step {len(self._taken) + 1}")
+
+    def _paths(self, node: int) -> Iterator[tuple[GlobalState, Path]]:
+        """Yield each step from a node's closure, after the silent steps that lead to its source."""
+        start, present = self._state, self._in_flight()
+        queue, seen = [(start, Path())], {start.locals[node]}
+        for state, path in islice(queue, kernel.MAX_CLOSURE):
+            for step in steps_at(self._model, state, node):
+                if step.pruned_by or isinstance(step.event, Lose):
+                    continue
+                yield state, (*path, step)
+                after = step.target
+                if (
+                    after
+                    and after.locals[node] not in seen
+                    and (after.history, after.budgets) == (start.history, start.budgets)
+                    and self._classes_of(step.outcome.sent) <= present
+                ):
+                    seen.add(after.locals[node])
+                    queue.append((after, (*path, step)))
+
+    def _in_flight(self) -> set[Class]:
+        return self._classes_of(envelope for envelope, _ in self._state.flight)
+
+    def _classes_of(self, sent: Iterable[Envelope]) -> set[Class]:
+        """Return the classes of the messages that are not dead in the current state."""
+        objects, found = self._objects, set[Class]()
+        for envelope in sent:
+            slot = objects.slot_of[envelope.to]
+            local = objects.local(slot, self._state.locals[slot])
+            found.add((slot, self._classes.future(local, objects.envelope(envelope))))
+        return {each for each in found if each[1] != b""}
+
+
+def _values(state: GlobalState | None) -> Sequence[Hashable]:
+    return [*state.locals, state.history, state.budgets] if state else []

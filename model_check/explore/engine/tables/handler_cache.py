@@ -140,6 +140,10 @@ class HandlerCache:
                     self._reject_asymmetry(generator, preimage)
         return {each: result.words for each, result in results.items()}
 
+    def unchecked(self, key: int) -> list[int]:
+        """Return the encoded outcomes of one key, without any check of purity or symmetry."""
+        return self._evaluate(key, once=True).words
+
     # The images of a call under symmetry.
 
     def _image(

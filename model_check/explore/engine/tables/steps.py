@@ -246,14 +246,15 @@ class Tables:
         """
         combinations, size, start = boot_combinations(self.model), INITIAL_BATCH, 0
         while size == INITIAL_BATCH:
-            batch = [*map(self._interned_start, islice(combinations, INITIAL_BATCH))]
+            batch = [*map(self.interned_start, islice(combinations, INITIAL_BATCH))]
             if start >= self.logged_initial_states:
                 self.handlers.log.append((start, INITIAL | zlib.crc32(repr(batch).encode())))
                 self.logged_initial_states = start + INITIAL_BATCH
             size, start = len(batch), start + INITIAL_BATCH
             yield batch
 
-    def _interned_start(self, starts: Sequence[Outcome]) -> Interned:
+    def interned_start(self, starts: Sequence[Outcome]) -> Interned:
+        """Return the initial state after a combination of boots."""
         state = booted(self.model, starts)
         if self.symmetry:
             self.symmetry.check_initial_state(state)
@@ -264,7 +265,7 @@ class Tables:
 
     def ids_after(self, combinations: Iterable[Sequence[Outcome]]) -> NDArray[np.uint32]:
         """Return the component indices of the initial state after each combination of boots."""
-        return self._components([*map(self._interned_start, combinations)])
+        return self._components([*map(self.interned_start, combinations)])
 
     def ids_of(
         self, values: Iterable[Hashable], envelopes: Iterable[Envelope]

@@ -1,0 +1,175 @@
+"""Simulation between local states, for models whose *local graph* is small.
+
+In that graph every node may receive every message that any node may send, and budgets are ignored.
+Much of it is unreachable, so it has tables and a copy of the model of its own. If anything goes
+wrong in them, they are dropped, and the search goes on without simulation.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Hashable, Iterable, Iterator
+from dataclasses import replace
+
+import networkx as nx
+
+from paxiom.model_check.explore.engine.covering.steps import (
+    PRUNED,
+    VIOLATION,
+    LocalSteps,
+    Memo,
+    Record,
+    decoded,
+)
+from paxiom.model_check.explore.engine.covering.tables import MASK_BITS, Ranks
+from paxiom.model_check.explore.engine.kernel.encoding import make_key
+from paxiom.model_check.explore.engine.tables.outcomes import LOCAL_EVENTS, NO_STATE
+from paxiom.model_check.explore.engine.tables.steps import Tables
+from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.semantics.environment import all_boots
+from paxiom.model_check.semantics.purity.calls import logging_to
+
+MAX_PAIRS = 300_000  # of local states with the same observation, up to symmetry
+NOWHERE = -1  # the target of a step that is pruned, or violates a property
+
+# A step: what its match must have in common with it, the messages that it sends, and its target.
+Move = tuple[list[Hashable], frozenset[int], int]
+
+
+class LocalGraph:
+    """Builds the local graph in ``steps``, with one unchecked call for each state and event."""
+
+    def __init__(self, original: LocalSteps) -> None:
+        model = replace(original.model)
+        tables = Tables(model, original.tables.symmetry and Symmetry.of(model), reduced=True)
+        tables.handlers.guesses = original.tables.handlers.guesses
+        self.steps = LocalSteps(tables, original.check_limits)
+        self._events = [[LOCAL_EVENTS] for _ in model.nodes]  # of each node
+        self._sent = set[int]()
+        self._pending = self._calls()
+
+    def grow(self, calls: int) -> bool:
+        """Make handler calls until their total is ``calls``; return whether the graph has closed."""
+        steps, handlers = self.steps, self.steps.tables.handlers
+        with logging_to(None):
+            while len(steps.unchecked) < calls:
+                if (key := next(self._pending, None)) is None:
+                    return True
+                steps.check_limits()
+                steps.unchecked[key] = handlers.guesses.call(handlers.unchecked, make_key(*key))
+        return False
+
+    def _calls(self) -> Iterator[tuple[int, int]]:
+        """Yield each least local state and event. The caller must then supply its outcomes."""
+        steps, objects, done = self.steps, self.steps.objects, dict[int, int]()
+        for slot, node in enumerate(steps.model.nodes):
+            for boot in all_boots(steps.model, node):
+                done[steps.to_least[objects.local(slot, boot.local)][0]] = 0
+                self._send(map(objects.envelope, boot.sent))
+        while pending := [x for x in done if done[x] < len(self._events[objects.locals[x][0]])]:
+            for local in pending:
+                for event in self._events[objects.locals[local][0]][done[local] :]:
+                    yield local, event
+                    done[local] += 1
+                    for record in steps.records[local, event]:
+                        if not record.flags & NO_STATE:
+                            done.setdefault(steps.to_least[record.target][0], 0)
+                            self._send(sorted(steps.parts[record.operations][1]))
+
+    def _send(self, messages: Iterable[int]) -> None:
+        objects = self.steps.objects
+        for message in messages:
+            if message not in self._sent:
+                for image in dict.fromkeys(self.steps.message_images[message]):
+                    self._sent.add(image)
+                    self._events[objects.slot_of[objects.envelopes[image].to]].append(image)
+
+    def confirm(self) -> bool:
+        """Repeat every call with all checks; return whether the outcomes are the same."""
+        steps, handlers = self.steps, self.steps.tables.handlers
+        handlers.call = handlers.guesses.call
+        return all(
+            sorted(decoded(steps.evaluate(*key))) == sorted(decoded(words))
+            for key, words in steps.unchecked.items()
+        )
+
+
+class Simulation:
+    """The greatest simulation on a closed local graph.
+
+    A local state *simulates* another if it has the same observation, and can match each of its
+    steps so that the targets are related again. The match is a step on the same message or on none,
+    with the same operations on the history and the budgets, and at least the same messages. A step
+    without operations is matched only by another one, or by waiting: the kernel leaves out the
+    exits that such steps lead to.
+
+    To preserve coverage, a pruned step or one whose action is not in ``seen`` needs its like.
+    """
+
+    def __init__(self, steps: LocalSteps, seen: Collection[str]) -> None:
+        self._steps, self._seen = steps, seen
+        self._records = defaultdict[int, list[tuple[int, Record]]](list)
+        for (local, event), records in steps.records.items():
+            self._records[local] += [(event, record) for record in records]
+        self._moves = Memo(self._renamed_moves)
+        self._pairs = dict[tuple[int, int], None]()  # the larger state, and a least smaller one
+
+    def ranks(self) -> Ranks:
+        """Return the families of comparable states, except those that are too large for a mask."""
+        steps, objects = self._steps, self._steps.objects
+
+        def shown(local: int) -> tuple[int, int]:
+            return objects.locals[local][0], int(objects.observation_of[local])
+
+        alike = defaultdict[tuple[int, int], list[int]](list)
+        for local in sorted({x for least in self._records for x in steps.local_images[least]}):
+            alike[shown(local)].append(local)
+        if sum(len(alike[shown(small)]) for small in self._records) > MAX_PAIRS:
+            return {}
+        self._pairs = {(x, y): None for y in self._records for x in alike[shown(y)] if x != y}
+        size = -1
+        while size != (size := len(self._pairs)):
+            for pair in [*self._pairs]:
+                steps.check_limits()
+                if not self._matches(*pair):
+                    del self._pairs[pair]
+        graph = nx.DiGraph()
+        for large, small in self._pairs:
+            graph.add_edges_from(zip(steps.local_images[large], steps.local_images[small]))
+        return {
+            local: (min(family), sum(1 << family.index(x) for x in (local, *graph[local])))
+            for family in map(sorted, nx.weakly_connected_components(graph))
+            if len(family) <= MASK_BITS
+            for local in family
+        }
+
+    def _renamed_moves(self, local: int) -> defaultdict[int, list[Move]]:
+        steps, moves = self._steps, defaultdict[int, list[Move]](list)
+        least = steps.to_least[local][0]
+        by = steps.local_images[least].index(local)
+        for event, (target, action, flags, words) in self._records[least]:
+            others, sent = steps.parts[tuple(steps.operation_images[x][by] for x in words)]
+            name, ends = steps.objects.actions[action], flags & (VIOLATION | PRUNED)
+            common = [others] if words else list[Hashable]()
+            common += [name] if name not in self._seen else []
+            common += [ends, target if flags & PRUNED else None] if ends else []
+            after = NOWHERE if ends else steps.local_images[target][by]
+            image = event if event == LOCAL_EVENTS else steps.message_images[event][by]
+            moves[image].append((common, sent, after))
+        return moves
+
+    def _holds(self, large: int, small: int) -> bool:
+        if large == small:
+            return True
+        least, elements = self._steps.to_least[small]
+        return (self._steps.local_images[large][elements[0]], least) in self._pairs
+
+    def _matches(self, large: int, small: int) -> bool:
+        own = self._moves[large]
+        return all(
+            (not common and self._holds(large, target))
+            or any(
+                common == other and sent <= more and self._holds(after, target)
+                for other, more, after in (*own.get(event, ()), *own.get(LOCAL_EVENTS, ()))
+            )
+            for event, moves in self._moves[small].items()
+            for common, sent, target in moves
+        )

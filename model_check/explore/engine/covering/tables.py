@@ -1,0 +1,341 @@
+"""The tables of the covering search's kernel, and the answers to its questions."""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any
+
+import numpy as np
+
+from paxiom.model_check.explore.engine.covering.classes import DEAD, MessageClasses
+from paxiom.model_check.explore.engine.covering.steps import PRUNED, VIOLATION, LocalSteps, Memo
+from paxiom.model_check.explore.engine.kernel import covering as kernel
+from paxiom.model_check.explore.engine.kernel import maps
+from paxiom.model_check.explore.engine.kernel.covering import END, STATE
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    make_key,
+    operation_number,
+    operation_slot,
+)
+from paxiom.model_check.explore.engine.memory import zeros
+from paxiom.model_check.explore.engine.tables.images import label_permutations
+from paxiom.model_check.model.environment import BYZANTINE
+from paxiom.model_check.semantics.budgets import Budgets, Cost, FirstStep, initial_budgets
+
+INITIAL_SIZE = 1 << 8  # of each table that grows
+BATCH = 1 << 10  # the steps or combinations that the kernel collects before it pauses
+MASK_BITS = 63
+# The tables to enlarge when the kernel has run out of entries for a register.
+_FULL = {
+    kernel.ROWS: ("rows",),
+    kernel.EXITS: ("exits", "candidates"),
+    kernel.CHAINS: ("chains",),
+    kernel.TRIE: ("trie",),
+}
+
+# For a value that can be compared with others: one value of its family, and its mask.
+Ranks = Mapping[int, tuple[int, int]]
+
+
+class CoveringTables:
+    """Owns ``t``, which is replaced whenever an array grows. All passes share the steps in it."""
+
+    def __init__(
+        self,
+        steps: LocalSteps,
+        classes: MessageClasses,
+        simulation: Ranks,
+        require_memory: Callable[[int], None],
+    ) -> None:
+        self._steps, self._classes, self._simulation = steps, classes, simulation
+        self._objects, self._require_memory = steps.objects, require_memory
+        self._nodes = nodes = len(steps.model.nodes)
+        self.never_silent = set[int]()  # operations that some history ignores, but a later one not
+        self._orbits = self.starts = 0  # the rows from ``starts`` on are the kernel's
+        self._value_orbits = Memo(self._add_values)
+        self._message_orbits = Memo(self._add_messages)
+        self._labels = dict[tuple[int, ...], int]()
+        self._actions = [END]  # of each record
+        self._entries = Counter[str]()  # of the hash tables that Python fills
+        self._bits = dict[int, dict[int, int]]()  # for each orbit, the bit of each representative
+        self._units = _budget_units(initial_budgets(steps.model))
+        products = _products(steps)
+        self._inverses, order = products.argmin(axis=1), len(products)
+
+        def table(*shape: int, dtype: Any = np.int64) -> Any:
+            return np.zeros(shape, dtype)
+
+        self.t = kernel.Tables(
+            **{name: table(4 * INITIAL_SIZE, dtype=np.uint64) for name in _HASH_TABLES},
+            io=table(kernel.REGISTERS),
+            products=products,
+            node_images=np.array([steps.slot_images[node] for node in range(nodes)], np.uint32),
+            images=table(INITIAL_SIZE, order, dtype=np.uint32),
+            hashes=table(INITIAL_SIZE, order),
+            values=table(INITIAL_SIZE, kernel.VALUE_COLUMNS),
+            messages=table(INITIAL_SIZE, 2),
+            labels=table(INITIAL_SIZE, kernel.WORDS + nodes + 3),
+            operation_at=steps.tables.c.operation_at,
+            operation_pool=steps.tables.c.operation_pool,
+            records=np.full((INITIAL_SIZE, 4), END, np.int64),
+            representatives=table(INITIAL_SIZE, 64, dtype=np.uint32),
+            rows=table(INITIAL_SIZE, STATE + 2 * nodes + 2),
+            groups=table(0, 0),
+            observed=table(nodes + 1, kernel.MAX_CLOSURE + 2),
+            combinations=table(BATCH, nodes + 4),
+            missing=table(BATCH, 2),
+            exits=table(INITIAL_SIZE, 3),
+            candidates=table(INITIAL_SIZE, 3),
+            queue=table(kernel.MAX_CLOSURE),
+            events=table(65),
+            scratch=table(2, order + nodes + 2),
+        )
+
+    def begin_pass(self, groups: maps.I64Matrix) -> None:
+        """Discard the states and classes, and make silent no operation that has been recorded."""
+        t, recorded = self.t, self.recorded()
+        stale = ["classes", "chains", "trie", *["results"] * bool(recorded)]
+        self.never_silent |= recorded
+        for name in stale:
+            self._replace(name, np.zeros(4 * INITIAL_SIZE, np.uint64))
+            del self._entries[name]
+        self._bits.clear()
+        self._replace("groups", groups)
+        self._replace("rows", np.zeros((INITIAL_SIZE, STATE + 2 * self._nodes + 2), np.int64))
+        self._replace("representatives", np.zeros((len(t.images), 64), np.uint32))
+        t.labels[:, kernel.RECORDED] = t.records[:, kernel.TAKEN] = 0
+        t.io[np.arange(kernel.REGISTERS) != kernel.STAMP] = 0
+        self.starts = t.io[[kernel.ROWS, kernel.CURSOR]] = kernel.SUCCESSOR + 1
+
+    def add_start(self, values: Sequence[int], words: Iterable[int]) -> None:
+        """Queue an initial state: a value for each slot, and the operations that add messages."""
+        label = self._label(tuple(sorted(words, reverse=True)))
+        for value in values:
+            self._orbit(value)
+        self._reserve("rows", self.starts + 1)
+        row = self.t.rows[self.starts]
+        row[STATE : STATE + len(values)] = values
+        row[[kernel.LABEL, kernel.DEPTH]] = label, -1
+        self.starts = self.t.io[kernel.ROWS] = self.starts + 1
+
+    def answer(self, reason: int, first: int, second: int) -> None:
+        """Supply what the kernel has paused for."""
+        match reason:
+            case kernel.NEEDS_STEPS:
+                count, self.t.io[kernel.MISSING] = self.t.io[kernel.MISSING], 0
+                for local, event in dict.fromkeys(map(tuple, self.t.missing[:count].tolist())):
+                    self._add_steps(local, event)
+            case kernel.NEEDS_CLASS:
+                self._add_class(first, second)
+            case kernel.NEEDS_RESULT:
+                value, effect = self._result(first, second)
+                self._orbit(value)
+                self._put("results", first, second, value << kernel.EFFECT_BITS | effect)
+            case kernel.NEEDS_ROOM:
+                for name in _FULL[first]:
+                    self._reserve(name, len(getattr(self.t, name)) + 1)
+
+    # What a pass has found.
+
+    def stored(self) -> maps.I64:
+        """Return the numbers of the rows that no other row covers."""
+        links = self.t.rows[self.starts : self.t.io[kernel.ROWS], kernel.NEXT]
+        return np.flatnonzero(links != kernel.REMOVED) + self.starts
+
+    def inbox(self, row: maps.I64, node: int) -> list[int]:
+        """Return the messages that represent an inbox of a row."""
+        orbit, element = self.t.values[row[STATE + node], [kernel.ORBIT, kernel.ELEMENT]].tolist()
+        words = row[STATE + self._nodes + 2 + node :: self._nodes].tolist()
+        return [
+            self._steps.message_images[message][element]
+            for message, bit in self._bits.get(orbit, {}).items()
+            if bit < 64 * len(words) and words[bit >> 6] >> (bit & 63) & 1
+        ]
+
+    def words(self, label: int) -> tuple[int, ...]:
+        """Return the operations of a label."""
+        words = self.t.labels[label, kernel.WORDS :].tolist()
+        return tuple(words[: words.index(END)])
+
+    def recorded(self) -> set[int]:
+        """Return the operations on the history that this pass has wrongly taken to be silent."""
+        return {
+            image
+            for label in np.flatnonzero(self.t.labels[:, kernel.RECORDED]).tolist()
+            for word in self.words(label)
+            if operation_slot(word) == self._nodes
+            for image in self._steps.operation_images[word]
+        }
+
+    def coverage(self) -> tuple[set[int], set[int]]:
+        """Return the actions that were enabled in this pass, and the bounds that pruned a step."""
+        records = self.t.records[: len(self._actions)]
+        taken, pruned = records[:, kernel.TAKEN] > 0, records[:, kernel.KIND] == kernel.PRUNED
+        actions = np.array(self._actions)[taken & ~pruned]
+        return set(actions.tolist()), set(records[taken & pruned, kernel.TARGET].tolist())
+
+    # Steps, classes and results.
+
+    def _add_steps(self, local: int, event: int) -> None:
+        rows, start = list[tuple[int, ...]](), len(self._actions)
+        for record in (records := self._steps.records[local, event]):
+            words, kind = record.operations, kernel.SILENT
+            if record.flags & (PRUNED | VIOLATION):
+                kind = kernel.PRUNED if record.flags & PRUNED else kernel.VIOLATES
+            else:
+                self._orbit(record.target)
+            rows.append((self._label(words), record.target, kind, 0))
+        if rows:
+            self._actions += [*(record.action for record in records), END]
+            self._reserve("records", len(self._actions))
+            self.t.records[start : len(self._actions)] = [*rows, (END,) * 4]
+        self._put("steps", self._orbit(local), event, start if rows else 0)
+
+    def _add_class(self, local: int, message: int) -> None:
+        orbit, chosen = self._orbit(local), self._classes.representatives[local][message]
+        bit = -1
+        if chosen != DEAD:
+            bits = self._bits.setdefault(orbit, {})
+            bit = bits.setdefault(chosen, len(bits))
+            if bit == self.t.representatives.shape[1]:  # every inbox needs another word
+                self._reserve("representatives", 0, columns=64)
+                self._reserve("rows", 0, columns=self._nodes)
+                self._replace("events", np.zeros(bit + 65, np.int64))
+            self.t.representatives[orbit, bit] = chosen
+        self._put("classes", orbit, message, bit + 1)
+
+    def _result(self, before: int, word: int) -> tuple[int, int]:
+        """Apply an operation to the history or to the budgets."""
+        objects, tables = self._objects, self._steps.tables
+        slot, value = objects.locals[before]
+        if isinstance(value, Budgets) and slot == objects.budget_slot:
+            if (left := value.spend(costs := self._steps.content(word))) is None:
+                return before, kernel.DISABLED
+            # A guard is never silent, because another node's step can make it false.
+            is_silent = left == value and set(costs) == {FirstStep()}
+            return objects.local(slot, left), kernel.SILENT if is_silent else kernel.VISIBLE
+        after = tables.auxiliary.record(before, operation_number(word))
+        violates = tables.evaluations.violates(
+            slot, *objects.observation_of[[before, after]].tolist()
+        )
+        tables.auxiliary.check_idle_steps()
+        self._steps.require_stuttering()
+        is_silent = after == before and word not in self.never_silent
+        return (
+            after,
+            kernel.VIOLATES if violates else kernel.SILENT if is_silent else kernel.VISIBLE,
+        )
+
+    # Values, messages and labels are added an orbit at a time.
+
+    def _add_orbit(self, name: str, images: Sequence[int]) -> int:
+        orbit, self._orbits = self._orbits, self._orbits + 1
+        for each in ("images", "hashes", "representatives"):
+            self._reserve(each, self._orbits)
+        self._reserve(name, max(images) + 1)
+        numbers, elements = np.unique(images, return_index=True)
+        table = getattr(self.t, name)
+        table[numbers, kernel.ORBIT], table[numbers, kernel.ELEMENT] = orbit, elements
+        self.t.images[orbit] = images
+        return orbit
+
+    def _orbit(self, value: int) -> int:
+        return self._value_orbits[self._steps.to_least[value][0]]
+
+    def _add_values(self, least: int) -> int:
+        orbit = self._add_orbit("values", images := self._steps.local_images[least])
+        families, masks = zip(*map(self._rank, images), strict=True)
+        values = self.t.values
+        values[images, kernel.INVERSE] = self._inverses[values[images, kernel.ELEMENT]]
+        values[images, kernel.OBSERVATION] = self._objects.observation_of[images]
+        values[images, kernel.FAMILY], values[images, kernel.MASK] = families, masks
+        self.t.hashes[orbit] = [maps.mix(np.uint64(each + 1)) >> 6 for each in families]
+        return orbit
+
+    def _rank(self, number: int) -> tuple[int, int]:
+        """Return the family and the mask of a value. Budgets differ by the units that have bits."""
+        slot, value = self._objects.locals[number]
+        if not (isinstance(value, Budgets) and slot == self._objects.budget_slot):
+            return self._simulation.get(number, (number, 0))
+        spare = {
+            (op, count): bits
+            for op, count in value.left
+            if (bits := sum(bit for unit, bit in self._units.get(op, ()) if unit < count))
+        }
+        rest = Budgets(value.left.difference(spare), value.clocks)
+        return self._objects.local(slot, rest), sum(spare.values())
+
+    def _add_messages(self, least: int) -> int:
+        return self._add_orbit("messages", self._steps.message_images[least])
+
+    def _label(self, words: tuple[int, ...]) -> int:
+        if words not in self._labels:
+            steps, labels = self._steps, self._labels
+            renamed = zip(*(steps.operation_images[word] for word in words), strict=True)
+            images = [tuple(sorted(each, reverse=True)) for each in renamed]
+            images = images or [()] * len(steps.elements)
+            numbers = [labels.setdefault(each, len(labels)) for each in images]
+            self._add_orbit("labels", numbers)
+            columns = slice(kernel.WORDS, kernel.WORDS + len(words) + 1)
+            self.t.labels[numbers, columns] = [(*each, END) for each in images]
+            for message in sorted(steps.parts[words][1]):
+                self._message_orbits[min(steps.message_images[message])]
+            c = steps.tables.c
+            self.t = self.t._replace(operation_at=c.operation_at, operation_pool=c.operation_pool)
+        return self._labels[words]
+
+    # Growth.
+
+    def _put(self, name: str, high: int, low: int, value: int) -> None:
+        self._entries[name] += 1
+        self._reserve(name, 4 * self._entries[name])
+        maps.put(getattr(self.t, name), np.uint64(make_key(high, low)), np.uint64(value))
+
+    def _reserve(self, name: str, length: int, columns: int = 0) -> None:
+        """Double an array until it has this length, and append some columns."""
+        old = getattr(self.t, name)
+        if length <= len(old) and not columns:
+            return
+        size = len(old) << (max(length - 1, 0) // len(old)).bit_length()
+        shape = (size, old.shape[1] + columns) if old.ndim > 1 else (size,)
+        self._require_memory(int(np.prod(shape)) * old.itemsize)
+        new = zeros(int(np.prod(shape)), old.dtype).reshape(shape)
+        if name in _HASH_TABLES:
+            maps.copy_map(old, new)
+        else:
+            new[: len(old), : old.shape[1]] = old
+        self._replace(name, new)
+
+    def _replace(self, name: str, array: Any) -> None:
+        self.t = self.t._replace(**{name: array})
+
+
+_HASH_TABLES = "steps", "results", "classes", "chains", "trie"
+
+
+def _products(steps: LocalSteps) -> maps.U32Matrix:
+    """Return the multiplication table of the group."""
+    numbers, symmetry = steps.elements, steps.tables.symmetry
+    after = np.array(
+        [
+            [numbers[tuple(generator[at] for at in element)] for element in numbers]
+            for generator in (label_permutations(symmetry) if symmetry else ())
+        ]
+    )
+    columns = [np.arange(len(numbers))]
+    for earlier, generator in steps.factors:
+        columns.append(after[generator][columns[earlier]])
+    return np.ascontiguousarray(np.transpose(columns), np.uint32)
+
+
+def _budget_units(initial: Budgets) -> dict[object, list[tuple[int, int]]]:
+    """Give a bit to each of the first units of a budget to be spent. The rest must be equal.
+
+    More of a budget disables no step. That is false of clocks and markers, and the Byzantine budget
+    decides whether a node's first step is silent.
+    """
+    costs = {op: count for op, count in initial.left if isinstance(op, Cost) and op != BYZANTINE}
+    share = MASK_BITS // max(len(costs), 1)
+    return {
+        op: [(count - 1 - spent, 1 << at * share + spent) for spent in range(min(share, count))]
+        for at, (op, count) in enumerate(costs.items())
+    }

@@ -1,0 +1,590 @@
+"""One pass of the covering search. docs/explanation/reduction.md explains why it is exact.
+
+A state is a *row*: a value for each slot, and a bitset for each inbox. Bit i stands for the i-th
+class of messages at the node's local state. A *label* is what a step does outside its node: a list
+of operation words, as in :mod:`.encoding`. The elements of the symmetry group are numbered, and 0
+is the identity. Steps and classes are stored only for the *least* local state of each orbit.
+
+When the kernel needs something from Python, it raises :class:`Pause`. The next call repeats the
+*stage* that was interrupted: one closure, the properties of one state, or one successor. A stage
+must therefore be harmless to repeat. Every function may pause, and may mutate ``t.io``.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+from numba.cpython.unsafe.numbers import trailing_zeros
+from numpy import int64, uint64
+
+from paxiom.model_check.explore.engine.compiling import COVERING, entry, inlined, inner
+from paxiom.model_check.explore.engine.kernel.encoding import (
+    LOCAL_EVENTS,
+    make_key,
+    operation_number,
+    operation_slot,
+)
+from paxiom.model_check.explore.engine.kernel.maps import (
+    I64,
+    U32,
+    U64,
+    I64Matrix,
+    U32Matrix,
+    find,
+    put,
+)
+
+MAX_CLOSURE = 20_000  # members; a larger closure is a search of its own, which nothing reduces
+END = -1  # ends a list of words, records, slots or candidates
+
+# Indices into ``Tables.io``. REASON and two arguments describe a pause. STAMP is a counter: a mark
+# in a table is set if it equals the stamp of the current closure.
+REASON, FIRST_ARGUMENT, SECOND_ARGUMENT, CURSOR, CURRENT, STAGE, STAMP, TRANSITIONS = range(8)
+ROWS, CHAINS, TRIE, EXITS, MISSING, COMBINATIONS, REGISTERS = range(8, 15)  # entries in use
+# The reasons for a pause, with their arguments.
+NEEDS_STEPS = 0  # of the pairs in ``missing``
+NEEDS_CLASS = 1  # a least local state, a message
+NEEDS_RESULT = 2  # a history or budgets, an operation word
+NEEDS_VERDICTS = 3  # on ``combinations``
+NEEDS_ROOM = 4  # the register of a full table; EXITS also stands for ``candidates``
+LARGE_CLOSURE = 5  # a node
+VIOLATING_STEP = 6  # a node of the CURRENT row
+
+# What a step does to a state. A result is ``value << EFFECT_BITS | effect``.
+SILENT, VISIBLE, DISABLED, VIOLATES, SENDS, PRUNED = range(6)
+EFFECT_BITS = 2
+
+# The columns of values, messages and labels. Each is the image of its orbit's least one by ELEMENT.
+ORBIT, ELEMENT = 0, 1
+# Values of one FAMILY are comparable: one covers another if it has all the bits of its MASK.
+INVERSE, OBSERVATION, FAMILY, MASK, MEMBER, REACHED, VALUE_COLUMNS = range(2, 9)
+# A label is RECORDED if its step was silent, but another node's step made the history notice it.
+ASKED, EFFECT, LISTED, FIRST, LAST, RECORDED, WORDS = range(2, 9)
+LABEL, TARGET, KIND, TAKEN = range(4)  # of records; KIND is SILENT, VIOLATES or PRUNED
+NODE = FOLLOWING = 2  # of exits and of candidates, after LABEL and TARGET
+# A row is the image by ELEMENT of the successor of its PARENT after a step of NODE with LABEL. A
+# row that Python adds has no PARENT, and LABEL sends its initial messages.
+PARENT, DEPTH, NEXT, FATE, STATE = range(3, 8)
+WAITING, EXPANDED = 0, -1  # any other FATE is the row that covered this one while it was waiting
+REMOVED = -1  # any other NEXT is the next row of an antichain, or 0
+SUCCESSOR = 0  # this row is scratch space
+
+
+class Tables(NamedTuple):
+    """The tables of a pass. The hash tables are those of :func:`.maps.find`."""
+
+    io: I64  # [REGISTERS]
+    products: U32Matrix  # [order, order] the element that does one, and then the other
+    node_images: U32Matrix  # [nodes, order]
+    images: U32Matrix  # [orbits, order] the images of the least value, message or label
+    hashes: I64Matrix  # [orbits, order] a hash of the FAMILY of each image of a value
+    values: I64Matrix  # [values, VALUE_COLUMNS]
+    messages: I64Matrix  # [messages, 2]
+    labels: I64Matrix  # [labels, WORDS + slots + 1]
+    operation_at: U32  # as in ``Components``
+    operation_pool: U32
+    records: I64Matrix  # [records, 4] lists of steps; the list at 0 is empty
+    steps: U64  # hash table: (orbit, message or LOCAL_EVENTS) -> its list in records
+    results: U64  # hash table: (history or budgets, operation word) -> result
+    classes: U64  # hash table: (orbit, message) -> its bit plus 1, or 0 if it is dead
+    representatives: U32Matrix  # [orbits, 64 * words] the message that each bit stands for
+    rows: I64Matrix  # [rows, STATE + slots + words * nodes]; inboxes are by word, then by node
+    chains: U64  # hash table: a hash of the families of a row -> the first row of its antichain
+    groups: I64Matrix  # [groups, slots + 2] a set of properties, then the slots that they read
+    trie: U64  # hash table: (prefix, number) -> the longer prefix
+    observed: I64Matrix  # [nodes + 1, MAX_CLOSURE + 2] a count, a name, and sorted observations
+    combinations: I64Matrix  # [n, slots + 2] a row, a group, and an observation for each slot
+    missing: I64Matrix  # [n, 2] least local states and events
+    exits: I64Matrix  # [n, 3] the steps from the CURRENT row; a silent one has the TARGET END
+    candidates: I64Matrix  # [n, 3] for each label of a closure, a linked list of targets
+    queue: I64  # [MAX_CLOSURE] local states
+    events: I64  # [64 * words + 1]
+    scratch: I64Matrix  # [2, order + slots]
+
+
+class Pause(Exception):  # noqa: N818 - not an error
+    """The kernel needs Python. ``Tables.io`` says why."""
+
+
+@inlined
+def pause(io, reason, first, second):
+    """Leave the kernel."""
+    io[REASON], io[FIRST_ARGUMENT], io[SECOND_ARGUMENT] = reason, first, second
+    raise Pause
+
+
+@inlined
+def require_room(io, register, needed, capacity):
+    """Pause unless the table of ``register`` has room for entry number ``needed``."""
+    if needed >= capacity:
+        pause(io, NEEDS_ROOM, int64(register), int64(0))
+
+
+@inlined
+def look_up(table, high, low):
+    """Return the value of a pair in a hash table, or -1."""
+    return int64(find(table, make_key(uint64(high), uint64(low))))
+
+
+@inlined
+def image(t, table, number, element):
+    """Return an image of a value, message or label; ``table`` is the table of its kind."""
+    return int64(t.images[table[number, ORBIT], t.products[table[number, ELEMENT], element]])
+
+
+@inlined
+def result(t, value, word):
+    """Apply an operation to a history or to budgets; return the new value and the effect."""
+    found = look_up(t.results, value, word)
+    if found < 0:
+        pause(t.io, NEEDS_RESULT, value, word)
+    return found >> EFFECT_BITS, found & (1 << EFFECT_BITS) - 1
+
+
+# Inboxes. ``row`` is one row of ``t.rows``.
+
+
+@inlined
+def place(t, row, node, message):
+    """Return the column and the bit of a message in an inbox. A dead message has the bit 0."""
+    nodes, local = len(t.node_images), row[STATE + node]
+    orbit, message = t.values[local, ORBIT], image(t, t.messages, message, t.values[local, INVERSE])
+    bit = look_up(t.classes, orbit, message) - 1
+    if bit < -1:
+        pause(t.io, NEEDS_CLASS, int64(t.images[orbit, 0]), message)
+    return STATE + nodes + 2 + (max(bit, 0) >> 6) * nodes + node, int64(bit >= 0) << (bit & 63)
+
+
+@inlined
+def list_inbox(t, row, node):
+    """Write the messages of an inbox to ``t.events``, and return their number."""
+    nodes, local, count = len(t.node_images), row[STATE + node], 0
+    for word in range(t.representatives.shape[1] >> 6):
+        bits = row[STATE + nodes + 2 + word * nodes + node]
+        while bits:
+            least = t.representatives[t.values[local, ORBIT], 64 * word + trailing_zeros(bits)]
+            t.events[count] = image(t, t.messages, least, t.values[local, ELEMENT])
+            count += 1
+            bits &= bits - 1
+    return count
+
+
+@inlined
+def move(t, source, node, row, element, local):
+    """In ``row``, give the image of a node the state ``local``, and the image of its inbox."""
+    nodes, count = len(t.node_images), list_inbox(t, source, node)
+    to = int64(t.node_images[node, element])
+    row[STATE + to] = local
+    for column in range(STATE + nodes + 2 + to, len(row), nodes):
+        row[column] = 0
+    for at in range(count):
+        column, bit = place(t, row, to, image(t, t.messages, t.events[at], element))
+        row[column] |= bit
+
+
+@inlined
+def apply(t, row, label, commit):
+    """Return the effect of a label on ``row``. If ``commit`` is true, also mutate the row."""
+    effect, at = SILENT, WORDS
+    while t.labels[label, at] != END:  # the budgets come first, then the history, then the inboxes
+        word = t.labels[label, at]
+        slot, number = int64(operation_slot(word)), int64(operation_number(word))
+        at += 1
+        if slot >= len(t.node_images):
+            value, kind = result(t, row[STATE + slot], word)
+            if kind > VISIBLE:
+                return kind
+            effect = max(effect, kind)
+            if commit:
+                row[STATE + slot] = value
+            continue
+        for sent in range(t.operation_at[number], t.operation_at[number + 1]):
+            if effect != SILENT and not commit:
+                return effect
+            column, bit = place(t, row, slot, int64(t.operation_pool[sent]))
+            if bit & ~row[column] and effect == SILENT:
+                effect = SENDS
+            if commit:
+                row[column] |= bit
+    return effect
+
+
+# Closures.
+
+
+@inlined
+def steps_of(t, local, event):
+    """Return the list of records for an event. If it is unknown, add it to ``t.missing``."""
+    orbit = t.values[local, ORBIT]
+    if event != int64(LOCAL_EVENTS):
+        event = image(t, t.messages, event, t.values[local, INVERSE])
+    found = look_up(t.steps, orbit, event)
+    if found < 0 and t.io[MISSING] < len(t.missing):
+        t.missing[t.io[MISSING], 0], t.missing[t.io[MISSING], 1] = t.images[orbit, 0], event
+        t.io[MISSING] += 1
+    return max(found, 0)
+
+
+@inner
+def explore_closure(t, row, node):
+    """Take a node's silent steps; return the numbers of candidates, members, events and violations.
+
+    Writes the members to ``t.queue``, and the events to ``t.events``. The other steps go to
+    ``t.candidates``, as does each silent label, with the target END. Mutates the marks of values,
+    labels and records.
+    """
+    t.io[STAMP] += 1
+    stamp, events = t.io[STAMP], list_inbox(t, row, node)
+    t.events[events], t.queue[0] = LOCAL_EVENTS, row[STATE + node]
+    t.values[t.queue[0], MEMBER] = stamp
+    done, members, candidates, violations = 0, 1, 0, 0
+    while done < members:
+        member = t.queue[done]
+        done, element = done + 1, t.values[member, ELEMENT]
+        for event in range(events + 1):
+            at = steps_of(t, member, t.events[event]) - 1
+            while t.records[at + 1, LABEL] != END:
+                at += 1
+                label = image(t, t.labels, t.records[at, LABEL], element)
+                if t.labels[label, ASKED] != stamp:
+                    t.labels[label, EFFECT] = apply(t, row, label, commit=False)
+                    t.labels[label, ASKED] = stamp
+                effect = t.labels[label, EFFECT]
+                if effect == DISABLED:
+                    continue
+                t.records[at, TAKEN] = 1
+                if t.records[at, KIND] == PRUNED:
+                    continue
+                if effect == VIOLATES or t.records[at, KIND] == VIOLATES:
+                    violations += 1
+                    continue
+                target = image(t, t.values, t.records[at, TARGET], element)
+                if effect == SILENT and t.values[target, MEMBER] != stamp:
+                    if members == MAX_CLOSURE:
+                        pause(t.io, LARGE_CLOSURE, node, int64(0))
+                    t.queue[members], t.values[target, MEMBER] = target, stamp
+                    members += 1
+                candidates += add_candidate(
+                    t, candidates, label, END if effect == SILENT else target
+                )
+    if t.io[MISSING]:
+        pause(t.io, NEEDS_STEPS, int64(0), int64(0))
+    return candidates, members, events + 1, violations
+
+
+@inlined
+def add_candidate(t, at, label, target):
+    """Link a target to the list of its label, at ``t.candidates[at]``; return 0 for a repeat."""
+    require_room(t.io, EXITS, at, len(t.candidates))
+    if t.labels[label, LISTED] != t.io[STAMP]:
+        t.labels[label, LISTED], t.labels[label, FIRST] = t.io[STAMP], at
+    elif t.candidates[t.labels[label, LAST], TARGET] == target:
+        return 0
+    else:
+        t.candidates[t.labels[label, LAST], FOLLOWING] = at
+    t.candidates[at, LABEL], t.candidates[at, TARGET] = label, target
+    t.candidates[at, FOLLOWING], t.labels[label, LAST] = END, at
+    return 1
+
+
+@inner
+def saturate(t, row):
+    """Mutate ``row`` by the steps that only add messages, until none is left."""
+    nodes, node, unchanged = len(t.node_images), int64(0), 0
+    while unchanged < nodes:
+        node, unchanged = (node + 1) % nodes, unchanged + 1
+        for at in range(explore_closure(t, row, node)[0]):
+            label, target = t.candidates[at, LABEL], t.candidates[at, TARGET]
+            if target == row[STATE + node] and t.labels[label, EFFECT] == SENDS:
+                apply(t, row, label, commit=True)
+                unchanged = 0
+
+
+@inner
+def list_exits(t, row, node):
+    """Append a node's steps to ``t.exits``, and write its observations to ``t.observed``.
+
+    A step is left out if another has the same label, and leads to it by steps without operations.
+    """
+    candidates, members, events, violations = explore_closure(t, row, node)
+    if violations:
+        pause(t.io, VIOLATING_STEP, node, int64(0))
+    observe(t, node, members)
+    exits = t.io[EXITS]
+    require_room(t.io, EXITS, exits + candidates, len(t.exits))
+    for first in range(candidates):
+        label = t.candidates[first, LABEL]
+        at = first if t.labels[label, FIRST] == first else END
+        t.io[STAMP] += 1
+        while at != END:
+            target, at = t.candidates[at, TARGET], t.candidates[at, FOLLOWING]
+            if target == END or t.values[target, REACHED] != t.io[STAMP]:
+                t.exits[exits, LABEL], t.exits[exits, TARGET] = label, target
+                t.exits[exits, NODE] = node
+                exits += 1
+                if at != END:
+                    mark_reached(t, target, events)
+    if t.io[MISSING]:
+        pause(t.io, NEEDS_STEPS, int64(0), int64(0))
+    t.io[EXITS] = exits
+
+
+@inlined
+def mark_reached(t, start, events):
+    """Mark as REACHED the local states to which steps without operations lead. Uses ``t.queue``."""
+    t.queue[0], t.values[start, REACHED] = start, t.io[STAMP]
+    done, size = 0, 1
+    while done < size:
+        local = t.queue[done]
+        done += 1
+        for event in range(events):
+            at = steps_of(t, local, t.events[event])
+            while t.records[at, LABEL] != END and size < MAX_CLOSURE:
+                if t.labels[t.records[at, LABEL], WORDS] == END and t.records[at, KIND] == SILENT:
+                    target = image(t, t.values, t.records[at, TARGET], t.values[local, ELEMENT])
+                    if t.values[target, REACHED] != t.io[STAMP]:
+                        t.queue[size], t.values[target, REACHED] = target, t.io[STAMP]
+                        size += 1
+                at += 1
+
+
+# Properties. The trie gives every sequence of numbers a name; the empty one is named 0.
+
+
+@inner
+def extend(io, trie, prefix, number):
+    """Return the name of a sequence with one more number. Adds it to ``trie`` if it is new."""
+    name = look_up(trie, prefix, number)
+    if name < 0:
+        require_room(io, TRIE, io[TRIE], len(trie) // 4)
+        name = io[TRIE] = io[TRIE] + 1
+        put(trie, make_key(uint64(prefix), uint64(number)), uint64(name))
+    return name
+
+
+@inlined
+def observe(t, slot, members):
+    """Write the set of observations of ``t.queue[:members]`` to ``t.observed[slot]``."""
+    found, count = t.observed[slot, 2:], 0
+    for member in range(members):
+        observation, at = t.values[t.queue[member], OBSERVATION], count
+        while at and found[at - 1] > observation:
+            at -= 1
+        if not at or found[at - 1] != observation:
+            for later in range(count, at, -1):
+                found[later] = found[later - 1]
+            found[at], count = observation, count + 1
+    name = extend(t.io, t.trie, int64(0), int64(0))
+    for at in range(count):
+        name = extend(t.io, t.trie, name, found[at])
+    t.observed[slot, 0], t.observed[slot, 1] = count, name
+
+
+@inlined
+def list_combinations(t, group):
+    """Append to ``t.combinations`` the new ones in the product of a group's observations."""
+    properties, slots, digits = t.groups[group, 0], t.groups[group, 1:], t.scratch[0]
+    size, sets = 0, extend(t.io, t.trie, int64(0), 2 * properties + 1)
+    while slots[size] != END:
+        sets, digits[size] = extend(t.io, t.trie, sets, t.observed[slots[size], 1]), 0
+        size += 1
+    is_done = look_up(t.trie, sets, 0) >= 0
+    while not is_done:
+        if t.io[COMBINATIONS] == len(t.combinations):
+            pause(t.io, NEEDS_VERDICTS, int64(0), int64(0))
+        combination, names = t.combinations[t.io[COMBINATIONS]], t.io[TRIE]
+        combination[0], combination[1] = t.io[CURRENT], group
+        name = extend(t.io, t.trie, int64(0), 2 * properties + 2)
+        for at in range(size):
+            combination[2 + at] = t.observed[slots[at], 2 + digits[at]]
+            name = extend(t.io, t.trie, name, combination[2 + at])
+        t.io[COMBINATIONS] += name > names
+        at = 0
+        while at < size and digits[at] + 1 == t.observed[slots[at], 0]:
+            digits[at] = 0
+            at += 1
+        digits[at] += 1
+        is_done = at == size
+    extend(t.io, t.trie, sets, int64(0))
+
+
+# Antichains.
+
+
+@inlined
+def least_hash(t, row):
+    """Return the least hash of an image of a row, and how many elements give it.
+
+    Writes those elements to ``t.scratch[1]``. A collision only makes two antichains share a chain.
+    """
+    sums, order = t.scratch[0], len(t.products)
+    for element in range(order):
+        sums[element] = 0
+    for slot in range(len(t.node_images) + 2):
+        value = row[STATE + slot]
+        hashes, products = t.hashes[t.values[value, ORBIT]], t.products[t.values[value, ELEMENT]]
+        for element in range(order):
+            sums[element] += hashes[products[element]]
+    least, count = sums[0], 0
+    for element in range(order):
+        if sums[element] <= least:
+            count = count + 1 if sums[element] == least else 1
+            least, t.scratch[1, count - 1] = sums[element], element
+    return uint64(least), count
+
+
+@inner
+def rename(t, source, row, element):
+    """Write the state in ``source``, renamed by an element, to ``row``."""
+    nodes = len(t.node_images)
+    for column in range(STATE, len(row)):
+        row[column] = source[column]
+    if element:
+        for node in range(nodes):
+            move(t, source, node, row, element, image(t, t.values, source[STATE + node], element))
+        for column in range(STATE + nodes, STATE + nodes + 2):
+            row[column] = image(t, t.values, source[column], element)
+
+
+@inlined
+def covers(t, large, small):
+    """Whether the state in one row can do all that the state in another can. Uses ``t.events``."""
+    nodes = len(t.node_images)
+    for column in range(STATE, STATE + nodes + 2):
+        more, less = large[column], small[column]
+        if more != less and (
+            t.values[less, MASK] & ~t.values[more, MASK]
+            or t.values[less, FAMILY] != t.values[more, FAMILY]
+        ):
+            return False
+    for node in range(nodes):
+        if large[STATE + node] == small[STATE + node]:
+            for column in range(STATE + nodes + 2 + node, len(small), nodes):
+                if small[column] & ~large[column]:
+                    return False
+    for node in range(nodes):
+        if large[STATE + node] != small[STATE + node]:
+            for at in range(list_inbox(t, small, node)):
+                column, bit = place(t, large, node, t.events[at])
+                if bit & ~large[column]:
+                    return False
+    return True
+
+
+@inlined
+def is_covered(t, key, row):
+    """Whether a row of the chain covers ``row``. That one moves to the front: it may do so again."""
+    last = 0
+    first = other = max(int64(find(t.chains, key)), 0)
+    while other and not covers(t, t.rows[other], row):
+        last, other = other, t.rows[other, NEXT]
+    if other and last:
+        t.rows[last, NEXT], t.rows[other, NEXT] = t.rows[other, NEXT], first
+        put(t.chains, key, uint64(other))
+    return other != 0
+
+
+@inlined
+def remove_covered(t, key, new):
+    """Remove the rows of the chain that row ``new`` covers, and give it their turn."""
+    last, other = 0, max(int64(find(t.chains, key)), 0)
+    while other:
+        following = t.rows[other, NEXT]
+        if covers(t, t.rows[new], t.rows[other]):
+            t.rows[other, NEXT], t.rows[other, FATE] = REMOVED, t.rows[other, FATE] or new
+            if last:
+                t.rows[last, NEXT] = following
+            else:
+                put(t.chains, key, uint64(following))
+        else:
+            last = other
+        other = following
+
+
+@inner
+def take_exit(t, number):
+    """Store the successor of the CURRENT row, unless it is covered; remove what it covers."""
+    label, target = t.exits[number, LABEL], t.exits[number, TARGET]
+    parent, node, new = t.io[CURRENT], t.exits[number, NODE], t.io[ROWS]
+    require_room(t.io, ROWS, new, len(t.rows))
+    require_room(t.io, CHAINS, t.io[CHAINS], len(t.chains) // 4)
+    source, after, row = t.rows[parent], t.rows[SUCCESSOR], t.rows[new]
+    for column in range(STATE, len(after)):
+        after[column] = source[column]
+    move(t, source, node, after, int64(0), target)
+    apply(t, after, label, commit=True)
+    history = STATE + len(t.node_images)
+    if after[history] != source[history]:
+        check_ignored(t, node, after[history])
+    key, elements = least_hash(t, after)
+    is_new_chain = int64(find(t.chains, key)) < 0
+    for at in range(0 if is_new_chain else elements):
+        rename(t, after, row, t.scratch[1, at])
+        if is_covered(t, key, row):
+            return
+    saturate(t, after)
+    for at in range(0 if is_new_chain else elements - 1, -1, -1):
+        rename(t, after, row, t.scratch[1, at])
+        remove_covered(t, key, new)
+    row[LABEL], row[ELEMENT], row[NODE] = label, t.scratch[1, 0], node
+    row[PARENT], row[DEPTH], row[FATE] = parent, source[DEPTH] + 1, WAITING
+    row[NEXT] = max(int64(find(t.chains, key)), 0)
+    put(t.chains, key, uint64(new))
+    t.io[CHAINS] += is_new_chain
+    t.io[ROWS] += 1
+
+
+@inlined
+def check_ignored(t, node, history):
+    """Mark as RECORDED the silent labels of other nodes that a new history does not ignore."""
+    for number in range(t.io[EXITS]):
+        if t.exits[number, TARGET] == END and t.exits[number, NODE] != node:
+            label, at = t.exits[number, LABEL], WORDS
+            while t.labels[label, at] != END:
+                word = t.labels[label, at]
+                at += 1
+                if int64(operation_slot(word)) == len(t.node_images):
+                    t.labels[label, RECORDED] |= result(t, history, word)[1] != SILENT
+
+
+@inlined
+def begin_row(t):
+    """Make the next waiting row the CURRENT one; return False if there is none."""
+    while t.io[CURSOR] < t.io[ROWS]:
+        number = t.io[CURSOR]
+        while t.rows[number, FATE] > 0:  # otherwise a state could be overtaken forever
+            number = t.rows[number, FATE]
+        if t.rows[number, FATE] == WAITING:
+            row = t.rows[number]
+            t.io[CURRENT], t.io[STAGE], t.io[EXITS] = number, 0, 0
+            if not row[PARENT]:
+                t.exits[0, LABEL], t.exits[0, TARGET], t.exits[0, NODE] = row[LABEL], row[STATE], 0
+                t.io[STAGE], t.io[EXITS] = len(t.node_images) + 1, 1
+            return True
+        t.io[CURSOR] += 1
+    return False
+
+
+@entry(Tables, int, only_for=COVERING)
+def search(t, stages):
+    """Run at most this many stages; return whether the pass is complete. Mutates ``t``."""
+    nodes = len(t.node_images)
+    for _ in range(stages):
+        if not (t.io[CURRENT] or begin_row(t)):
+            return True
+        row, stage = t.rows[t.io[CURRENT]], t.io[STAGE]
+        if stage < nodes:
+            list_exits(t, row, stage)
+        elif stage == nodes:
+            t.queue[0] = row[STATE + nodes]
+            observe(t, nodes, int64(1))
+            for group in range(len(t.groups)):
+                list_combinations(t, group)
+        elif t.exits[stage - nodes - 1, TARGET] != END:
+            take_exit(t, stage - nodes - 1)
+            t.io[TRANSITIONS] += row[PARENT] > 0
+        t.io[STAGE] += 1
+        if stage == nodes + t.io[EXITS]:
+            row[FATE] = EXPANDED
+        if row[FATE] != WAITING:  # a row that its own successor covers need not be finished
+            t.io[CURRENT] = 0
+    return False
