@@ -111,15 +111,10 @@ class Network:
         return self.lossy and self.drops is None
 
     @property
-    def overwrites(self) -> bool:
-        """Whether a new message can always replace the message in flight to the same node."""
-        return self.capacity == 1 and self.loses_any
-
-    @property
     def can_defer_delivery(self) -> bool:
         """Whether delivery can be postponed without causing ``capacity`` to prune a step."""
         never_frees_capacity = self.delivery is Delivery.DUPLICATING and not self.lossy
-        return self.capacity is None or self.overwrites or never_frees_capacity
+        return self.capacity is None or never_frees_capacity
 
     @property
     def bound(self) -> str:

@@ -122,19 +122,16 @@ def same_step(model: Model, state: GlobalState, wanted: Transition) -> Transitio
 def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tuple[Transition, ...]:
     """Expand a macro-step into ``length`` steps, the last of which meets ``goal``.
 
-    The earlier steps are invisible steps of the same node, or losses that free network capacity.
+    The earlier steps are invisible steps of the same node.
     """
-    all_nodes = range(len(model.nodes))
-    for position in all_nodes:
-        candidates = all_nodes if model.network.overwrites else (position,)
+    for position in range(len(model.nodes)):
         reached: dict[GlobalState, tuple[Transition, ...]] = {state: ()}
         for _ in range(length - 1):
             reached = {
                 step.target: (*prefix, step)
                 for source, prefix in reached.items()
-                for index in candidates
-                for step in steps_at(model, source, index)
-                if step.target and _is_invisible(model, source, step)
+                for step in steps_at(model, source, position)
+                if step.target and _is_invisible(source, step)
             }
         for source, prefix in reached.items():
             for step in steps_at(model, source, position):
@@ -143,15 +140,11 @@ def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tupl
     return ()
 
 
-def _is_invisible(model: Model, state: GlobalState, step: Transition) -> bool:
+def _is_invisible(state: GlobalState, step: Transition) -> bool:
     """Whether a step may precede the last step of a macro-step.
 
-    If ``model.network.overwrites`` holds, the step must lose a message, which frees capacity.
-    Otherwise it must leave the history variable and the budgets unchanged, and send nothing to
-    other nodes.
+    It must leave the history variable and the budgets unchanged, and send nothing to other nodes.
     """
-    if model.network.overwrites:
-        return isinstance(step.event, Lose)
     return (
         step.target is not None
         and (step.target.history, step.target.budgets) == (state.history, state.budgets)

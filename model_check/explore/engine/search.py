@@ -296,11 +296,10 @@ class Search:
         """Expand packed states into a shard's buffers; return the first unexpanded state."""
         work, tables = self.work[shard], self.tables
         work.io[kernel.IO_CURSOR] = begin
-        length, losses = (1, self.length - 1) if tables.reduction.overwrites else (self.length, 0)
         # With clock skew, keep steps that change only the budget slot: it also holds the clocks,
         # and one clock's tick can enable another's.
         skip_budget_only = int(tables.reduction.enabled and not self.model.skew)
-        selection = kernel.Selection(length, losses, skip_budget_only)
+        selection = kernel.Selection(self.length, skip_budget_only)
         store, group = self.store, tables.canonicalizer.group
         self._expand_natively(
             tables.c, tables.slots, group, store.layout, store.width, words, end, selection, work

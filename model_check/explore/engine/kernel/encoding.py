@@ -63,9 +63,6 @@ PRUNED = uint32(4)  # the successor exceeds a bound
 # Flags of info words only.
 RAISED = uint32(8)  # the handler raised an exception
 LOST = uint32(16)  # the message leaves the inbox, even on a duplicating network
-OVERWRITES_OWN = uint32(32)  # the node's message to itself replaces the contents of its inbox
-# Flag of results only.
-OVERWRITES = uint32(8)  # the new messages replace the contents of a full inbox
 
 # Status bits of a header, for dead-message elimination.
 LIVE = uint32(1 << 31)  # the message can still affect the node

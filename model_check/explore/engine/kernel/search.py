@@ -13,8 +13,6 @@ from numpy import int64, uint64
 
 from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, entry, inlined, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
-    OVERWRITES,
-    OVERWRITES_OWN,
     PRUNED,
     RAISED,
     VIOLATION,
@@ -95,7 +93,6 @@ class Selection(NamedTuple):
     """Which transitions to take in a superstep."""
 
     length: int  # take the macro-steps of this length
-    losses: int  # take the steps that overwrite this many messages; each loss counts as a step
     skip_budget_only: int  # whether to drop successors that differ only in their budgets
 
 
@@ -329,10 +326,6 @@ def take_steps(
             if cost == over_budget or find_result(c, budget_g, operation_number(cost)) == NONE:
                 record, over_budget = stop, cost
                 continue
-        losses_left = uint64(selection.losses) - uint64(flags & uint64(OVERWRITES_OWN) != ZERO)
-        if losses_left > stop - record:  # the step cannot overwrite the selected number of messages
-            record = stop
-            continue
         if flags & uint64(PRUNED | RAISED):
             after = before  # the record's target is not a component index in this case
         hashed = base + (after - before) * layout.weight[slot]
@@ -365,8 +358,7 @@ def take_steps(
                 changed |= index != target_index and not (
                     selection.skip_budget_only and target == budgets
                 )
-                flags |= result_flags(value) & ~uint64(OVERWRITES)
-                losses_left -= uint64(result_flags(value) & uint64(OVERWRITES) != ZERO)
+                flags |= result_flags(value)
                 hashed += (index - target_index) * layout.weight[target]
                 packed[layout.word[target]] ^= (target_index ^ index) << layout.shift[target]
                 if symmetric:
@@ -376,8 +368,6 @@ def take_steps(
             flags |= idle_flags
         if missing:
             defer(work, state, slot, record_start)
-            continue
-        if losses_left != ZERO:
             continue
         if symmetric and changed and not flags & uint64(PRUNED | RAISED):
             if not canonicalize(c, slots, group, work):
@@ -389,8 +379,6 @@ def take_steps(
         ):
             continue
         taken_count += 1
-        if selection.losses:
-            work.pruned[-1] += 1  # count the same step without losses, which exceeds the capacity
         work.actions[action_of(info)] += 1
         while merged_actions < stop:
             work.actions[action_of(c.transitions[merged_actions])] += 1

@@ -3,11 +3,10 @@
 An event of a component is identified by a position ``at`` in ``c.pool``. A position within the
 inbox stands for the delivery of that envelope, and the position just before the inbox stands for
 the node's local events. ``outcome`` is the offset of a record in ``c.outcomes``, and ``first`` is
-the offset of a header. ``drop_dead`` enables dead-message elimination. With ``overwriting``, new
-messages replace the contents of a full inbox.
+the offset of a header. ``drop_dead`` enables dead-message elimination.
 """
 
-from numpy import int64, uint32, uint64
+from numpy import int64, uint64
 
 from paxiom.model_check.explore.engine.compiling import entry, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
@@ -15,8 +14,6 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
     LIVE,
     LOCAL_EVENTS,
     LOST,
-    OVERWRITES,
-    OVERWRITES_OWN,
     PRUNED,
     RAISED,
     SPECULATIVE,
@@ -40,7 +37,6 @@ from paxiom.model_check.explore.engine.kernel.maps import (
     FITS,
     FULL_SCRATCH,
     NONE,
-    SIZE_LONGEST,
     SIZE_TRANSITIONS,
     U32,
     U64,
@@ -89,16 +85,6 @@ def inbox_after(c, slots, delivery, g, at, outcome, scratch):
         if k != at or stays_in_inbox:
             scratch[length] = c.pool[k]
             length += 1
-    return add_self_messages(c, slots, delivery, g, outcome, scratch, length)
-
-
-@inner
-def add_self_messages(c, slots, delivery, g, outcome, scratch, length):
-    """Add the messages that a node sends to itself to its inbox; return the new length.
-
-    scratch: uint32[n], with the inbox in ``scratch[:length]``; mutated.
-    """
-    info = c.outcomes[outcome + 1]
     for k in range(int64(operation_count(info))):
         word = c.outcomes[outcome + 2 + k]
         if int64(operation_slot(word)) == g % slots:
@@ -252,7 +238,7 @@ def count_words(c, first):
 
 
 @inner
-def write_steps(c, slots, delivery, capacity, drop_dead, overwriting, g, at, first, scratch):
+def write_steps(c, slots, delivery, capacity, drop_dead, g, at, first, scratch):
     """Append the outcomes of the event at ``at`` to ``c.transitions``, as steps of ``g``.
 
     scratch: uint32[n], scratch space for one inbox; overwritten.
@@ -262,17 +248,11 @@ def write_steps(c, slots, delivery, capacity, drop_dead, overwriting, g, at, fir
     outcome, record = int64(first) + 1, int64(c.sizes[SIZE_TRANSITIONS])
     for _ in range(int64(outcome_count(c.outcomes[first]))):
         local, info = c.outcomes[outcome], c.outcomes[outcome + 1]
-        if overwriting and flags_of(info) & LOST:
-            outcome += int64(record_size(info))
-            continue
         after = local  # in a pruned record, the number of the bound
         if not flags_of(info) & (PRUNED | RAISED):
             length = inbox_after(c, slots, delivery, g, at, outcome, scratch)
             if drop_dead:
                 length = drop_dead_messages(c, local, scratch, length)
-            if overwriting and length > capacity and at < int64(c.inbox_at[c.inbox[g]]):
-                length = add_self_messages(c, slots, delivery, g, outcome, scratch, 0)
-                info |= make_info(0, OVERWRITES_OWN, 0)
             if length > capacity:
                 after, info = NONE, info | make_info(0, PRUNED, 0)
             else:
@@ -284,9 +264,6 @@ def write_steps(c, slots, delivery, capacity, drop_dead, overwriting, g, at, fir
             if int64(operation_slot(word)) != g % slots:
                 c.transitions[record + 2 + written] = word
                 written += 1
-        if overwriting:
-            self_overwrites = int64(flags_of(info) & OVERWRITES_OWN != 0)
-            c.sizes[SIZE_LONGEST] = max(c.sizes[SIZE_LONGEST], 1 + self_overwrites + written)
         c.transitions[record] = after
         c.transitions[record + 1] = make_info(action_of(info), flags_of(info), written)
         outcome += int64(record_size(info))
@@ -294,8 +271,8 @@ def write_steps(c, slots, delivery, capacity, drop_dead, overwriting, g, at, fir
     c.sizes[SIZE_TRANSITIONS] = record
 
 
-@entry(Components, int, int, int, int, int, U32, int, U32)
-def build_steps(c, slots, delivery, capacity, drop_dead, overwriting, requested, begin, scratch):
+@entry(Components, int, int, int, int, U32, int, U32)
+def build_steps(c, slots, delivery, capacity, drop_dead, requested, begin, scratch):
     """Build the single steps of some components, whose outcomes must be cached.
 
     requested: uint32[components], the components g; those before ``begin`` are skipped.
@@ -330,15 +307,15 @@ def build_steps(c, slots, delivery, capacity, drop_dead, overwriting, requested,
             if is_deliverable(c, delivery, start, at):
                 first = find(c.outcome_map, event_key(c, g, start, at))
                 write_steps(
-                    c, slots, delivery, capacity, drop_dead, overwriting, g, at, first, scratch
+                    c, slots, delivery, capacity, drop_dead, g, at, first, scratch
                 )
         c.transitions[head] = c.sizes[SIZE_TRANSITIONS]
         c.step_at[g] = head
     return requested.shape[0], FITS
 
 
-@entry(Components, int, int, int, int, int, U64, int, U32)
-def apply_operations(c, slots, delivery, capacity, drop_dead, overwriting, keys, begin, scratch):
+@entry(Components, int, int, int, int, U64, int, U32)
+def apply_operations(c, slots, delivery, capacity, drop_dead, keys, begin, scratch):
     """Compute the results of operations that add messages to inboxes.
 
     keys: uint64[operations], the keys (g, operation); those before ``begin`` are skipped.
@@ -363,15 +340,11 @@ def apply_operations(c, slots, delivery, capacity, drop_dead, overwriting, keys,
         length = add_messages(c, delivery, scratch, end - start, operation)
         if drop_dead:
             length = drop_dead_messages(c, c.local[g], scratch, length)
-        flags = uint32(0)
-        if overwriting and length > capacity:
-            flags = OVERWRITES
-            length = add_messages(c, delivery, scratch, 0, operation)
         if length > capacity:
             result = make_result(0, PRUNED)
         else:
             inbox = intern_inbox(c, scratch, length)
-            result = make_result(intern_component(c, slots, g % slots, c.local[g], inbox), flags)
+            result = make_result(intern_component(c, slots, g % slots, c.local[g], inbox), 0)
         full = put_result(c, g, operation, result)
         if full != FITS:
             return position, full

@@ -98,7 +98,7 @@ class OutcomeEncoder:
             pair = int(objects.observation_of[before]), int(objects.observation_of[target])
             # A step that sends to the node's own bounded inbox is visible. Flag it even in an
             # unreduced search, so that records do not depend on whether the reduction is enabled.
-            is_bounded = network.capacity is not None and not network.overwrites
+            is_bounded = network.capacity is not None
             fills_own_inbox = is_bounded and any(
                 operation_slot(word) == slot for word in operations
             )
@@ -252,12 +252,7 @@ class OutcomeTable:
             is_budgeted = (count > 0) & (operation_slot(first) == objects.budget_slot)
             is_budgeted[is_budgeted] = may_disable[operation_number(first[is_budgeted])]
             sends = (count > 0) & (operation_slot(last) < objects.history_slot)
-            is_searched = (
-                flags & encoding.LOST == 0
-                if reduction.overwrites
-                else sends & reduction.fills_inboxes
-            )
-            counted = ~(is_searched | is_budgeted)
+            counted = ~(sends & reduction.fills_inboxes | is_budgeted)
             is_pruned = counted & (flags & encoding.PRUNED > 0)
             np.add.at(pruned, after[is_pruned], 1)
             np.add.at(actions, action_of(info[counted & (flags & NO_STATE == 0)]), 1)

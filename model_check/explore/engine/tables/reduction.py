@@ -15,11 +15,6 @@ class Reduction:
     misspeculated: bool = False  # whether an assumption has failed, so the search must restart
 
     @property
-    def overwrites(self) -> bool:
-        """Whether a message is lost only when a new message overwrites it in a full inbox."""
-        return self.enabled and self.network.overwrites
-
-    @property
     def fills_inboxes(self) -> bool:
         """Whether each message occupies capacity forever, which makes every send visible."""
-        return self.enabled and self.network.capacity is not None and not self.overwrites
+        return self.enabled and self.network.capacity is not None

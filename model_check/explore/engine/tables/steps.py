@@ -130,7 +130,7 @@ class Tables:
         distinct = np.unique(components)
         try:
             self._build_steps(distinct)
-            if self.reduction.enabled and not self.reduction.overwrites:
+            if self.reduction.enabled:
                 self._build_macro_steps(distinct)
             else:
                 self.c.transition_at[distinct] = self.c.step_at[distinct]
@@ -160,7 +160,6 @@ class Tables:
                 self.delivery,
                 self.capacity,
                 eliminate,
-                int(self.reduction.overwrites),
                 components,
                 at,
                 self.native.scratch,
@@ -220,7 +219,6 @@ class Tables:
                 self.delivery,
                 self.capacity,
                 int(bool(self.handlers.dead_messages)),
-                int(self.reduction.overwrites),
                 inboxes,
                 at,
                 self.native.scratch,
