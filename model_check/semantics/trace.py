@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.semantics.environment import Deliver, Lose, sort_concurrent
+from paxiom.model_check.semantics.environment import Deliver, sort_concurrent
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,

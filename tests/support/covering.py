@@ -1,15 +1,18 @@
 """Compare the covering search with the reference explorer."""
 
-from collections.abc import Hashable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain, product
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
-from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.engine import handover
-from paxiom.model_check.explore.engine.covering.search import _Search
+from paxiom.model_check.explore.engine.covering.search import MAX_CALLS, CoveringSearch, Passes
+from paxiom.model_check.explore.engine.kernel.covering import STATE
+from paxiom.model_check.semantics.environment import Envelope, LocalState
 from paxiom.model_check.explore.result import Result, Violation, verdict_of
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.model import RAISED, Model
@@ -18,12 +21,67 @@ from paxiom.spec.property import Kind
 from support.random.covering import Explored
 
 
-def check_covering_first(model: Model, **options: Any) -> Result:
-    """Check a model without any budget for the breadth-first search."""
+def check_covering_first(model: Model, *, simulation: bool = False, **options: Any) -> Result:
+    """Check a model without any budget for the breadth-first search.
+
+    With ``simulation``, the local graph is built at once; without, it may be built later.
+    """
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(handover, "COVERING_BUDGET", 0)
-        patch.setattr(handover, "SHORTEST_BUDGET", 0)
-        return search(model, workers=1, **options)
+        patch.setattr(handover, "BUDGET", 0)
+        if simulation:
+            patch.setattr(CoveringSearch, "allowed_calls", lambda _: MAX_CALLS)
+        return engine.explore(model, workers=1, **options)
+
+
+def covering_search(model: Model, **options: Any) -> tuple[Result, Passes]:
+    """Like :func:`check_covering_first`, but also return the passes that gave the result."""
+    searches, run = list[CoveringSearch](), CoveringSearch.run
+
+    def spy(search: CoveringSearch) -> Result:
+        searches.append(search)
+        return run(search)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(CoveringSearch, "run", spy)
+        result = check_covering_first(model, **options)
+    assert result.covering, result.unreduced_reason
+    return result, searches[0].passes
+
+
+class Claimed(NamedTuple):
+    """What the last pass has stored and assumed, in the model's own values."""
+
+    states: list[tuple[tuple[Any, ...], frozenset[Envelope], Hashable, Any]]
+    stand_in: Callable[[int, LocalState, Envelope], Envelope | None]
+    simulated: Callable[[int, LocalState], list[Any]]
+    generators: Sequence[Callable[[Any], Any]]
+
+
+def claim_of(passes: Passes) -> Claimed:
+    """Translate the numbers of a finished search."""
+    steps, tables, objects = passes.steps, passes.tables, passes.steps.objects
+    nodes, families = range(objects.history_slot), defaultdict[int, list[int]](list)
+    for local, (family, _) in sorted(passes.simulation.items()):
+        families[family].append(local)
+    chosen = defaultdict[int, dict[Hashable, Envelope | None]](lambda: {b"": None})
+
+    def state(row: Any) -> Any:
+        *locals_, history, budgets = (objects.locals[x][1] for x in row[STATE:][: len(nodes) + 2])
+        sent = frozenset(objects.envelopes[x] for node in nodes for x in tables.inbox(row, node))
+        return tuple(locals_), sent, history, budgets
+
+    def stand_in(node: int, local: LocalState, envelope: Envelope) -> Envelope | None:
+        number = objects.local(node, local)
+        future = passes.classes.future(number, objects.envelope(envelope))
+        return chosen[number].setdefault(future, envelope)
+
+    def simulated(node: int, local: LocalState) -> list[Any]:
+        family, mask = passes.simulation.get(number := objects.local(node, local), (-1, 0))
+        below = (x for at, x in enumerate(families[family]) if mask >> at & 1 and x != number)
+        return [objects.locals[each][1] for each in below]
+
+    rows = tables.t.rows[tables.stored()]
+    return Claimed([*map(state, rows)], stand_in, simulated, objects.generators)
 
 
 def assert_replays(model: Model, violation: Violation) -> None:
@@ -59,7 +117,7 @@ def assert_same_verdict(full: Explored) -> Result:
     return result
 
 
-def combinations(search: _Search) -> Iterator[tuple[tuple[Hashable, ...], Hashable]]:
+def combinations(search: Any) -> Iterator[tuple[tuple[Hashable, ...], Hashable]]:
     """Yield the local states and histories that the stored states and their images stand for."""
     last, objects, images = search.current, search.steps.objects, search.steps.local_images
     for stored in chain.from_iterable(last._antichains.values()):  # noqa: SLF001

@@ -126,12 +126,7 @@ def explore(
                     gc.collect()
                     _search(watchdog, reader, writer, pauses=False)
                 search = watchdog.search
-                liveness, violation = None, None
-                if model.temporal_properties and not (search.violations or search.stopped):
-                    search.stopped = watchdog.over_memory(graph_size(search.store))
-                if model.temporal_properties and not (search.violations or search.stopped):
-                    watchdog.limits, watchdog.phase = replace(limits, states=None), "liveness"
-                    liveness, violation = check_liveness(search, watchdog)
+                liveness, violation = _check_liveness(watchdog)
                 if search.stopped and writer and not search.lost_successors:
                     search.stopped = _save(search, writer) or search.stopped
                 count, nearest_deadlock = (0, None) if violation else search.deadlocks()
@@ -145,6 +140,18 @@ def explore(
             if not model.after_gst or result.violation or result.stopped:
                 return result
             return _check_after_gst(search, result, limits, on_progress, reduce=reduce)
+
+
+def _check_liveness(watchdog: Watchdog) -> tuple[LivenessResult | None, Violation | None]:
+    """Check any temporal properties, if the search is complete and its graph fits in memory."""
+    search = watchdog.search
+    if not search.model.temporal_properties or search.violations or search.stopped:
+        return None, None
+    search.stopped = watchdog.over_memory(graph_size(search.store))
+    if search.stopped:
+        return None, None
+    watchdog.limits, watchdog.phase = replace(watchdog.limits, states=None), "liveness"
+    return check_liveness(search, watchdog)
 
 
 def _check_after_gst(
@@ -213,13 +220,13 @@ def _search(
     with search.tables.handlers.guesses.watched() if is_alone else nullcontext():
         try:
             _run(search, must_stop, reader)
+            while search.violations and search.stopped == PAUSED:  # found as the level was left
+                search.stopped = None
+                _run(search, must_stop, None)
         except OSError as error:
             search.communicator.abort(error)
             search.stopped = f"cannot store more states in {spill_directory()}: {error.strerror}"
             search.violations, search.lost_successors = [], True
-    if search.violations and search.stopped == PAUSED:
-        search.stopped = None
-        _search(watchdog, None, writer, pauses=False)
 
 
 def _must_stop(search: Search, watchdog: Watchdog, writer: Checkpoint | None) -> str | None:

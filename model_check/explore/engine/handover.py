@@ -52,7 +52,7 @@ def covering_obstacle(search: Search, *, has_checkpoints: bool, is_distributed: 
 
 def covered(watchdog: Watchdog, so_far: Result) -> Result | str:
     """Finish a paused check by the covering search; return its result, or why it gave up."""
-    from paxiom.model_check.explore.engine.covering import search  # noqa: PLC0415 - slow
+    from paxiom.model_check.explore.engine.covering import search, steps  # noqa: PLC0415 - slow
 
     started, report = now(), watchdog.on_progress
     prepare(lambda: report(Progress("compiling")) if report else None, features=[COVERING])
@@ -61,7 +61,7 @@ def covered(watchdog: Watchdog, so_far: Result) -> Result | str:
     try:
         with watchdog.search.tables.handlers.guesses.watched():
             result = search.CoveringSearch(watchdog, so_far).run()
-    except search.GiveUp as reason:
+    except steps.GiveUp as reason:
         return f"the covering search gave up: {reason}"
     if not result.violation:
         return result

@@ -1,4 +1,4 @@
 """The covering search, which stores only states that no other stored state covers.
 
-``search.cover`` is the entry point. docs/explanation/reduction.md explains why it is sound.
+``search.CoveringSearch`` is the entry point. docs/explanation/reduction.md says why it is exact.
 """

@@ -6,7 +6,6 @@ fixed classes of messages. A pass is repeated if one of its assumptions has fail
 better classes are known.
 """
 
-from contextlib import suppress
 from dataclasses import replace
 from itertools import count
 from typing import NamedTuple
@@ -29,7 +28,7 @@ from paxiom.model_check.semantics.global_state import boot_combinations
 STAGES = 20_000  # the most that the kernel runs between two checks of the limits
 MEMORY_INTERVAL = 64  # checks of the other limits between two measurements of memory
 FIRST_REVIEW, REVIEW_FACTOR = 2_000, 1.5  # the sizes at which a pass may be abandoned, in rows
-ROWS_PER_CALL, MAX_CALLS = 4, 200_000  # the budget of the local graph grows with the search
+ROWS_PER_CALL, MAX_CALLS = 4, 200_000  # see ``allowed_calls``
 
 
 class _Stopped(Exception):  # noqa: N818 - not an error
@@ -84,14 +83,21 @@ class CoveringSearch:
         learning = self.passes
         learning.steps.learn_from_cache()
         graph: LocalGraph | None = LocalGraph(learning.steps)
-        while not learning.advance():
-            calls = min(self.work // ROWS_PER_CALL, self.shared.handlers.count, MAX_CALLS)
-            with suppress(ModelError, GiveUp):  # the cause may be unreachable
-                if graph and not graph.grow(calls):
-                    continue
-                if graph and self._search_by(graph):
-                    return
-            self.passes, graph = learning, None
+        while True:
+            try:
+                if graph and graph.grow(self.allowed_calls()):
+                    if self._search_by(graph):
+                        return
+                    graph = None
+            except (ModelError, GiveUp):  # the cause may be unreachable
+                graph = None
+            self.passes = learning
+            if learning.advance():
+                return
+
+    def allowed_calls(self) -> int:
+        """Return the budget of the local graph, which is a fraction of the work done so far."""
+        return min(self.work // ROWS_PER_CALL, self.shared.handlers.count, MAX_CALLS)
 
     def _search_by(self, graph: LocalGraph) -> bool:
         """Search with simulation; return whether the verdict stands."""
@@ -150,6 +156,7 @@ class Passes:
         self.violation: Violation | None = None
         self.progress = Progress("exploring")
         self._checker: InvariantChecker | None = None  # None between two passes
+        self._combinations = 0  # that this pass has evaluated
         self._review, self._run = float(FIRST_REVIEW), direct(kernel.search)
 
     def advance(self) -> bool:
@@ -161,6 +168,7 @@ class Passes:
             is_complete, found = self._explore(checker)
         except ModelError:
             self._checker = None
+            self.steps.require_orbits()
             if classes.learn():
                 raise
             return False

@@ -47,7 +47,7 @@ class LocalGraph:
         self._pending = self._calls()
 
     def grow(self, calls: int) -> bool:
-        """Make handler calls until their total is ``calls``; return whether the graph has closed."""
+        """Make handler calls up to a total of ``calls``; return whether the graph has closed."""
         steps, handlers = self.steps, self.steps.tables.handlers
         with logging_to(None):
             while len(steps.unchecked) < calls:
@@ -133,7 +133,9 @@ class Simulation:
                     del self._pairs[pair]
         graph = nx.DiGraph()
         for large, small in self._pairs:
-            graph.add_edges_from(zip(steps.local_images[large], steps.local_images[small]))
+            graph.add_edges_from(
+                zip(steps.local_images[large], steps.local_images[small], strict=True)
+            )
         return {
             local: (min(family), sum(1 << family.index(x) for x in (local, *graph[local])))
             for family in map(sorted, nx.weakly_connected_components(graph))
@@ -148,7 +150,7 @@ class Simulation:
         for event, (target, action, flags, words) in self._records[least]:
             others, sent = steps.parts[tuple(steps.operation_images[x][by] for x in words)]
             name, ends = steps.objects.actions[action], flags & (VIOLATION | PRUNED)
-            common = [others] if words else list[Hashable]()
+            common: list[Hashable] = [others] if words else []
             common += [name] if name not in self._seen else []
             common += [ends, target if flags & PRUNED else None] if ends else []
             after = NOWHERE if ends else steps.local_images[target][by]

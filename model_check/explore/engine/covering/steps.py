@@ -111,7 +111,7 @@ class LocalSteps:
 
     def content(self, word: int) -> tuple[Any, ...]:
         """Return the messages, monitor events or costs of an operation."""
-        return self.objects.operations[operation_number(word)]
+        return self.objects.operations[int(operation_number(word))]
 
     def state(self, local: int) -> LocalState:
         """Return the local state that has this number."""
@@ -139,9 +139,8 @@ class LocalSteps:
             self.check_limits()
             try:
                 orbit = self.tables.handlers.evaluate_orbit(key)
-            except ModelError as error:
-                if self.objects.unfinished:
-                    raise GiveUp("it met a value that is not symmetric") from error
+            except ModelError:
+                self.require_orbits()
                 if event != LOCAL_EVENTS:
                     images = self.local_images[local], self.message_images[event]
                     self.failed.update(zip(*images, strict=True))
@@ -150,6 +149,11 @@ class LocalSteps:
             self._checked |= {each: orbit[each] for each in orbit if key_high(each) == local}
             self.require_stuttering()
         return self._checked[key]
+
+    def require_orbits(self) -> None:
+        """Give up if an error has left a value without all its images."""
+        if self.objects.unfinished:
+            raise GiveUp("it met a value that is not symmetric")
 
     def require_stuttering(self) -> None:
         """Give up if a step that changes no observation can violate an action property."""

@@ -24,6 +24,7 @@ from paxiom.model_check.semantics.budgets import Budgets, Cost, FirstStep, initi
 INITIAL_SIZE = 1 << 8  # of each table that grows
 BATCH = 1 << 10  # the steps or combinations that the kernel collects before it pauses
 MASK_BITS = 63
+_HASH_TABLES = "steps", "results", "classes", "chains", "trie"
 # The tables to enlarge when the kernel has run out of entries for a register.
 _FULL = {
     kernel.ROWS: ("rows",),
@@ -133,6 +134,8 @@ class CoveringTables:
             case kernel.NEEDS_ROOM:
                 for name in _FULL[first]:
                     self._reserve(name, len(getattr(self.t, name)) + 1)
+            case _:
+                assert reason == kernel.NEEDS_VERDICTS  # the search evaluates them at every pause
 
     # What a pass has found.
 
@@ -307,9 +310,6 @@ class CoveringTables:
 
     def _replace(self, name: str, array: Any) -> None:
         self.t = self.t._replace(**{name: array})
-
-
-_HASH_TABLES = "steps", "results", "classes", "chains", "trie"
 
 
 def _products(steps: LocalSteps) -> maps.U32Matrix:

@@ -12,6 +12,8 @@ These terms and parameter names are used throughout:
 - A *superstep* is one iteration of the search: expand states, insert their successors, and compute
   the table entries that were missing.
 
+The covering search, in :mod:`.covering`, has states and tables of its own.
+
 Docstrings give array parameters as ``name: dtype[shape]``; the arrays in a named tuple are
 described where the tuple is defined. All arrays are C-contiguous. A function never allocates
 memory, and it mutates only what its docstring lists as mutated. Boolean options of entry points are

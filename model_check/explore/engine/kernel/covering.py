@@ -12,7 +12,6 @@ must therefore be harmless to repeat. Every function may pause, and may mutate `
 
 from typing import NamedTuple
 
-import numpy as np
 from numba.cpython.unsafe.numbers import trailing_zeros
 from numpy import int64, uint64
 
@@ -471,10 +470,16 @@ def covers(t, large, small):
 
 
 @inlined
+def first_row(t, key):
+    """Return the first row of a chain, or 0."""
+    return max(int64(find(t.chains, key)), 0)
+
+
+@inlined
 def is_covered(t, key, row):
-    """Whether a row of the chain covers ``row``. That one moves to the front: it may do so again."""
+    """Whether a row of the chain covers ``row``. Moves that one to the front, for next time."""
     last = 0
-    first = other = max(int64(find(t.chains, key)), 0)
+    first = other = first_row(t, key)
     while other and not covers(t, t.rows[other], row):
         last, other = other, t.rows[other, NEXT]
     if other and last:
@@ -486,7 +491,7 @@ def is_covered(t, key, row):
 @inlined
 def remove_covered(t, key, new):
     """Remove the rows of the chain that row ``new`` covers, and give it their turn."""
-    last, other = 0, max(int64(find(t.chains, key)), 0)
+    last, other = 0, first_row(t, key)
     while other:
         following = t.rows[other, NEXT]
         if covers(t, t.rows[new], t.rows[other]):
@@ -527,7 +532,7 @@ def take_exit(t, number):
         remove_covered(t, key, new)
     row[LABEL], row[ELEMENT], row[NODE] = label, t.scratch[1, 0], node
     row[PARENT], row[DEPTH], row[FATE] = parent, source[DEPTH] + 1, WAITING
-    row[NEXT] = max(int64(find(t.chains, key)), 0)
+    row[NEXT] = first_row(t, key)
     put(t.chains, key, uint64(new))
     t.io[CHAINS] += is_new_chain
     t.io[ROWS] += 1

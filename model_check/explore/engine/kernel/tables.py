@@ -306,9 +306,7 @@ def build_steps(c, slots, delivery, capacity, drop_dead, requested, begin, scrat
         for at in range(start - 1, end):
             if is_deliverable(c, delivery, start, at):
                 first = find(c.outcome_map, event_key(c, g, start, at))
-                write_steps(
-                    c, slots, delivery, capacity, drop_dead, g, at, first, scratch
-                )
+                write_steps(c, slots, delivery, capacity, drop_dead, g, at, first, scratch)
         c.transitions[head] = c.sizes[SIZE_TRANSITIONS]
         c.step_at[g] = head
     return requested.shape[0], FITS
