@@ -160,22 +160,6 @@ def compared(full: Model, reducible: Model) -> tuple[str, ...]:
     return *(f"{count:,}" for count in states), f"{slow:.2f}", f"{fast:.2f}", f"{slow / fast:.1f}"
 
 
-def five_nodes(*, large: bool) -> None:
-    """Exhaust models of five nodes without a capacity, as ``paxiom check`` does."""
-    report = table("Five nodes, CPU time on one core", "model", "states", "covering", "seconds")
-    models = {"Raft, 2 terms, 1 entry": raft(nodes=5, max_log=1, requests=0, faults=Faults())}
-    if large:
-        models["Raft, 2 terms, 2 entries"] = raft(nodes=5, max_log=2, requests=0, faults=Faults())
-        models["Viewstamped Replication"] = vr(nodes=5, faults=Faults())
-    for name, each in models.items():
-        began = time.process_time()
-        result = explore(each, workers=1, max_memory=4 * 10**9)
-        seconds = time.process_time() - began
-        assert result.verdict is Verdict.HOLDS
-        report.add_row(name, f"{result.states:,}", str(result.covering), f"{seconds:.1f}")
-    CONSOLE.print(report)
-
-
 def reduced_by_spin() -> None:
     """Measure Spin's partial-order reduction on the same Paxos models."""
     report = table("Spin's reduction", "model", "states", "reduced to")
@@ -269,15 +253,10 @@ def scaling(*, large: bool) -> None:
 def main() -> None:
     """Print all tables."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument(
-        "--large",
-        action="store_true",
-        help="also check 148 million states, and more with five nodes",
-    )
+    parser.add_argument("--large", action="store_true", help="also check 148 million states")
     large = parser.parse_args().large
     explore(model(1, 1))  # compile
     reduced()
-    five_nodes(large=large)
     against_the_reference()
     try:
         reduced_by_spin()

@@ -16,13 +16,12 @@ from paxiom.model_check.report.layout import count, duration, rate, size
 PLAIN_SECONDS = 10.0  # the interval between progress lines if standard error is not a terminal
 RATE_SNAPSHOTS = 20  # the rate is averaged over this many snapshots, about three seconds
 
-COUNTING = ("exploring", "scouting", "walking", "sweeping")  # other phases have no counts
+COUNTING = ("exploring", "walking", "sweeping")  # other phases have no counts
 PHASES = {
     "reference": "exploring with the reference explorer, which reports its counts at the end",
     "compiling": "compiling the parts of the search kernel that are needed and not yet cached",
     "after GST": "all states before GST visited; searching after GST",
     "liveness": "all states visited; checking temporal properties",
-    "shortening": "found a violation; searching for a shortest counterexample",
     "shrinking": "found a violation; shrinking its configuration",
     "tracing": "replaying the trace through the handlers",
 }
