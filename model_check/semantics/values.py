@@ -9,6 +9,7 @@ from itertools import zip_longest
 from typing import Any
 
 Pair = tuple[Any, Any]
+_MISSING = object()  # the counterpart of a part that only one of two values has
 
 
 class HashedOnce:
@@ -30,7 +31,7 @@ class HashedOnce:
 
 
 def difference(first: Any, second: Any) -> Pair | None:
-    """Given two values that compare equal, return the first pair of parts that differ, or None.
+    """Return the first pair of parts in which two values differ, or None.
 
     Unlike ``==``, this function compares the classes of numbers, strings and named tuples. It also
     compares fields with ``compare=False``.
@@ -59,10 +60,10 @@ def difference(first: Any, second: Any) -> Pair | None:
 def _paired_parts(first: Any, second: Any) -> Iterable[Pair]:
     """Pair up the corresponding parts of two values of the same class."""
     if isinstance(first, (tuple, list)):
-        return zip_longest(first, second)
+        return zip_longest(first, second, fillvalue=_MISSING)
     if isinstance(first, (AbstractSet, Mapping)):
         left, right = _by_key(first), _by_key(second)
-        return [(len(left), len(right)), *((left[key], right.get(key)) for key in left)]
+        return [(len(left), len(right)), *((left[key], right.get(key, _MISSING)) for key in left)]
     return [(first.__reduce_ex__(2), second.__reduce_ex__(2))]  # the state that copy and pickle use
 
 
