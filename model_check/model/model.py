@@ -350,7 +350,7 @@ class Model:
         """Whether a new message replaces any message in flight that differs only in its rounds."""
         return bool(self.rounds and not self.rounds.is_stale) and self.synchrony is None
 
-    @property
+    @cached_property
     def tracks_optional(self) -> bool:
         """Whether states distinguish optional messages from messages that must be delivered.
 

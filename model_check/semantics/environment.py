@@ -216,8 +216,7 @@ class Alternative(NamedTuple):
     of: int
 
 
-@dataclass(frozen=True, slots=True)
-class Outcome:
+class Outcome(NamedTuple):
     """One possible outcome of an event at a node."""
 
     action: str  # such as "receive Prepare"
@@ -329,13 +328,10 @@ def timer_fairness(model: Model, node: NodeId, timer: Hashable) -> Fairness:
 
 def in_order(model: Model, values: Iterable[Value]) -> list[Value]:
     """Sort values of any kind in an order that does not depend on the hash seed."""
-    cache = model._cache["order"]
+    cache: dict[Value, tuple[Any, ...]] = model._cache["order"]
 
     def key(value: Value) -> tuple[Any, ...]:
-        if value not in cache:
-            cache[value] = sort_key(to_json(value))
-        result: tuple[Any, ...] = cache[value]
-        return result
+        return cache.get(value) or cache.setdefault(value, sort_key(to_json(value)))
 
     return sorted(values, key=key)
 
@@ -357,8 +353,7 @@ def checked_timers(
     return found
 
 
-@dataclass(frozen=True, slots=True)
-class HandlerCall:
+class HandlerCall(NamedTuple):
     """A handler call, with its action name, the event that causes it and its budget operations."""
 
     action: str
@@ -421,7 +416,7 @@ def _node_outcomes(
                 and model.faults.byzantine
                 and (restarts or is_in_initial_state(model, node, local))
             ):
-                call = replace(call, budget_ops=(*call.budget_ops, FirstStep()))
+                call = call._replace(budget_ops=(*call.budget_ops, FirstStep()))
             for outcome in _run(model, node, local, call, once=once) if call else ():
                 yield from _split_by_sender(model, event, outcome)
             if call and outcome is None and isinstance(event, Deliver):
@@ -442,7 +437,7 @@ def cached_outcomes(
     """Yield the outcomes of an event at a node; a cached version of :func:`outcomes`."""
     for each in outcomes(model, node, local, event):
         sent = tuple(canonical(model, envelope) for envelope in each.sent)
-        yield replace(each, local=canonical(model, each.local), sent=sent)
+        yield each._replace(local=canonical(model, each.local), sent=sent)
 
 
 def handles(model: Model, local: LocalState, envelope: Envelope) -> bool:
@@ -514,17 +509,18 @@ def handler_call_for(
 def responds_with(
     model: Model, local: LocalState, envelope: Envelope, step: Step[Any] | None
 ) -> bool:
-    """Whether a running node's handler returns exactly ``step`` for this message.
+    """Whether an honest node responds to this message with exactly ``step``.
 
     The handler is called only once, so its purity is not checked.
     """
+    if local.status is not Status.UP:
+        return step is None
     try:
         receive = model.protocols[local.role].receive
-        actual: object = receive(local.state, envelope.source, envelope.message)
-        actual = actual if isinstance(actual, Step | None) else collect(str, actual)
+        actual = collect(str, receive(local.state, envelope.source, envelope.message))
         if not isinstance(actual, Step) or step is None:
             return actual is step
-        if difference(step.state, actual.state):
+        if difference(step.state, actual.state) or len(step.effects) != len(actual.effects):
             return False
         return not difference(step.effects, actual.effects) or not difference(
             step.effects, sort_concurrent(model.nodes, actual.effects)
@@ -692,7 +688,7 @@ def _run(
         sends = (Emitted(node, each) for each in step.effects if isinstance(each, Send))
         keeps_order = ordered and any(is_watched(model, each) for each in sends)
         effects = step.effects if keeps_order else sort_concurrent(model.nodes, step.effects)
-        step = Step(step.state, effects)
+        step = step if effects is step.effects else Step(step.state, effects)
         if not isinstance(result, Choice):
             yield from _take(model, node, local, call, step, ordered=keeps_order)
             return
@@ -700,7 +696,7 @@ def _run(
     for number, step in enumerate(in_order(model, steps), start=1):
         alternative = Alternative(number, len(steps)) if len(steps) > 1 else None
         for outcome in _take(model, node, local, call, step, ordered=steps[step]):
-            yield replace(outcome, alternative=alternative)
+            yield outcome._replace(alternative=alternative)
 
 
 def _take(
@@ -714,12 +710,13 @@ def _take(
 ) -> Iterator[Outcome]:
     """Yield the outcome of a complete step, then each way that a fault can interrupt it."""
     effects, causes = step.effects, (call.cause, _entered(model, node, local, step.state))
-    disk, sent, watched = _execute(model, node, local, effects, causes, ordered=ordered)
+    seen = tuple([each for each in causes if each and is_watched(model, each)])
+    disk, sent, watched = _execute(model, node, local, effects, ordered=ordered)
     applied = (each.index for each in reversed(effects) if isinstance(each, Apply | Restore))
     up = LocalState(Status.UP, step.state, disk, next(applied, local.applied), local.role)
     if model.monitor.watches_states and is_adapted(model, local):
         watched += _newly_observed(model, node, local, up)
-    yield Outcome(call.action, up, sent, watched, call.budget_ops, effects)
+    yield Outcome(call.action, up, sent, seen + watched, call.budget_ops, effects)
     if call.action == "start":
         return
     for fault in model.faults.limits if node in model.fallible else ():
@@ -727,7 +724,7 @@ def _take(
             continue
         distinct = set()
         for executed in partial_effects(effects):
-            partial_result = _execute(model, node, local, executed, causes, ordered=ordered)
+            partial_result = _execute(model, node, local, executed, ordered=ordered)
             if partial_result not in distinct:
                 distinct.add(partial_result)
                 disk, sent, watched = partial_result
@@ -735,7 +732,7 @@ def _take(
                     f"{call.action}, {fault.label}",
                     _state_after_fault(fault, disk, local.role),
                     sent,
-                    watched,
+                    seen + watched,
                     (*call.budget_ops, fault),
                     executed,
                     fault,
@@ -781,7 +778,7 @@ def interleaved(channels: Iterable[Iterable[Value]]) -> tuple[Value, ...]:
 def sort_concurrent(nodes: tuple[NodeId, ...], effects: Iterable[Effect]) -> tuple[Effect, ...]:
     """Put consecutive messages in a canonical order, keeping the order of each channel."""
     effects = tuple(effects)
-    if len(effects) < 2:  # noqa: PLR2004 - fast path for the common case
+    if len([each for each in effects if isinstance(each, Send)]) <= 1:  # the common case
         return effects
     return tuple(
         each
@@ -798,15 +795,17 @@ def partial_effects(effects: tuple[Effect, ...]) -> Iterator[tuple[Effect, ...]]
     """
     before: tuple[Effect, ...] = ()
     for batch in _batches(effects):
-        receivers = [each.to if isinstance(each, Send) else None for each in batch]
-        channels = [
-            [index for index, to in enumerate(receivers) if to == receiver]
-            for receiver in _channels(batch)
-        ]
-        prefixes = ([each[:length] for length in range(len(each) + 1)] for each in channels)
-        selections = sorted(sorted(chain(*each)) for each in product(*prefixes))
-        for indexes in sorted(selections, key=len)[:-1]:
-            yield (*before, *(batch[index] for index in indexes))
+        yield before
+        if len(batch) > 1:
+            receivers = [each.to if isinstance(each, Send) else None for each in batch]
+            channels = [
+                [index for index, to in enumerate(receivers) if to == receiver]
+                for receiver in _channels(batch)
+            ]
+            prefixes = ([each[:length] for length in range(len(each) + 1)] for each in channels)
+            selections = sorted(sorted(chain(*each)) for each in product(*prefixes))
+            for indexes in sorted(selections, key=len)[1:-1]:
+                yield (*before, *[batch[index] for index in indexes])
         before += batch
 
 
@@ -834,11 +833,17 @@ def _execute(
     node: NodeId,
     local: LocalState,
     effects: tuple[Effect, ...],
-    causes: Iterable[MonitorEvent | None],
     *,
     ordered: bool = True,
 ) -> tuple[Hashable, tuple[Envelope, ...], MonitorEvents]:
     """Execute ``effects``; return the disk, the messages sent and the events for the monitor."""
+    disk = local.disk
+    for effect in effects:
+        disk = effect.record if isinstance(effect, Persist) else disk
+    # Effects are interned and never freed, so their ids are safe as keys.
+    cache: dict[Hashable, tuple[tuple[Envelope, ...], MonitorEvents]] = model._cache["executed"]
+    if (key := (node, local.applied, ordered, *map(id, effects))) in cache:
+        return disk, *cache[key]
     source, partitioned = node if model.network.senders else None, model.network.partitioned
     sent = tuple(
         Envelope(source if isinstance(each, Send) else each.source, each.to, each.message)
@@ -846,12 +851,9 @@ def _execute(
         if isinstance(each, Send | Forward)
         if (node, each.to) not in partitioned and (each.to, node) not in partitioned
     )
-    disk = local.disk
-    for effect in effects:
-        disk = effect.record if isinstance(effect, Persist) else disk
     if model.monitor.checks_apply_order:
         effects = (*effects, *out_of_order(local.applied, effects))
-    events: list[MonitorEvent | Concurrent] = [x for x in causes if x and is_watched(model, x)]
+    events: list[MonitorEvent | Concurrent] = []
     for batch in _batches(effects):
         watched = [each for each in batch if is_watched(model, Emitted(node, each))]
         if ordered or len(channels := _channels(watched).values()) <= 1:
@@ -860,7 +862,8 @@ def _execute(
             events.append(
                 frozenset(tuple(Emitted(node, each) for each in channel) for channel in channels)
             )
-    return disk, sent, tuple(events)
+    cache[key] = sent, tuple(events)
+    return disk, *cache[key]
 
 
 def out_of_order(applied: int, effects: Iterable[Effect]) -> Iterator[OutOfOrder]:
@@ -931,8 +934,7 @@ def _connection_outcomes(
     for outcome in found:
         crashed = peers if outcome.fault else frozenset()
         counts = draining + Counter([*closed, *crashed])
-        yield replace(
-            outcome,
+        yield outcome._replace(
             local=replace(outcome.local, draining=frozenset(counts.items())),
             sent=(*ends(closed), *outcome.sent, *ends(crashed)),
             budget_ops=(*budget_ops, *outcome.budget_ops, *[Close(node, crashed)] * bool(crashed)),
@@ -957,7 +959,7 @@ def _split_by_sender(model: Model, event: Event, outcome: Outcome) -> list[Outco
         source = event.envelope.source
         if any(event.envelope in boot.sent for boot in all_boots(model, source)):
             guards = (SenderGuard(source, byzantine) for byzantine in (False, True))
-            return [replace(outcome, budget_ops=(*outcome.budget_ops, guard)) for guard in guards]
+            return [outcome._replace(budget_ops=(*outcome.budget_ops, guard)) for guard in guards]
     return [outcome]
 
 
@@ -972,11 +974,11 @@ def _become_byzantine(model: Model, node: NodeId) -> Outcome:
     outcome = _byzantine_step(
         model,
         node,
-        f"byzantine_messages({node})",
+        lambda: f"byzantine_messages({node})",
         Invocation(model.adversary(node).byzantine_messages, (node,), to_others),
     )
     budget_ops = (BYZANTINE, BecameByzantine(node)) if model.tracks_optional else (BYZANTINE,)
-    return replace(outcome, action=BYZANTINE.label, budget_ops=budget_ops, fault=BYZANTINE)
+    return outcome._replace(action=BYZANTINE.label, budget_ops=budget_ops, fault=BYZANTINE)
 
 
 def _byzantine_receive(
@@ -996,13 +998,15 @@ def _byzantine_receive(
         step = step or Step(collected)
         return Step(step.state, (*step.effects, *replays))
 
-    name = f"byzantine_receive({collected!r}, {node}, {source}, {message!r})"
+    def describe_call() -> str:
+        return f"byzantine_receive({collected!r}, {node}, {source}, {message!r})"
+
     call = Invocation(
         model.adversary(node).byzantine_receive, (collected, node, source, message), with_replays
     )
-    outcome = _byzantine_step(model, node, name, call)
+    outcome = _byzantine_step(model, node, describe_call, call)
     if outcome.sent or outcome.local.state != collected:
-        yield replace(outcome, action=f"collect {kind_name(message)}")
+        yield outcome._replace(action=f"collect {kind_name(message)}")
 
 
 def _require_sent_to_all(
@@ -1030,12 +1034,10 @@ def _require_sent_to_all(
             )
 
 
-def _byzantine_step(model: Model, node: NodeId, name: str, call: Invocation) -> Outcome:
+def _byzantine_step(
+    model: Model, node: NodeId, describe_call: Callable[[], str], call: Invocation
+) -> Outcome:
     """Execute a step of a Byzantine node; raise ModelError if it fails."""
-
-    def describe_call() -> str:
-        return name
-
     pure = partial(
         call_pure, convert=call.convert, unordered=lambda step: (step.state, {*step.effects})
     )
@@ -1047,7 +1049,7 @@ def _byzantine_step(model: Model, node: NodeId, name: str, call: Invocation) -> 
     )
     sends = (each for each in step.effects if isinstance(each, Send | Forward))
     effects = tuple(in_order(model, sends))
-    _, sent, _ = _execute(model, node, LocalState(Status.BYZANTINE, None), effects, ())
+    _, sent, _ = _execute(model, node, LocalState(Status.BYZANTINE, None), effects)
     if model.tracks_optional:
         sent = tuple(map(_optional, sent))
     local = LocalState(Status.BYZANTINE, step.state, role=model.role_of[node])

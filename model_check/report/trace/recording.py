@@ -286,7 +286,7 @@ def _without_undelivered(trace: Trace) -> Trace:
                 if isinstance(each, Send | Forward)
                 and (getattr(each, "source", step.node), each.to, each.message) in used
             )
-        steps.append(replace(step, outcome=replace(outcome, executed_effects=done), target=state))
+        steps.append(replace(step, outcome=outcome._replace(executed_effects=done), target=state))
     return Trace(trace.initial, tuple(steps))
 
 

@@ -6,6 +6,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from enum import Enum
 from itertools import islice
+from types import NoneType
 from typing import Any, NamedTuple, NoReturn, TypeVar, cast
 
 from paxiom.impl.protocol import Effect, Send, Step
@@ -165,11 +166,13 @@ def call_pure(
     Raises:
         ModelError: The results differ, or the function modified its arguments.
     """
-    call, log, digest = Invocation(function, arguments, convert, views), _log.get(), hash(arguments)
-    result, is_user_defined = call(), runs_user_code(function)
+    call, log = Invocation(function, arguments, convert, views), _log.get()
+    is_user_defined = runs_user_code(function)
+    digest = hash(arguments) if is_user_defined or not once else None
+    result = call()
     if log and log.listener:
         log.listener(call, result)
-    if (is_user_defined or not once) and hash(arguments) != digest:
+    if digest is not None and hash(arguments) != digest:
         raise ModelError(f"{describe_call()} modified its arguments: use frozen dataclasses")
     if log and is_user_defined and len(log.calls) < (MAX_LOGGED_VIEWS if views else MAX_LOGGED):
         once |= not log.add(call, result) and unordered is _unchanged
@@ -259,7 +262,7 @@ def collect(describe_call: Callable[[], str], result: object) -> object:
 
     Any other result is returned unchanged, for :func:`checked_step` to reject.
     """
-    if isinstance(result, Step | None) or not (
+    if isinstance(result, (Step, NoneType)) or not (
         isinstance(result, Iterator)
         or (
             isinstance(result, Collection)
