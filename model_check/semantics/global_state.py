@@ -4,7 +4,7 @@ This is the reference semantics: the engine must agree with it, and every trace 
 """
 
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from itertools import product
@@ -63,7 +63,7 @@ from paxiom.model_check.semantics.purity.calls import (
 from paxiom.model_check.semantics.purity.dependencies import describe, runs_user_code
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.values import HashedOnce
-from paxiom.spec.property import DOWN, Kind, Observations, Property, Subject, visible
+from paxiom.spec.property import DOWN, Kind, Observations, Property, Role, Subject, visible
 
 # The messages in flight. In an unordered network, each element is an (envelope, multiplicity) pair.
 # In a FIFO network, each element is a ((source, receiver), queue) pair.
@@ -533,7 +533,13 @@ def named(model: Model, prop: Property, arguments: Iterable[Any]) -> tuple[Any, 
     if prop.subject not in _READS_ALL_NODES:
         return tuple(map(visible, arguments))
     first, *others = map(visible, arguments)
-    cache = model._cache["observations"]
+    kind: Callable[[Any], Observations] = observations_class(model, prop)
+    return kind(first), *(map(kind, others) if prop.kind is Kind.STEP else others)
+
+
+def observations_class(model: Model, prop: Property) -> type[Observations]:
+    """Return the class of the tuple in which ``prop`` receives all nodes."""
+    cache: dict[Role, type[Observations]] = model._cache["observations"]
     if prop.role not in cache:
         (group,) = model.groups(prop)
         attributes = {
@@ -542,8 +548,7 @@ def named(model: Model, prop: Property, arguments: Iterable[Any]) -> tuple[Any, 
             "_roles": {role: model.select(role) for role in prop.roles or model.roles},
         }
         cache[prop.role] = type("Observations", (Observations,), attributes)
-    kind = cache[prop.role]
-    return kind(first), *(map(kind, others) if prop.kind is Kind.STEP else others)
+    return cache[prop.role]
 
 
 def evaluate_property(model: Model, prop: Property, *observed: Any) -> bool:

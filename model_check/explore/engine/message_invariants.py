@@ -144,7 +144,7 @@ class MessageChecker:
 
     def _renamed(self, generator: int, projection: Projection) -> Projection:
         objects = self._tables.objects
-        (observations,) = self._tables.evaluations.renamed(generator, (projection.observations,))
+        observations = self._tables.evaluations.renamed(generator, projection.observations)
         envelopes = [objects.envelope_images.image(generator, at) for at in projection.envelopes]
         return Projection(observations, self._sorted(envelopes))
 

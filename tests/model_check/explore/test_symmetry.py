@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from paxiom.impl.names import Label, NodeId, node_ids, values
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.symmetry import Symmetry, permute_by_node, rename_state, walk_orbit
 from paxiom.model_check.model.environment import Delivery, Faults, Network, Status
 from paxiom.model_check.model.model import Model
@@ -245,3 +246,14 @@ def test_a_trace_is_found_among_ten_interchangeable_nodes() -> None:
 
 def test_a_set_of_one_label_has_no_effect() -> None:
     assert Symmetry.of(paxos(nodes=2, ballots=1, value_count=1)).order == 1
+
+
+def test_a_property_is_evaluated_once_on_each_member_of_an_orbit() -> None:
+    model = replace(gossip(3), properties=(few_abort,), observe=lambda _: "working")
+    tables = Tables(model, Symmetry.of(model))
+    next(tables.initial())
+    up = tables.objects.observations.index("working")
+
+    for nodes in (up, None, None), (None, None, up), (None, up, None):
+        assert tables.evaluations.evaluate(0, (nodes,))
+        assert tables.evaluations.count == 3

@@ -1,14 +1,29 @@
 """Memoized evaluation of properties."""
 
+from collections.abc import Callable, Sequence
 from functools import partial
+from operator import itemgetter
 from typing import Any
 
 from paxiom.model_check.explore.engine.tables.interning import Interner, Observation
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
-from paxiom.model_check.explore.symmetry import walk_orbit
-from paxiom.model_check.semantics.global_state import evaluate_property, step_group
-from paxiom.model_check.semantics.purity.calls import UserCodeError
-from paxiom.spec.property import Kind, Role, Subject
+from paxiom.model_check.semantics.global_state import (
+    evaluate_property,
+    observations_class,
+    step_group,
+    views_of,
+)
+from paxiom.model_check.semantics.purity.calls import UserCodeError, call_user_code
+from paxiom.model_check.semantics.purity.dependencies import runs_user_code
+from paxiom.spec.property import Kind, Property, Role, Subject
+
+Numbers = tuple[int | None, ...]  # the arguments of a property, flattened
+Orbit = dict[Numbers, tuple[int, Numbers]]  # for each member, a generator and the preimage
+
+
+def _picker(keys: Sequence[Any]) -> Callable[[Any], Numbers]:
+    """Like ``itemgetter``, but the result is a tuple even for a single key."""
+    return itemgetter(*keys) if len(keys) > 1 else lambda items: tuple(items[at] for at in keys)
 
 
 class Evaluations:
@@ -26,55 +41,94 @@ class Evaluations:
         self._action_properties = [
             (rank, prop) for rank, prop in enumerate(self._properties) if prop.kind is Kind.STEP
         ]
-        # For each role and generator, where each item of a renamed tuple of nodes comes from.
-        self._sources = dict[Role, list[list[int]]]()
-        for role in (None, *(prop.role for prop in self._properties)):
-            slots = sorted(map(objects.slot_of.__getitem__, self._model.select(role)))
-            self._sources[role] = [
-                [slots.index(at) for at in sorted(slots, key=to.__getitem__)]
-                for to in objects.slot_images
-            ]
-        self._cache: list[dict[tuple[Any, ...], bool]] = [{} for _ in self._properties]
+        self._all_nodes = self._permutations(None, has_history=False)
+        # For each property and generator, how the flattened arguments change places.
+        self._permute = [
+            self._permutations(prop.role, has_history=prop.subject.reads_history)
+            if prop.subject in (Subject.NODES, Subject.ALL)
+            else [tuple for _ in objects.generators]
+            for prop in self._properties
+        ]
+        # Only the arguments that were asked for are cached, since an orbit may be much larger.
+        self._cache: list[dict[Numbers, bool]] = [{} for _ in self._properties]
+        self._violated = dict[tuple[int, int, int], list[int]]()
+
+    def _permutations(self, role: Role, *, has_history: bool) -> list[Callable[[Any], Numbers]]:
+        """For each generator, return the function that permutes the nodes of a role."""
+        objects = self._objects
+        slots = sorted(map(objects.slot_of.__getitem__, self._model.select(role)))
+        slots += [objects.history_slot] * has_history
+        return [
+            _picker([slots.index(at) for at in sorted(slots, key=to.__getitem__)])
+            for to in objects.slot_images
+        ]
 
     def evaluate(self, rank: int, arguments: tuple[Any, ...]) -> bool:
         """Evaluate a property; under symmetry, do so for the whole orbit of its arguments."""
-        cache = self._cache[rank]
-        if arguments in cache:
-            return cache[arguments]
-        objects, orbit = self._objects, dict[tuple[Any, ...], bool]()
-        for generator, preimage, expected, got in walk_orbit(
-            arguments,
-            orbit,
-            lambda arguments: self._compute(rank, arguments),
-            partial(self.renamed, role=self._properties[rank].role),
-            len(objects.generators),
-        ):
-            if expected != got:
+        cache, first = self._cache[rank], arguments[0]
+        nodes = len(first) if isinstance(first, tuple) else None
+        numbers = arguments if nodes is None else (*first, *arguments[1:])
+        if numbers not in cache:
+            orbit = self._orbit(rank, numbers)
+            known = cache.get(next(reversed(orbit)))
+            prop = self._properties[rank]
+            cache[numbers] = self._evaluate_orbit(prop, orbit, nodes) if known is None else known
+        return cache[numbers]
+
+    def _orbit(self, rank: int, start: Numbers) -> Orbit:
+        """Return the orbit of ``start``, but stop after a member whose result is cached."""
+        cache, orbit = self._cache[rank], {start: (0, start)}
+        permutations, images = self._permute[rank], self._objects.observation_images
+        for member in (queue := [start]):
+            for generator, permute in enumerate(permutations):
+                image = _picker(permute(member))(images[generator])
+                if image not in orbit:
+                    orbit[image] = generator, member
+                    if image in cache:
+                        return orbit
+                    queue.append(image)
+        return orbit
+
+    def _evaluate_orbit(self, prop: Property, orbit: Orbit, nodes: int | None) -> bool:
+        """Return the result of a property on an orbit; raise ModelError if its members disagree."""
+        model, objects, observations = self._model, self._objects, self._objects.observations
+        kind = tuple if nodes is None else observations_class(model, prop)
+
+        def arguments(member: Numbers) -> list[Any]:
+            values = [None if each is None else observations[each] for each in member]
+            return values if nodes is None else [kind(values[:nodes]), *values[nodes:]]
+
+        self.count += len(orbit)
+        first, *others = orbit
+        repeat = partial(evaluate_property, model, prop)
+        expected = repeat(*arguments(first))
+        if nodes and not (runs_user_code(prop.predicate) or views_of(model)):
+            # The arguments are ready for the predicate, and its purity is never checked.
+            repeat = partial(call_user_code, lambda: f"property {prop.name!r}", prop)
+        for member in others:
+            if (got := repeat(*arguments(member))) != expected:
                 assert objects.symmetry
-                observed = ", ".join(repr(self._value(each)) for each in preimage)
+                generator, preimage = orbit[member]
                 objects.symmetry.reject(
-                    f"the property {self._properties[rank].name!r} of {observed}",
+                    f"the property {prop.name!r} of {', '.join(map(repr, arguments(preimage)))}",
                     objects.generators[generator],
                     expected=expected,
                     got=got,
                 )
-        cache.update(orbit)
-        return cache[arguments]
-
-    def _compute(self, rank: int, arguments: tuple[Any, ...]) -> bool:
-        self.count += 1
-        return evaluate_property(self._model, self._properties[rank], *map(self._value, arguments))
+        return expected
 
     def violated_by_step(self, slot: int, before: int, after: int) -> list[int]:
         """Return the ranks of the action properties that two observations of a slot violate."""
-        subject = Subject.HISTORY if slot == self._objects.history_slot else Subject.NODE
-        return [
-            rank
-            for rank, prop in self._action_properties
-            if prop.subject is subject
-            and step_group(self._model, prop, slot) is not None
-            and not self.evaluate(rank, (before, after))
-        ]
+        if (key := (slot, before, after)) not in self._violated:
+            subject = Subject.HISTORY if slot == self._objects.history_slot else Subject.NODE
+            self._violated[key] = [
+                rank
+                for rank, prop in self._action_properties
+                if prop.subject is subject
+                and step_group(self._model, prop, slot) is not None
+                and not self.evaluate(rank, (before, after))
+            ]
+        return self._violated[key]
 
     def violates(self, slot: int, before: int, after: int) -> bool:
         """Whether a step between two observations of a slot violates an action property.
@@ -94,23 +148,7 @@ class Evaluations:
             self._reduction.misspeculated = True
         return bool(violated_name)
 
-    def _value(self, part: Any) -> Any:
-        observations = self._objects.observations
-        if isinstance(part, tuple):
-            return tuple([None if each is None else observations[each] for each in part])
-        return None if part is None else observations[part]
-
-    def renamed(
-        self, generator: int, arguments: tuple[Any, ...], role: Role = None
-    ) -> tuple[Any, ...]:
-        """Return the image under a generator of the arguments of a property of ``role``."""
+    def renamed(self, generator: int, nodes: Numbers) -> Numbers:
+        """Return the image under a generator of the observations of all nodes."""
         images = self._objects.observation_images[generator]
-        sources = self._sources[role][generator]
-        return tuple(
-            [
-                tuple([images[part[at]] for at in sources])
-                if isinstance(part, tuple)
-                else images[part]
-                for part in arguments
-            ]
-        )
+        return _picker(self._all_nodes[generator](nodes))(images)
