@@ -9,11 +9,12 @@ from paxiom.impl.names import Label, NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.model_check.model.environment import Delivery, Faults, Network, Requests
+from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics.environment import Deliver, Fire, local_events
 from paxiom.model_check.semantics.global_state import network_events
+from paxiom.model_check.semantics.values import difference
 from support.agreement import no_violation
 from support.asymmetric import ASYMMETRIC_MODELS, Broadcasting, SendMonitor
 from support.gossip import Announce, Gossip, GossipState, gossip
@@ -182,3 +183,39 @@ def test_a_partition_between_the_nodes_of_a_set_is_symmetric() -> None:
     model = gossip(2)
 
     assert Symmetry.of(replace(model, network=Network(partitioned=((N1, NodeId("n2")),)))).order > 1
+
+
+@pytest.mark.parametrize("favoured", node_ids(2))
+def test_a_bound_that_prunes_a_delivery_at_only_one_node_is_rejected(favoured: NodeId) -> None:
+    """The call that is made first is pruned in one case, and its repeat in the other."""
+    bound = Bound("deaf", lambda state: state.id == favoured or not state.heard)
+
+    with pytest.raises(ModelError, match="changes which bound is exceeded"):
+        explore(replace(gossip(), bounds=(bound,)))
+
+
+class OnlyOneNodeListens(Gossip):
+    """Unlike n1, the other nodes do not record what they hear."""
+
+    def receive(
+        self, state: GossipState, source: NodeId, message: Announce
+    ) -> Step[GossipState] | None:
+        """Keep the state, except at n1."""
+        step = Gossip.receive(self, state, source, message)
+        return step and (step if state.id == N1 else Step(state, step.effects))
+
+
+def test_the_repeat_of_a_pruned_delivery_is_compared() -> None:
+    deaf = Bound("deaf", lambda state: not state.heard)
+
+    with pytest.raises(ModelError, match=r"changes OnlyOneNodeListens\.receive"):
+        explore(replace(gossip(protocol=OnlyOneNodeListens), bounds=(deaf,)))
+
+
+@pytest.mark.parametrize(
+    ("one", "other"), [((1,), (1, None)), (frozenset({None}), frozenset({1}))], ids=repr
+)
+def test_a_missing_part_differs_from_none(one: Hashable, other: Hashable) -> None:
+    """The repeat of a call is compared with the renamed result by ``difference`` alone."""
+    assert difference(one, other)
+    assert difference(other, one)

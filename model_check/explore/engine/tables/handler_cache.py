@@ -8,8 +8,8 @@ path*. Any other result is encoded from scratch and compared with the image of t
 
 import operator
 from collections.abc import Callable, Iterable
-from dataclasses import replace
-from typing import Any, NamedTuple, NoReturn
+from dataclasses import dataclass, replace
+from typing import Any, NoReturn, cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Step
 from paxiom.model_check.explore.engine.kernel import encoding, maps
-from paxiom.model_check.explore.engine.kernel.encoding import flags_of, key_high, key_low
+from paxiom.model_check.explore.engine.kernel.encoding import key_high, key_low
 from paxiom.model_check.explore.engine.tables.dead_messages import SPECULATIVE, DeadMessages
 from paxiom.model_check.explore.engine.tables.guesses import Guesses
 from paxiom.model_check.explore.engine.tables.interning import Interner
@@ -25,7 +25,6 @@ from paxiom.model_check.explore.engine.tables.native import NativeTables
 from paxiom.model_check.explore.engine.tables.outcomes import (
     LIVE,
     LOCAL_EVENTS,
-    NO_STATE,
     OutcomeEncoder,
     OutcomeTable,
     has_effect,
@@ -51,14 +50,19 @@ from paxiom.model_check.semantics.environment import (
 from paxiom.model_check.semantics.purity.calls import intern, logging_to
 
 HANDLER = 1 << 63  # in the log, takes the place of the result to mark a handler call
+MAX_IMAGES = 1 << 17  # the most renamed results that are kept for later orbits
 
 
-class HandlerResult(NamedTuple):
-    """The encoded outcomes of an event, and the step that the handler returned."""
+@dataclass(eq=False, slots=True)
+class HandlerResult:
+    """The encoded outcomes of an event at a node. Many keys may share one result."""
 
     words: list[int]
-    after: int | None = None  # the next local state; None if the message was ignored
-    effects: tuple[Effect, ...] | None = None  # None if the fast path does not apply
+    node: NodeId
+    has_fast_path: bool = False
+    # For the fast path, unless the message is ignored: the handler's step and where it leads.
+    step: Step[Any] | None = None
+    after: LocalState | None = None
 
 
 class HandlerCache:
@@ -85,11 +89,10 @@ class HandlerCache:
         self.guesses = Guesses()
         # Makes the other calls. It is ``guesses.call`` while their arguments rest on a guess.
         self.call: Callable[..., Any] = operator.call
-        self._group_order = objects.symmetry.order if objects.symmetry else 1
         self._equivalent: list[dict[int, bool]] = [{} for _ in objects.generators]
-        self._effect_images = [
-            dict[tuple[object, ...], tuple[Effect, ...] | None]() for _ in objects.generators
-        ]
+        self._images = dict[tuple[int, HandlerResult], HandlerResult]()  # by generator and result
+        self._distinct = dict[tuple[object, ...], HandlerResult]()  # the same images, by content
+        self._effect_images = dict[tuple[object, ...], tuple[Effect, ...] | None]()
 
     def resolve(self, keys: Iterable[int]) -> None:
         """Call the handlers for these (local state, event) keys, and store their outcomes."""
@@ -115,28 +118,17 @@ class HandlerCache:
         self._outcomes.publish()
 
     def evaluate_orbit(self, key: int) -> dict[int, list[int]]:
-        """Return the encoded outcomes of every key in the orbit of ``key``."""
+        """Return the encoded outcomes of every key in the orbit of ``key``; do not modify them."""
         self.log.append((key, HANDLER))
         results = {key: self._evaluate(key)}
-        # The results to compare, as triples (generator, key, image of the key).
-        pairs = list[tuple[int, int, int]]()
-        all_fast_path = True
         for preimage in (queue := [key]):
-            for generator in range(len(self._objects.generators)):
-                image_key = self._encoder.key_image(generator, preimage)
+            result = results[preimage]
+            for generator, image_key in enumerate(self._encoder.key_images(preimage)):
                 if image_key not in results:
                     queue.append(image_key)
-                    image = self._image(generator, results[preimage], preimage, image_key)
-                    results[image_key] = image or self._evaluate(image_key, once=True)
-                    if image:
-                        continue
-                    all_fast_path = False
-                pairs.append((generator, preimage, image_key))
-        # No comparison is needed if the stabilizer is trivial and every call took the fast path.
-        if not all_fast_path or len(results) < self._group_order:
-            for generator, preimage, image_key in pairs:
-                renamed = self._encoder.outcomes_image(generator, results[preimage].words)
-                if normalized(renamed) != normalized(results[image_key].words):
+                    results[image_key] = self._repeat(generator, result, preimage, image_key)
+                expected, got = self._image(generator, result).words, results[image_key].words
+                if expected != got and normalized(expected) != normalized(got):
                     self._reject_asymmetry(generator, preimage)
         return {each: result.words for each, result in results.items()}
 
@@ -146,40 +138,55 @@ class HandlerCache:
 
     # The images of a call under symmetry.
 
-    def _image(
-        self, generator: int, result: HandlerResult, preimage: int, image_key: int
-    ) -> HandlerResult | None:
-        """Try the fast path: rename ``result``, and check it against the renamed call.
+    def _repeat(
+        self, generator: int, result: HandlerResult, preimage: int, key: int
+    ) -> HandlerResult:
+        """Return the result for ``key``, the image of ``preimage``; try the fast path first."""
+        objects, message = self._objects, key_low(key)
+        if result.has_fast_path and self._is_equivalent(generator, key_low(preimage), message):
+            image, local = self._image(generator, result), objects.locals[key_high(key)][1]
+            if image.has_fast_path:
+                self.count += 1
+                envelope = objects.envelopes[message]
+                if self.call(responds_with, self.model, local, envelope, image.step):
+                    return image
+        return self._evaluate(key, once=True)
 
-        Returns the renamed result, or None if the fast path does not apply.
-        """
-        if result.effects is None or self.model.monitor.watches_states:
-            return None
-        model, (slot, local) = self.model, self._objects.locals[key_high(image_key)]
-        assert isinstance(local, LocalState)
-        node, source_node = (
-            model.nodes[slot],
-            model.nodes[self._objects.locals[key_high(preimage)][0]],
-        )
-        effects = self._renamed_effects(generator, source_node, node, result.effects)
-        if effects is None or not self._is_equivalent(
-            generator, key_low(preimage), key_low(image_key)
-        ):
-            return None
-        after, step = result.after, None
-        if after is not None:
-            after = self._objects.local_images.image(generator, after)
-            state = self._objects.locals[after][1]
-            assert isinstance(state, LocalState)
-            if self._objects.exceeded_bound(state):
-                return None
-            step = Step(state.state, effects)
-        self.count += 1
-        envelope = self._objects.envelopes[key_low(image_key)]
-        if not self.call(responds_with, model, local, envelope, step):
-            return None
+    def _image(self, generator: int, result: HandlerResult) -> HandlerResult:
+        """Return the result that the renamed call must have."""
+        if image := self._images.get((generator, result)):
+            return image
         words = self._encoder.outcomes_image(generator, result.words)
-        return HandlerResult(words, after=after, effects=effects)
+        image = HandlerResult(words, self._objects.generators[generator](result.node))
+        if not result.has_fast_path:
+            return image
+        content: tuple[object, ...] = image.node, *words  # the image keeps the ids below valid
+        if result.step and result.after:
+            effects = self._renamed_effects(generator, result.node, image.node, result.step.effects)
+            after = self._renamed_successor(generator, result.after, words)
+            if effects is None or after is None:
+                return image
+            image.step, image.after = Step(after.state, effects), after
+            content += id(after.state), *map(id, effects)
+        image.has_fast_path = True
+        if len(self._images) == MAX_IMAGES:
+            self._images.clear()
+            self._distinct.clear()
+        image = self._images[generator, result] = self._distinct.setdefault(content, image)
+        return image
+
+    def _renamed_successor(
+        self, generator: int, after: LocalState, renamed_words: list[int]
+    ) -> LocalState | None:
+        """Return the renamed local state, or None if the bounds treat it unlike the original."""
+        objects = self._objects
+        if bound := objects.exceeded_bound(after):  # a pruned state has no number
+            image = objects.generators[generator](after)
+            states = self.model._cache["state", after.role]
+            image = replace(image, state=intern(states, lambda: "a renamed state", image.state))
+        else:
+            image = cast("LocalState", objects.locals[renamed_words[1]][1])
+        return image if objects.exceeded_bound(image) == bound else None
 
     def _is_equivalent(self, generator: int, message: int, image: int) -> bool:
         """Whether a message and its image have the same kind, and the monitor treats them alike."""
@@ -197,7 +204,7 @@ class HandlerCache:
         self, generator: int, source_node: NodeId, node: NodeId, effects: tuple[Effect, ...]
     ) -> tuple[Effect, ...] | None:
         """Return the renamed effects, or None if the monitor treats them unlike the originals."""
-        images, key = self._effect_images[generator], (source_node, *map(id, effects))
+        images, key = self._effect_images, (generator, source_node, *map(id, effects))
         if key not in images:  # ids are safe as keys, because the effects are never freed
             interned = self.model._cache["effect"]
             renamed = [
@@ -243,32 +250,31 @@ class HandlerCache:
         else:
             envelope = self._objects.envelopes[event_number]
             events, losses = [Deliver(envelope)], [Lose(envelope)] * self.model.network.lossy
-        words, live = [0], False
-        after: int | None = None
-        effects: tuple[Effect, ...] | None = None
+        result, live = HandlerResult([0], node), False
+        words = result.words
         for event in events:
             self.count += 1
             found = self.call(list, outcomes(self.model, node, local, event, once=once))
             results = [(event, each) for each in found]
-            first = results[0][1] if results else None
             for loss in losses:
                 results += [(loss, each) for each in outcomes(self.model, node, local, loss)]
             for cause, outcome in results:
                 words += self._encoder.encode(number, cause, outcome)
                 words[0] += 1
-                live |= has_effect(local, outcome)
+                live = live or has_effect(local, outcome)
             if (
                 isinstance(event, Deliver)
-                and local.status is Status.UP
-                and not self._encoder.is_temporal
+                and local.status is not Status.BYZANTINE
+                and not (self._encoder.is_temporal or self.model.monitor.watches_states)
                 and not bypasses_handler(local, event.envelope)
             ):
-                if not first or first.is_discard:
-                    effects = ()
-                elif not (flags_of(words[2]) & NO_STATE or first.alternative):
-                    after, effects = words[1], first.executed_effects
+                if not found or found[0].is_discard:
+                    result.has_fast_path = True
+                elif not (found[0].error or found[0].alternative):
+                    result.has_fast_path, result.after = True, found[0].local
+                    result.step = Step(found[0].local.state, found[0].executed_effects)
         words[0] |= LIVE * live
-        return HandlerResult(words, after, effects)
+        return result
 
     # Speculation.
 

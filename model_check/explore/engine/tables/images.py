@@ -112,7 +112,7 @@ class Images:
             -1, self._labels
         )
         self._factors = elements(symmetry)[1] if is_small(symmetry) else None
-        self._images: list[list[int]] = [[] for _ in symmetry.generators]
+        self.by_generator: list[list[int]] = [[] for _ in symmetry.generators]
         self._count, self._role_count = 0, 0
         self.by_element = np.zeros(1 << 8, np.uint32)
         self.by_transposition = np.zeros(1 << 8, np.uint32)
@@ -121,15 +121,15 @@ class Images:
 
     def append(self, generator: int, image: int) -> None:
         """Record the next object's image under a generator."""
-        self._images[generator].append(image)
+        self.by_generator[generator].append(image)
 
     def image(self, generator: int, number: int) -> int:
         """Return the image of an object under a generator."""
-        return self._images[generator][number]
+        return self.by_generator[generator][number]
 
     def orbits(self) -> NDArray[np.int64]:
         """Return, for each object, the smallest number in its orbit."""
-        images = np.array(self._images, np.int64)
+        images = np.array(self.by_generator, np.int64)
         first = np.arange(images.shape[1])
         while True:
             least = np.minimum(first, first[images].min(axis=0))
@@ -142,7 +142,7 @@ class Images:
         first, self._count = self._count, count
         if first == count:
             return
-        new = np.array([images[first:count] for images in self._images], np.uint32) - first
+        new = np.array([images[first:count] for images in self.by_generator], np.uint32) - first
         if self._factors is not None:
             images = [np.arange(count - first, dtype=np.uint32)]
             for earlier, generator in self._factors:

@@ -5,6 +5,7 @@ list of words: a header, then one record per outcome. ``kernel.encoding`` descri
 """
 
 from collections.abc import Hashable, Iterable, Iterator
+from functools import partial
 from itertools import chain
 
 import numpy as np
@@ -32,6 +33,7 @@ from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.liveness.check import fairness_action
 from paxiom.model_check.semantics.budgets import FirstStep, Loss
 from paxiom.model_check.semantics.environment import (
+    Envelope,
     Event,
     LocalState,
     Lose,
@@ -42,7 +44,10 @@ from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import Transition, observation
 from paxiom.spec.property import Subject
 
-NO_STATE = int(encoding.PRUNED | encoding.RAISED)  # flags of a record without a successor
+# Python's integers are faster than NumPy's.
+VISIBLE, VIOLATION, LOST = int(encoding.VISIBLE), int(encoding.VIOLATION), int(encoding.LOST)
+PRUNED, RAISED = int(encoding.PRUNED), int(encoding.RAISED)
+NO_STATE = PRUNED | RAISED  # flags of a record without a successor
 LOCAL_EVENTS = int(encoding.LOCAL_EVENTS)
 LIVE, ELIMINATED = int(encoding.LIVE), int(encoding.ELIMINATED)
 
@@ -54,6 +59,11 @@ class OutcomeEncoder:
         self.model, self._objects, self._evaluations = objects.model, objects, evaluations
         self.is_temporal = bool(self.model.temporal_properties)
         self._subjects = {prop.subject for prop in self.model.message_properties}
+        self._additions = dict[tuple[Envelope, ...], list[int]]()  # by the messages sent
+        self._images = [
+            (objects.local_images.by_generator[by], objects.envelope_images.by_generator[by])
+            for by in range(len(objects.generators))
+        ]
         # Only the liveness check needs the next three attributes.
         self.fairness: dict[int, Fairness] = {}  # action -> its fairness
         self.progress = set[int]()  # actions that rule out a deadlock
@@ -69,24 +79,26 @@ class OutcomeEncoder:
         if outcome.budget_ops:
             operations.append(objects.operation("cost", outcome.budget_ops, objects.budget_slot))
         if outcome.error:
-            flags = int(encoding.RAISED | encoding.VIOLATION)
+            flags = RAISED | VIOLATION
         elif objects.exceeded_bound(outcome.local):
-            flags = int(encoding.PRUNED)
+            flags = PRUNED
         elif isinstance(event, Lose) or duplicate:
-            flags = int(encoding.LOST)
+            flags = LOST
         if outcome.monitor_events and (self.is_temporal or not flags & NO_STATE):
             operations.append(
                 objects.operation("record", outcome.monitor_events, objects.history_slot)
             )
         if not flags & NO_STATE:
-            operations += objects.additions(sent)
+            if sent not in self._additions:
+                self._additions[sent] = [*objects.additions(sent)]
+            operations += self._additions[sent]
         operations.sort(reverse=True)  # the budgets come first, since they may disable the step
         action, after = self._action(slot, event, outcome), outcome.local
-        if self.is_temporal and not flags & encoding.RAISED:
+        if self.is_temporal and not flags & RAISED:
             self.targets[make_key(before, action)] = objects.local(slot, after)
-        if flags & encoding.RAISED:
+        if flags & RAISED:
             target = 0
-        elif flags & encoding.PRUNED:
+        elif flags & PRUNED:
             names = [bound.name for bound in self.model.bounds]
             # Temporal properties observe pruned successors too, so raise any error in ``observe``
             # now.
@@ -95,7 +107,7 @@ class OutcomeEncoder:
             target = names.index(objects.exceeded_bound(after) or "")
         else:
             target = objects.local(slot, after)
-            pair = int(objects.observation_of[before]), int(objects.observation_of[target])
+            pair = objects.observation_of.item(before), objects.observation_of.item(target)
             # A step that sends to the node's own bounded inbox is visible. Flag it even in an
             # unreduced search, so that records do not depend on whether the reduction is enabled.
             is_bounded = network.capacity is not None
@@ -106,8 +118,8 @@ class OutcomeEncoder:
             # a NETWORK property.
             shows_messages = Subject.NETWORK in self._subjects or (self._subjects and sent)
             is_visible = fills_own_inbox or shows_messages or pair[0] != pair[1]
-            flags |= int(encoding.VISIBLE) if is_visible else 0
-            flags |= int(encoding.VIOLATION) if self._evaluations.violates(slot, *pair) else 0
+            flags |= VISIBLE if is_visible else 0
+            flags |= VIOLATION if self._evaluations.violates(slot, *pair) else 0
         return [target, make_info(action, flags, len(operations)), *operations]
 
     def forbids_stuttering(self, local: int) -> bool:
@@ -131,20 +143,19 @@ class OutcomeEncoder:
             self.progress.add(action)
         return action
 
-    def key_image(self, generator: int, key: int) -> int:
-        """Return the image of a (local state, event) key."""
-        objects = self._objects
-        event = key_low(key)
-        if event != LOCAL_EVENTS:
-            event = objects.envelope_images.image(generator, event)
-        return int(make_key(objects.local_images.image(generator, key_high(key)), event))
+    def key_images(self, key: int) -> list[int]:
+        """Return the image of a (local state, event) key under each generator."""
+        local, event = key_high(key), key_low(key)
+        return [
+            make_key(local_images[local], event if event == LOCAL_EVENTS else event_images[event])
+            for local_images, event_images in self._images
+        ]
 
     def orbit(self, key: int) -> Iterable[int]:
         """Return the orbit of a (local state, event) key."""
         keys = {key: None}
         for each in (queue := [key]):
-            for generator in range(len(self._objects.generators)):
-                image = self.key_image(generator, each)
+            for image in self.key_images(each):
                 if image not in keys:
                     keys[image] = None
                     queue.append(image)
@@ -152,12 +163,11 @@ class OutcomeEncoder:
 
     def outcomes_image(self, generator: int, words: list[int]) -> list[int]:
         """Return the image of a list of encoded outcomes under a generator."""
-        objects, renamed = self._objects, words[:1]
+        local_images, renamed = self._images[generator][0], words[:1]
+        rename = partial(self._objects.renamed_operation, generator)
         for after, info, *operations in records_in(words):
-            has_target = not flags_of(info) & NO_STATE
-            renamed += (objects.local_images.image(generator, after) if has_target else after, info)
-            images = (objects.renamed_operation(generator, each) for each in operations)
-            renamed += sorted(images, reverse=True)
+            renamed += (after if flags_of(info) & NO_STATE else local_images[after], info)
+            renamed += sorted(map(rename, operations), reverse=True)
         return renamed
 
 
@@ -297,8 +307,9 @@ def successors(words: list[int]) -> Iterator[int]:
             yield after
 
 
-def normalized(words: list[int]) -> list[tuple[int, ...]]:
+def normalized(words: list[int]) -> list[list[int]]:
     """Return the records without their actions, sorted, for comparison."""
-    return sorted(
-        (after, flags_of(info), *operations) for after, info, *operations in records_in(words)
-    )
+    records = [*records_in(words)]
+    for record in records:
+        record[1] = flags_of(record[1])
+    return sorted(records)
