@@ -138,6 +138,10 @@ class Model:
         init=False, default_factory=lambda: defaultdict(dict), compare=False, repr=False
     )
 
+    def __getstate__(self) -> dict[str, Any]:
+        """Leave out the caches, whose keys include ids that mean nothing in another process."""
+        return vars(self) | {"_cache": defaultdict(dict)}
+
     def __post_init__(self) -> None:
         """Validate the model."""
         if not self.name:

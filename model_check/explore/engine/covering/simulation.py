@@ -12,8 +12,6 @@ from dataclasses import replace
 import networkx as nx
 
 from paxiom.model_check.explore.engine.covering.steps import (
-    PRUNED,
-    VIOLATION,
     LocalSteps,
     Memo,
     Record,
@@ -21,7 +19,12 @@ from paxiom.model_check.explore.engine.covering.steps import (
 )
 from paxiom.model_check.explore.engine.covering.tables import MASK_BITS, Ranks
 from paxiom.model_check.explore.engine.kernel.encoding import make_key
-from paxiom.model_check.explore.engine.tables.outcomes import LOCAL_EVENTS, NO_STATE
+from paxiom.model_check.explore.engine.tables.outcomes import (
+    LOCAL_EVENTS,
+    NO_STATE,
+    PRUNED,
+    VIOLATION,
+)
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.semantics.environment import all_boots

@@ -19,6 +19,7 @@ from paxiom.model_check.explore.engine.tables.images import elements
 from paxiom.model_check.explore.engine.tables.outcomes import (
     LIVE,
     LOCAL_EVENTS,
+    LOST,
     NO_STATE,
     records_in,
 )
@@ -28,8 +29,6 @@ from paxiom.model_check.semantics.environment import LocalState
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
-
-LOST, PRUNED, VIOLATION = int(encoding.LOST), int(encoding.PRUNED), int(encoding.VIOLATION)
 
 
 class GiveUp(Exception):  # noqa: N818 - not an error

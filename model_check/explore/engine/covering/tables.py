@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from paxiom.model_check.explore.engine.covering.classes import DEAD, MessageClasses
-from paxiom.model_check.explore.engine.covering.steps import PRUNED, VIOLATION, LocalSteps, Memo
+from paxiom.model_check.explore.engine.covering.steps import LocalSteps, Memo
 from paxiom.model_check.explore.engine.kernel import covering as kernel
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel.covering import END, STATE
@@ -18,6 +18,7 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
 )
 from paxiom.model_check.explore.engine.memory import zeros
 from paxiom.model_check.explore.engine.tables.images import label_permutations
+from paxiom.model_check.explore.engine.tables.outcomes import PRUNED, VIOLATION
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.semantics.budgets import Budgets, Cost, FirstStep, initial_budgets
 

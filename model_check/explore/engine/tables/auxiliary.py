@@ -87,9 +87,10 @@ class AuxiliarySlots:
                 slot, extend_history(objects.model, objects.locals[key[0]][1], events)
             )
 
+        orbit = dict[tuple[int, int], int]()  # kept only if it passes, since a search may go on
         for generator, preimage, after, got in walk_orbit(
             (history, operation),
-            records,
+            orbit,
             extend,
             lambda generator, each: (
                 objects.local_images.image(generator, each[0]),
@@ -112,6 +113,7 @@ class AuxiliarySlots:
                     expected=objects.locals[expected][1],
                     got=objects.locals[got][1],
                 )
+        records.update(orbit)
         return records[history, operation]
 
     def check_idle_steps(self) -> None:
