@@ -312,19 +312,34 @@ def list_exits(t, row, node):
     require_room(t.io, EXITS, exits + candidates, len(t.exits))
     for first in range(candidates):
         label = t.candidates[first, LABEL]
-        at = first if t.labels[label, FIRST] == first else END
-        t.io[STAMP] += 1
+        at, begin = first if t.labels[label, FIRST] == first else END, exits
         while at != END:
-            target, at = t.candidates[at, TARGET], t.candidates[at, FOLLOWING]
-            if target == END or t.values[target, REACHED] != t.io[STAMP]:
-                t.exits[exits, LABEL], t.exits[exits, TARGET] = label, target
-                t.exits[exits, NODE] = node
-                exits += 1
-                if at != END:
-                    mark_reached(t, target, events)
+            t.exits[exits, LABEL], t.exits[exits, NODE] = label, node
+            t.exits[exits, TARGET], at = t.candidates[at, TARGET], t.candidates[at, FOLLOWING]
+            exits += 1
+        for _ in range(2):  # in each direction
+            if exits - begin > 1:
+                exits = begin + drop_reached(t, t.exits[begin:exits, TARGET], events)
     if t.io[MISSING]:
         pause(t.io, NEEDS_STEPS, int64(0), int64(0))
     t.io[EXITS] = exits
+
+
+@inlined
+def drop_reached(t, targets, events):
+    """Keep the targets that no earlier one reaches, in reverse order; return their number.
+
+    targets: int64[n], local states; mutated.
+    """
+    t.io[STAMP] += 1
+    kept = 0
+    for target in targets:
+        if t.values[target, REACHED] != t.io[STAMP]:
+            targets[kept], kept = target, kept + 1
+            mark_reached(t, target, events)
+    for at in range(kept // 2):
+        targets[at], targets[kept - 1 - at] = targets[kept - 1 - at], targets[at]
+    return kept
 
 
 @inlined
