@@ -14,6 +14,7 @@ MODEL     ?= model.py
 
 BIN       := .venv/bin
 INSTALLED := .venv/installed
+RUNNABLE  := .venv/runnable
 
 # Variables of the caller's environment that would redirect imports or packages.
 unexport PYTHONHOME PYTHONPATH VIRTUAL_ENV PIP_PREFIX PIP_TARGET
@@ -37,14 +38,14 @@ install = $(pip) || { echo 'once more:'; $(pip); }
 help:  ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' Makefile
 
-dev: $(INSTALLED)  ## .venv with paxiom (editable) and every tool; made by all other targets too
+dev: $(INSTALLED)  ## .venv with paxiom (editable) and every tool; other targets make it too
 
-check: $(INSTALLED)  ## model-check Paxos: 3 nodes, 2 ballots
+check: $(RUNNABLE)  ## model-check Paxos: 3 nodes, 2 ballots
 	$(BIN)/paxiom check paxos --nodes 3 --ballots 2
 
 # A search that reaches its limits reports INCOMPLETE, and the next one starts.
 DEEP := --network duplicating --lossy --max-memory 10GB --max-seconds 1200
-check-deep: $(INSTALLED)  ## model-check Raft at larger bounds: 90 seconds, 2 GB
+check-deep: $(RUNNABLE)  ## model-check Raft at larger bounds: 90 seconds, 2 GB
 	$(call deep,--terms 3 --max-log 2)
 	$(call deep,--terms 2 --max-log 2 --crashes 3)
 	$(call deep,--nodes 5 --terms 1 --max-log 2)
@@ -137,10 +138,16 @@ clean:  ## remove everything that make created
 	rm -rf .hypothesis .import_linter_cache .mypy_cache .pytest_cache .ruff_cache
 	find . -name __pycache__ -prune -exec rm -rf {} +
 
+# Only what the command needs.
+$(RUNNABLE): pyproject.toml .ci/constraints.txt | $(BIN)/python
+	@echo 'installing paxiom into .venv'
+	@$(call install,$(BIN)/python,--no-compile --editable .)
+	@touch $@
+
 $(INSTALLED): pyproject.toml .ci/constraints.txt | $(BIN)/python
 	@echo 'installing paxiom and its tools into .venv'
 	@$(call install,$(BIN)/python,--editable '.[dev]')
-	@touch $@
+	@touch $@ $(RUNNABLE)
 
 $(BIN)/python:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
