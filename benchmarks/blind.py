@@ -25,7 +25,7 @@ from held_out import HELD_OUT
 from paxiom import Model, ModelError, Violated, protocols
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.clock import counting_cpu
-from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
+from paxiom.model_check.explore.engine.compiling import ENTRIES, prepare
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.sweep.sweep import Sweep
@@ -146,7 +146,7 @@ def is_false_alarm(name: str, violation: Violation, configuration: str) -> bool:
 def measure(task: tuple[str, str, float]) -> Measurement:
     """Try one method on one mutant, in a process of its own."""
     name, method, limit = task
-    prepare(features=(LARGE_GROUPS, TEMPORAL))
+    prepare(features={each.only_for for each in ENTRIES.values()})
     start = time.process_time()
     try:
         finding = METHODS[method](function_of(name), limit)

@@ -74,6 +74,8 @@ def check(
 ) -> Report:
     """Check the properties of a model in every reachable state.
 
+    A small model is searched in plain Python, without symmetry or state-space reduction.
+
     Args:
         model: A model, or a function that returns one. For a :class:`Run`, the reference explorer
             searches onwards from its last state.

@@ -1,4 +1,4 @@
-"""Hypothesis profiles, the ``thorough`` marker, signal handling and the ``paxiom`` fixture.
+"""Hypothesis profiles, the ``thorough`` marker, signal handling and common fixtures.
 
 HYPOTHESIS_PROFILE selects the profile. ``quick`` and ``thorough`` draw the same examples in every
 run; ``nightly`` draws new ones.
@@ -9,7 +9,7 @@ import os
 import signal
 import sys
 from collections import Counter
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from io import BytesIO, TextIOWrapper
 from pathlib import Path
 
@@ -18,6 +18,7 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis.internal.conjecture import providers
 
 from paxiom.model_check.cli.main import main
+from paxiom.model_check.explore import plain
 from support.command import CommandResult, Run
 
 # An example may be an entire search, so there are no deadlines (the first call of a kernel compiles
@@ -69,6 +70,24 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
             cases[name] += 1
             if cases[name] <= mark.kwargs["after"]:
                 item.own_markers.remove(mark)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def compiled() -> Iterator[int]:
+    """Send even small models to the engine, or most tests of it would never reach it.
+
+    Yields the budget that users have. Subprocesses are not affected.
+    """
+    with pytest.MonkeyPatch.context() as patch:
+        budget = plain.MAX_WORK
+        patch.setattr(plain, "MAX_WORK", 0)
+        yield budget
+
+
+@pytest.fixture
+def plain_first(compiled: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Search small models in plain Python, as for a user."""
+    monkeypatch.setattr(plain, "MAX_WORK", compiled)
 
 
 @pytest.fixture

@@ -21,6 +21,11 @@ MAX_MEMORY_FRACTION = 0.9
 MEASURE_EVERY = 1_000  # the new states, or polls, between two measurements of memory use
 
 
+def default_max_memory() -> int:
+    """Return the default limit on resident memory, in bytes."""
+    return int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
+
+
 class _LimitError(Exception):
     """A limit was reached during the liveness check."""
 

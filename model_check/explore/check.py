@@ -4,8 +4,10 @@ from pathlib import Path
 from typing import Any
 
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.explore import direct
+from paxiom.model_check.explore import direct, plain
 from paxiom.model_check.explore import reference as reference_explorer
+from paxiom.model_check.explore.breadth_first import default_max_memory
+from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.distributed.loading import require_ray
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import Result
@@ -20,6 +22,7 @@ def search(
     reduce: bool = True,
     shortest: bool = False,
     reference: bool = False,
+    plain_first: bool = True,
     workers: int | None = None,
     checkpoint: Path | str | None = None,
     checkpoint_seconds: float = 60.0,
@@ -34,6 +37,7 @@ def search(
 
     A model with unbounded rounds always gets the reference explorer. A transition system is
     searched by calling its actions directly, unless the search uses symmetry, checkpoints or Ray.
+    Any other model gets the engine, unless ``plain_first`` is true and :mod:`.plain` finishes it.
     """
     if reference or model.rounds:
         if checkpoint or resume:
@@ -44,9 +48,19 @@ def search(
             on_progress(Progress("reference"))
         return reference_explorer.explore(model, reduce=reduce and not reference, **options)
     needs_engine = checkpoint or resume or ray is not None
-    is_symmetric = symmetry and model.symmetry and not model.temporal_properties
+    needs_full_graph = model.temporal_properties or model.after_gst
+    is_symmetric = symmetry and bool(model.symmetry) and not needs_full_graph
     if isinstance(model.protocol, TransitionSystem) and not (needs_engine or is_symmetric):
         return direct.explore(model, on_progress=on_progress, **options)
+    if plain_first and plain.MAX_WORK and not needs_engine:
+        start_time = now()
+        options["max_memory"] = options.get("max_memory") or default_max_memory()
+        result = plain.explore(
+            model, symmetry=is_symmetric, reduce=reduce, on_progress=on_progress, **options
+        )
+        if result is not None:
+            return result
+        options["seconds_spent"] = now() - start_time
     options |= {
         "symmetry": symmetry,
         "reduce": reduce,

@@ -22,7 +22,7 @@ import psutil
 
 from paxiom.impl.protocol import Fairness
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
-from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION, BreadthFirstSearch
+from paxiom.model_check.explore.breadth_first import BreadthFirstSearch, default_max_memory
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.liveness.check import Labels, check_labels, combine_results
@@ -72,7 +72,7 @@ def explore(
     on_progress: ProgressCallback | None = None,
 ) -> Result:
     """Visit every reachable state of a transition system, until a level has a violation."""
-    max_memory = max_memory or int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
+    max_memory = max_memory or default_max_memory()
 
     start_time = now()
 

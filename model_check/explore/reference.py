@@ -3,11 +3,13 @@
 It is slow but simple, and serves as the test oracle for the engine.
 """
 
+from collections.abc import Callable
 from dataclasses import replace
 
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.gst import search_after_gst
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states, state_at_gst
@@ -24,17 +26,22 @@ def explore(
     max_memory: int | None = None,
     deadlock: bool = False,
     reduce: bool = False,
+    on_progress: ProgressCallback | None = None,
+    new_search: Callable[..., BreadthFirstSearch] = BreadthFirstSearch,
 ) -> Result:
     """Visit every reachable state of ``model`` level by level, until a level has a violation.
 
     The search begins in all initial states, or at the end of the trace ``after``, with which the
-    result's traces then begin. ``reduce`` applies only after GST.
+    result's traces then begin. ``reduce`` applies only after GST, and ``new_search``
+    only before.
     """
-    search = BreadthFirstSearch(model, initial_states(model) if after is None else [after.end])
+    search = new_search(model, initial_states(model) if after is None else [after.end])
     search.visit_all(max_states, max_seconds, max_memory)
     result = _continuing(after, search.result(deadlock=deadlock))
     if not model.after_gst or result.violation or result.stopped:
         return result
+    if on_progress:
+        on_progress(Progress("after GST"))
     gst_states: dict[GlobalState, GlobalState] = {}
     for each in search.parents:
         if not (model.drains_before_gst and each.flight):

@@ -42,8 +42,8 @@ from paxiom.model_check.semantics.environment import (
     Outcome,
     Recover,
     Reset,
+    cached_outcomes,
     local_events,
-    outcomes,
     violated_bound,
 )
 from paxiom.model_check.semantics.global_state import (
@@ -184,7 +184,7 @@ class Symmetry:
         The order of messages to different nodes is ignored, but the order of the events that the
         monitor watches is not.
         """
-        model, originals = self.model, [*outcomes(self.model, node, local, event)]
+        model, originals = self.model, [*cached_outcomes(self.model, node, local, event)]
         for outcome in originals:
             expected, got = (
                 violated_bound(model, outcome.local),
@@ -199,7 +199,7 @@ class Symmetry:
             (_comparable_parts(model, rename(each)) for each in originals),
             (
                 _comparable_parts(model, each)
-                for each in outcomes(model, rename(node), rename(local), rename(event))
+                for each in cached_outcomes(model, rename(node), rename(local), rename(event))
             ),
         )
 

@@ -102,17 +102,16 @@ def _live(console: Console, text: Callable[[], str]) -> Live:
 def _plain(console: Console, line: ProgressLine) -> ProgressCallback:
     """Print a line every ten seconds, and also when the slow kernel compilation starts."""
     printed_at = line.started_at
-    announced = False
 
     def report(snapshot: Progress) -> None:
-        nonlocal printed_at, announced
+        nonlocal printed_at
         was_compiling = line.last.phase == "compiling"
         line.update(snapshot)
         now = line.clock()
         printed_at = now if was_compiling else printed_at
-        compiling = snapshot.phase == "compiling" and not announced
+        compiling = snapshot.phase == "compiling" and not was_compiling
         if compiling or now - printed_at >= PLAIN_SECONDS:
-            printed_at, announced = now, announced or compiling
+            printed_at = now
             console.print(Text(line.text()), soft_wrap=True)
 
     return report

@@ -45,7 +45,7 @@ from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.report.viewer.find import nearest
-from support.agreement import exhausted, summary
+from support.agreement import by_engine, exhausted, summary
 from support.partitions import explore_partitioned
 from support.random.protocols import models_that_read_messages
 from support.reduction import preserved
@@ -116,7 +116,7 @@ def a_one(_sender: None, _receiver: None, message: int) -> bool:
 Explorer = Callable[[Model], Result]
 EXPLORERS: dict[str, Explorer] = {
     "reference": lambda model: search(model, reference=True, max_states=MAX_STATES),
-    "engine": lambda model: search(model, workers=1),
+    "engine": lambda model: by_engine(model, workers=1),
     "walks": lambda model: simulate(model, walks=200, depth=8, fault_one_in=1, workers=1),
 }
 explorers = pytest.mark.parametrize("explore", EXPLORERS.values(), ids=EXPLORERS)
@@ -387,9 +387,9 @@ fewer_examples = settings(max_examples=max(settings().max_examples // 3, 20))
 def test_all_searches_agree(model: Model) -> None:
     oracle = EXPLORERS["reference"](model)
     assume(exhausted(oracle))
-    result = search(model, workers=1)
+    result = by_engine(model, workers=1)
 
-    assert summary(search(model, symmetry=False, reduce=False, workers=1)) == summary(oracle)
+    assert summary(by_engine(model, symmetry=False, reduce=False, workers=1)) == summary(oracle)
     assert preserved(result) == preserved(oracle)
     if result.violation:
         assert replay(model, trace_document(model, result.violation))
@@ -427,7 +427,7 @@ def test_a_duplicating_network_equals_a_monitor_of_all_sends(model: Model) -> No
     model = replace(model, network=Network(delivery=Delivery.DUPLICATING), monitor=Sent())
 
     def explore(model: Model) -> Result:
-        return search(model, workers=1, reduce=False, max_states=MAX_STATES)
+        return by_engine(model, workers=1, reduce=False, max_states=MAX_STATES)
 
     expected = seen(model, Subject.ALL, explore)
     assume("unknown" not in expected)

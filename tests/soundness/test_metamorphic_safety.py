@@ -110,8 +110,9 @@ from paxiom.model_check.explore.rerun import steps_of
 from support.scripted import invariant, model_of
 for protocol, parts in pickle.load(sys.stdin.buffer):
     model = model_of(protocol, invariant(lambda s: len(s.known) < 2), **parts)
-    found = search(model, max_states=500)
-    print(found.verdict, found.states, found.violation and steps_of(found.violation.trace))
+    for plain_first in (False, True):
+        found = search(model, plain_first=plain_first, max_states=500)
+        print(found.verdict, found.states, found.violation and steps_of(found.violation.trace))
 """
 
 
@@ -134,5 +135,5 @@ def test_the_hash_seed_changes_nothing() -> None:
         for seed in ("1", "2")
     )
 
-    assert len(one) == len(models)
+    assert len(one) == 2 * len(models)
     assert one == other

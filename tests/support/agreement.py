@@ -3,6 +3,7 @@
 from typing import Any
 
 from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model
@@ -24,6 +25,14 @@ def summary(result: Result) -> dict[str, Any]:
         "violated": violation.name if violation else None,
         "length": len(violation.trace) if violation else None,
     }
+
+
+def by_engine(model: Model, **options: Any) -> Result:
+    """Check a model, and assert that the engine did it."""
+    result = search(model, plain_first=False, **options)
+
+    assert result.explorer == "engine"
+    return result
 
 
 def exhausted(result: Result) -> bool:

@@ -3,7 +3,7 @@
 import os
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple
@@ -11,6 +11,9 @@ from typing import NamedTuple
 from support.checkout import SOURCE
 
 COMMAND = (sys.executable, "-P", "-c", "from paxiom.model_check.cli.main import main; main()")
+# Code that does for a subprocess what the fixture ``compiled`` does, and the command after it.
+COMPILED = "from paxiom.model_check.explore import plain; plain.MAX_WORK = 0\n"
+COMPILED_COMMAND = (*COMMAND[:-1], COMPILED + COMMAND[-1])
 
 SMALL = ("paxos", "--nodes", "2", "--ballots", "2", "--crashes", "0", "--reference")
 
@@ -77,10 +80,12 @@ class CommandResult(NamedTuple):
 Run = Callable[..., CommandResult]
 
 
-def spawn(*words: str, cwd: Path, **variables: str) -> CommandResult:
+def spawn(
+    *words: str, cwd: Path, command: Sequence[str] = COMMAND, **variables: str
+) -> CommandResult:
     """Run the command in a subprocess."""
     ran = subprocess.run(  # noqa: S603 - our own command
-        [*COMMAND, *words],
+        [*command, *words],
         cwd=cwd,
         env=os.environ | variables,
         capture_output=True,

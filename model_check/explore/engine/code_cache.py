@@ -43,7 +43,7 @@ class CodeCache:
                 continue
             except OSError as error:
                 if not self._warned:
-                    _warn(f"recompiling: rejected {self.directory}/{name}: {error.strerror}")
+                    warn(f"recompiling: rejected {self.directory}/{name}: {error.strerror}")
                 self._warned = True
         return codes
 
@@ -75,7 +75,7 @@ class CodeCache:
                 return
         except OSError as error:
             reason = f"{self.directory}: {error.strerror}"
-        _warn(f"cannot cache compiled code; set PAXIOM_CACHE to a directory you own ({reason})")
+        warn(f"cannot cache compiled code; set PAXIOM_CACHE to a directory you own ({reason})")
 
     @contextmanager
     def locked(self) -> Iterator[None]:
@@ -108,5 +108,6 @@ def _require_trusted(status: os.stat_result, file_type: int) -> None:
         raise OSError(None, "another user may have written it")
 
 
-def _warn(message: str) -> None:
+def warn(message: str) -> None:
+    """Write a line to standard error."""
     sys.stderr.write(f"paxiom: {message}\n")

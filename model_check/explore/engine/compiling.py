@@ -12,12 +12,14 @@ virtual environments can share it.
 import hashlib
 import os
 import pickle
+import shutil
 import subprocess
 import sys
 import sysconfig
 import tempfile
+import threading
 from collections.abc import Callable, Collection
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from functools import cache
 from importlib import import_module
 from pathlib import Path
@@ -32,12 +34,13 @@ from numba.core.runtime import rtsys
 from numba.core.serialize import dumps
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.engine.code_cache import CodeCache
+from paxiom.model_check.explore.engine.code_cache import CodeCache, warn
 
 ENTRIES: dict[str, "Entry"] = {}  # the entry points imported so far, keyed by "module.name"
 MAX_PROCESSES = 4  # more would not help: one entry point takes a third of the compilation time
-LARGE_GROUPS, TEMPORAL = "symmetry with many permutations", "temporal properties"
-COVERING = "the covering search"
+SEARCH, COVERING, WALKS = "breadth-first search", "covering search", "random walks"
+REDUCED, TEMPORAL = "partial-order reduction", "temporal properties"
+SMALL_GROUPS, LARGE_GROUPS = "symmetry with few permutations", "symmetry with many permutations"
 ANY_CPU = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
 
 _OPTIONS = {"_nrt": False, "no_cfunc_wrapper": True}
@@ -85,7 +88,7 @@ class Entry(NullCache):  # type: ignore[misc]  # Numba is not typed
             if declared != given:
                 raise TypeError(f"{self.name} takes {declared}, not {given}")
         if not self.code:
-            prepare(features=(self.only_for,))
+            prepare(lambda: warn(f"compiling {self.name}"), features=(self.only_for,))
         rtsys.initialize(target)
         return CompileResult._rebuild(target, *pickle.loads(self.code))  # noqa: S301, SLF001
 
@@ -162,22 +165,20 @@ def compiled(names: list[str]) -> dict[str, bytes]:
     environment = {
         name: value for name, value in os.environ.items() if not name.startswith("NUMBA_")
     }
-    with tempfile.TemporaryDirectory(prefix="paxiom-") as directory:
-        processes = [
-            subprocess.Popen(  # noqa: S603 - our own interpreter
+    with tempfile.TemporaryDirectory(prefix="paxiom-") as directory, ExitStack() as stack:
+        processes = []
+        for _ in range(min(os.cpu_count() or 1, MAX_PROCESSES, len(names))):
+            process = subprocess.Popen(  # noqa: S603 - our own interpreter
                 [sys.executable, "-P", "-c", code, directory, *names],
                 env=environment | ANY_CPU | {"PYTHONPATH": path},
+                stdin=subprocess.PIPE,  # see _exit_with_parent
                 stderr=subprocess.PIPE,
             )
-            for _ in range(min(os.cpu_count() or 1, MAX_PROCESSES, len(names)))
-        ]
-        try:
-            errors = [process.communicate()[1].decode() for process in processes]
-        finally:
-            for process in processes:
-                process.kill()
-                process.wait()
-        if any(process.returncode for process in processes):
+            processes.append(stack.enter_context(process))
+            stack.callback(process.wait)
+            stack.callback(process.kill)
+        errors = [process.stderr.read().decode() for process in processes if process.stderr]
+        if any(process.wait() for process in processes):
             raise RuntimeError("the kernel does not compile:\n" + "".join(errors))
         return {name: Path(directory, name).read_bytes() for name in names}
 
@@ -191,6 +192,7 @@ def _size(function: Any) -> int:
 
 def work(directory: str, *names: str) -> None:
     """In a subprocess, compile each entry point that no other subprocess has claimed."""
+    threading.Thread(target=_exit_with_parent, args=(directory,), daemon=True).start()
     for name in names:
         import_module(f"{__package__}.kernel.{name.partition('.')[0]}")
     for each in ENTRIES.values():
@@ -198,3 +200,10 @@ def work(directory: str, *names: str) -> None:
     for name in names:
         with suppress(FileExistsError), Path(directory, name).open("xb") as file:
             file.write(ENTRIES[name].compile())
+
+
+def _exit_with_parent(directory: str) -> None:
+    """Wait for the end of standard input, which comes however the parent ends, and clean up."""
+    os.read(sys.stdin.fileno(), 1)
+    shutil.rmtree(directory, ignore_errors=True)
+    os._exit(1)

@@ -11,15 +11,21 @@ from pathlib import Path
 from typing import Protocol
 
 import numpy as np
-import psutil
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION
+from paxiom.model_check.explore.breadth_first import default_max_memory
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
-from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, TEMPORAL, prepare
+from paxiom.model_check.explore.engine.compiling import (
+    LARGE_GROUPS,
+    REDUCED,
+    SEARCH,
+    SMALL_GROUPS,
+    TEMPORAL,
+    prepare,
+)
 from paxiom.model_check.explore.engine.handover import PAUSED, covered, covering_obstacle, is_large
 from paxiom.model_check.explore.engine.limits import SearchLimits, Watchdog
 from paxiom.model_check.explore.engine.liveness import check_liveness
@@ -57,6 +63,7 @@ def explore(
     reduce: bool = True,
     shortest: bool = False,
     communicator: Communicator | None = None,
+    seconds_spent: float = 0.0,
 ) -> Result:
     """Check ``model`` by an exhaustive breadth-first search.
 
@@ -69,7 +76,8 @@ def explore(
     ``workers`` is the number of threads (default: all cores); it does not affect the result. The
     search ends early, as INCOMPLETE, when it has found ``max_states`` distinct states, has run for
     ``max_seconds``, or uses ``max_memory`` bytes of resident memory (default: 90% of physical
-    memory). Ctrl-C also ends the search; the result's ``stopped`` is then "interrupted".
+    memory). Ctrl-C also ends the search; the result's ``stopped`` is then "interrupted". The
+    clock starts at ``seconds_spent``.
 
     ``on_progress`` is called a few times per second. A resumed search keeps writing checkpoints to
     the same directory, unless ``checkpoint`` names a different directory. ``deadlock`` requests a
@@ -86,17 +94,21 @@ def explore(
     with infrequent_gc(), directories as (reader, writer):
         needs_full_graph = model.temporal_properties or model.after_gst
         group = Symmetry.of(model) if symmetry and not needs_full_graph else None
-        start_time = now()
-        needed = {LARGE_GROUPS: not is_small(group), TEMPORAL: model.temporal_properties}
-        features = [feature for feature, is_needed in needed.items() if is_needed]
-        prepare(
-            lambda: on_progress(Progress("compiling")) if on_progress else None,
-            features=features,
-        )
-        compile_seconds = now() - start_time
         reason = _unreduced_reason(model, deadlock=deadlock) if reduce else ""
         reduced = reduce and not reason
         effective_group = group if group and group.order > 1 else None
+        start_time = now()
+        needed = {
+            SEARCH: True,
+            REDUCED: reduced,
+            SMALL_GROUPS if is_small(group) else LARGE_GROUPS: effective_group,
+            TEMPORAL: model.temporal_properties,
+        }
+        prepare(
+            lambda: on_progress(Progress("compiling")) if on_progress else None,
+            features=[feature for feature, is_needed in needed.items() if is_needed],
+        )
+        compile_seconds = now() - start_time
 
         def start() -> Search:
             search = new_search(
@@ -105,9 +117,10 @@ def explore(
             search.tables.reduction.unreduced_reason = reason
             return search
 
-        memory = max_memory or int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
+        memory = max_memory or default_max_memory()
         limits = SearchLimits(states=max_states, seconds=max_seconds, memory=memory)
         watchdog = Watchdog(start(), limits, on_progress)
+        watchdog.start_time -= seconds_spent
         may_cover = not shortest and model.network.delivery is Delivery.DUPLICATING
         obstacle = covering_obstacle(
             watchdog.search, has_checkpoints=bool(writer), is_distributed=bool(communicator)

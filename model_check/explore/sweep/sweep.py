@@ -18,7 +18,13 @@ from math import ceil, inf
 
 from paxiom.model_check.explore.clock import counting_cpu, now
 from paxiom.model_check.explore.confirmation import confirm
-from paxiom.model_check.explore.engine.compiling import prepare
+from paxiom.model_check.explore.engine.compiling import (
+    REDUCED,
+    SEARCH,
+    SMALL_GROUPS,
+    WALKS,
+    prepare,
+)
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import rerun, shrink_violation, start_of, steps_of
@@ -126,7 +132,8 @@ class Sweep:
     def find(self, *, workers: int | None = None, ray: str | None = None) -> None:
         """Run trials until one finds a violation, no trials are left, or the sweep must stop."""
         try:
-            prepare(lambda: self.on_progress(Progress("compiling")))
+            usual = SEARCH, REDUCED, SMALL_GROUPS, WALKS
+            prepare(lambda: self.on_progress(Progress("compiling")), features=usual)
             self.seconds, count = 0, worker_count(workers, self.max_memory)
             here = Workers(1, self.max_memory, self._run_here)
             if ray is not None:

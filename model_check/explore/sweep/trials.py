@@ -20,7 +20,7 @@ from types import SimpleNamespace
 
 import psutil
 
-from paxiom.model_check.explore.breadth_first import MAX_MEMORY_FRACTION
+from paxiom.model_check.explore.breadth_first import default_max_memory
 from paxiom.model_check.explore.clock import counting_cpu, now
 from paxiom.model_check.explore.coverage import NO_EFFECT
 from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import, require_ray
@@ -90,7 +90,10 @@ class Runner:
         model = self.space.valid_model(trial.point)
         limits = {"max_seconds": trial.max_seconds, "max_memory": trial.max_memory}
         if trial.method is Method.SEARCH:
-            return self.search(model, workers=1, on_progress=on_progress, **limits)
+            # A sweep has loaded the kernel, so a first attempt in plain Python would save nothing.
+            return self.search(
+                model, workers=1, plain_first=False, on_progress=on_progress, **limits
+            )
         safety = tuple(each for each in model.properties if not each.kind.is_temporal)
         model = replace(model, properties=safety, after_gst=None)
         if trial.method is Method.SWARM:
@@ -188,10 +191,11 @@ def local_workers(runner: Runner, count: int, max_memory: int | None) -> Iterato
     if os.name == "posix":
         resource_tracker.ensure_running()  # starting the tracker later would unblock SIGINT
     pool = ProcessPoolExecutor(count, initializer=_exit_with, initargs=(os.getpid(),))
+    run = partial(run_pickled, on_progress=_refuse_to_compile)
 
     def submit(trial: Trial) -> Future[TrialOutcome | None]:
         with _deferring_sigint():  # a submission may start worker processes
-            future: Future[TrialOutcome | None] = pool.submit(run_pickled, content, trial)
+            future: Future[TrialOutcome | None] = pool.submit(run, content, trial)
         return future
 
     try:
@@ -217,8 +221,7 @@ def worker_count(wanted: int | None, max_memory: int | None) -> int:
 
 
 def _spare_memory(max_memory: int | None) -> int:
-    limit = max_memory or psutil.virtual_memory().total * MAX_MEMORY_FRACTION
-    return int(limit - psutil.Process().memory_info().rss)
+    return int((max_memory or default_max_memory()) - psutil.Process().memory_info().rss)
 
 
 @contextmanager
@@ -250,17 +253,25 @@ def _exit_with(parent: int) -> None:
     threading.Thread(target=watch, daemon=True).start()
 
 
+def _refuse_to_compile(progress: Progress) -> None:
+    """Leave a trial to the parent, which compiles once for all workers, and says so."""
+    if progress.phase == "compiling":
+        raise LookupError
+
+
 _unpickled = lru_cache(1)(pickle.loads)
 
 
-def run_pickled(runner: bytes, trial: Trial) -> TrialOutcome | None:
+def run_pickled(
+    runner: bytes, trial: Trial, on_progress: ProgressCallback | None = None
+) -> TrialOutcome | None:
     """Run a trial in a worker; return None if it raises an exception.
 
     The caller then repeats the trial in its own process, to get the error with its traceback.
     """
     try:
         with redirect_stdout(sys.stderr):
-            outcome: TrialOutcome = _unpickled(runner).outcome(trial)
+            outcome: TrialOutcome = _unpickled(runner).outcome(trial, on_progress)
     except Exception:  # noqa: BLE001 - an exception loses its traceback between processes
         return None
     return outcome

@@ -14,7 +14,7 @@ import psutil
 
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.confirmation import confirm
-from paxiom.model_check.explore.engine.compiling import prepare
+from paxiom.model_check.explore.engine.compiling import WALKS, prepare
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
@@ -101,7 +101,7 @@ def simulate(
         memory=max_memory,
     )
     start_time = now()
-    prepare(lambda: on_progress(Progress("compiling")) if on_progress else None)
+    prepare(lambda: on_progress(Progress("compiling")) if on_progress else None, features=[WALKS])
     compile_seconds = now() - start_time
     with requiring_purity(model):
         simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, on_progress)

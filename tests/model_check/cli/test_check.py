@@ -15,7 +15,17 @@ from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 from support.checkout import SOURCE
-from support.command import COMMAND, ENDLESS, SMALL, STUBBORN, Run, refused, spawn, write
+from support.command import (
+    COMMAND,
+    COMPILED_COMMAND,
+    ENDLESS,
+    SMALL,
+    STUBBORN,
+    Run,
+    refused,
+    spawn,
+    write,
+)
 
 COUNTS = ("states", "transitions", "depth", "actions", "pruned")
 
@@ -80,15 +90,19 @@ def test_an_incomplete_search_exits_with_3(paxiom: Run, limit: str, reason: str)
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("explorer", [["--reference"], []], ids=["reference", "engine"])
+@pytest.mark.parametrize("explorer", ["reference", "plain", "engine"])
 def test_an_interrupted_search_exits_with_130_and_reports_partial_results(
-    tmp_path: Path, explorer: list[str]
+    tmp_path: Path, explorer: str
 ) -> None:
     (tmp_path / "endless.py").write_text(ENDLESS)
-    ran = spawn("check", "endless.py", *explorer, cwd=tmp_path)
+    words = ["--verbose", "--reference"] if explorer == "reference" else ["--verbose"]
+    command = COMPILED_COMMAND if explorer == "engine" else COMMAND
+    ran = spawn("check", "endless.py", *words, cwd=tmp_path, command=command)
 
     assert ran.code == 130
     assert ran.out.startswith("INCOMPLETE  endless: interrupted")
+    if explorer != "engine":  # there the repeated call is a second Ctrl-C, which leaves no details
+        assert f"explorer {explorer}," in " ".join(ran.out.split())
     assert "Traceback" not in ran.err
 
 
@@ -345,10 +359,11 @@ def test_help_does_not_wait_for_numba(tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 def test_engine_and_reference_explorer_agree(paxiom: Run) -> None:
-    results = []
+    results: list[object] = []
     for explorer in (["--reference"], ["--no-reduction", "--no-symmetry", "--workers=1"]):
         ran = paxiom("check", "paxos", "--nodes=2", "--crashes=0", *explorer, "--json")
         result = json.loads(ran.out)
+        assert result["counts"]["explorer"] == ("engine" if results else "reference")
         results.append([result["verdict"], *(result["counts"][name] for name in COUNTS)])
 
     assert results[0] == results[1]

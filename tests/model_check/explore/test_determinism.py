@@ -3,11 +3,12 @@
 import json
 import os
 import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
 import pytest
+
+from support.command import COMPILED_COMMAND
 
 BROKEN = """
 from dataclasses import replace
@@ -46,9 +47,8 @@ VARYING = {"time", "rate", "memory", "explorer"}  # the labels of details
 
 def outcome(folder: Path, seed: str, *arguments: str) -> dict[str, Any]:
     """Run the command in a subprocess; return the parts that must be deterministic."""
-    command = "from paxiom.model_check.cli.main import main; main()"
     process = subprocess.run(  # noqa: S603 - our own interpreter
-        [sys.executable, "-P", "-c", command, "check", *arguments, "--json"],
+        [*COMPILED_COMMAND, "check", *arguments, "--json"],
         cwd=folder,
         env=os.environ | {"PYTHONHASHSEED": seed},
         capture_output=True,
@@ -57,6 +57,9 @@ def outcome(folder: Path, seed: str, *arguments: str) -> dict[str, Any]:
     )
     assert process.returncode in (0, 1), process.stderr
     document: dict[str, Any] = json.loads(process.stdout)
+    assert document["counts"]["explorer"] == (
+        "reference" if "--reference" in arguments else "engine"
+    )
     details = [row for row in document["details"] if row[0] not in VARYING]
     return document | {
         "seconds": 0,

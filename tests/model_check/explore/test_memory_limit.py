@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from support.command import Run
+from support.command import COMPILED, Run
 
 SEARCH = """
 import psutil
@@ -41,7 +41,7 @@ print(result.verdict.name, peak / limit)
 )
 def test_peak_memory_stays_near_the_limit(shape: dict[str, object], verdict: str) -> None:
     found, share = subprocess.check_output(  # noqa: S603 - our own interpreter
-        [sys.executable, "-P", "-c", SEARCH.format(**shape)],
+        [sys.executable, "-P", "-c", COMPILED + SEARCH.format(**shape)],
         env=os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)},
         text=True,
     ).split()

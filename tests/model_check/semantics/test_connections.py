@@ -41,7 +41,7 @@ from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace.causes import causes_of
 from paxiom.model_check.report.trace.messages import messages_of
 from paxiom.model_check.report.trace.recording import trace_document
-from support.agreement import exhausted, summary
+from support.agreement import by_engine, exhausted, summary
 from support.causal_cone import replay_causal_cone
 from support.command import Run, write
 from support.explorers import Explore, both_explorers
@@ -271,10 +271,10 @@ def test_the_encoding_allows_exactly_the_same_orders_of_events() -> None:
 @pytest.mark.parametrize(("nodes", "resets", "crashes"), [(3, 1, 0), (3, 0, 1), (2, 1, 1)])
 def test_the_engine_agrees_with_and_without_symmetry(nodes: int, resets: int, crashes: int) -> None:
     model = replace(diarists(nodes, 0, resets, crashes), symmetry=(node_ids(nodes),))
-    unreduced = search(model, symmetry=False, reduce=False)
+    unreduced = by_engine(model, symmetry=False, reduce=False)
 
     assert summary(unreduced) == summary(reference.explore(model))
-    assert search(model, reduce=False).states == canonical_orbit_count(
+    assert by_engine(model, reduce=False).states == canonical_orbit_count(
         model, reachable_states(model)
     )
 
@@ -297,9 +297,9 @@ def test_all_searches_agree_on_random_protocols(model: Model, budgets: dict[str,
     model = replace(model, timer_budgets=budgets)
     oracle = reference.explore(model, max_states=2 * MAX_STATES)
     assume(exhausted(oracle))
-    reduced = search(model)
+    reduced = by_engine(model)
 
-    assert summary(search(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert summary(by_engine(model, symmetry=False, reduce=False)) == summary(oracle)
     assert preserved(reduced) == preserved(oracle)
     if reduced.violation is None:
         assert coverage(reduced) == coverage(oracle)
@@ -314,7 +314,7 @@ def test_both_explorers_agree_on_temporal_properties(model: Model) -> None:
     oracle = reference.explore(model, max_states=MAX_STATES)
     assume(exhausted(oracle))
 
-    assert summary(search(model, symmetry=False, reduce=False)) == summary(oracle)
+    assert summary(by_engine(model, symmetry=False, reduce=False)) == summary(oracle)
 
 
 # --- protocols that tell the networks apart ----------------------------------------------------

@@ -8,7 +8,7 @@ the roles that the label plays in the component.
 
 from numpy import int64, uint64
 
-from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, entry, inner
+from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, SMALL_GROUPS, entry, inner
 from paxiom.model_check.explore.engine.kernel.encoding import key_high, key_low, make_key
 from paxiom.model_check.explore.engine.kernel.maps import (
     FIFO,
@@ -53,7 +53,7 @@ def moved_slot(group, element, slot):
     return target
 
 
-@entry(Components, int, int, Group, U32, U32, U32)
+@entry(Components, int, int, Group, U32, U32, U32, only_for=SMALL_GROUPS)
 def make_element_images(c, slots, delivery, group, local_images, message_images, scratch):
     """Compute the image of each new component under each element of a small group.
 

@@ -11,7 +11,7 @@ flag ``exact`` is set on FIFO and bounded networks, where an additional message 
 
 from numpy import int64
 
-from paxiom.model_check.explore.engine.compiling import entry, inner
+from paxiom.model_check.explore.engine.compiling import REDUCED, entry, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
     LOST,
     MAX_RECORD_OPERATIONS,
@@ -275,7 +275,7 @@ def write_macro_steps(c, slot, last, lengths, total):
     return head
 
 
-@entry(Components, int, int, U32, int, I64, I64, I64, I64, I64)
+@entry(Components, int, int, U32, int, I64, I64, I64, I64, I64, only_for=REDUCED)
 def build_macro_steps(c, slots, exact, requested, begin, missing, closure, distance, last, lengths):
     """Build the macro-steps of some components, skipping those that depend on unbuilt steps.
 

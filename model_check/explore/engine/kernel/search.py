@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from numpy import int64, uint64
 
-from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, entry, inlined, inner
+from paxiom.model_check.explore.engine.compiling import LARGE_GROUPS, SEARCH, entry, inlined, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
     PRUNED,
     RAISED,
@@ -96,7 +96,7 @@ class Selection(NamedTuple):
     skip_budget_only: int  # whether to drop successors that differ only in their budgets
 
 
-@entry(Components, int, Group, Layout, int, U64, int, Selection, Work, nogil=True)
+@entry(Components, int, Group, Layout, int, U64, int, Selection, Work, nogil=True, only_for=SEARCH)
 def expand(c, slots, group, layout, width, words, end, selection, work):
     """Generate one shard's successors: retry ``work.todo``, then expand states from the cursor on.
 

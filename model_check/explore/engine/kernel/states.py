@@ -11,7 +11,7 @@ from numba.np import arrayobj
 from numpy import int64, uint32, uint64
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.engine.compiling import entry, inner
+from paxiom.model_check.explore.engine.compiling import SEARCH, entry, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
     PRUNED,
     RAISED,
@@ -223,7 +223,7 @@ def trie_insert(pairs, values, count, paths, new_values):
     return count
 
 
-@entry(Components, int, Layout, int, U64, int, NDArray[np.bool_], U32, nogil=True)
+@entry(Components, int, Layout, int, U64, int, NDArray[np.bool_], U32, nogil=True, only_for=SEARCH)
 def deadlocks(c, slots, layout, width, words, count, unconditional, ids):
     """Count the deadlocks among the first ``count`` states; also return the first deadlock, or -1.
 

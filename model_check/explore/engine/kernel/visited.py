@@ -18,7 +18,7 @@ from numba.extending import intrinsic
 from numba.np import arrayobj
 from numpy import int64, uint64
 
-from paxiom.model_check.explore.engine.compiling import entry, inlined, inner
+from paxiom.model_check.explore.engine.compiling import SEARCH, entry, inlined, inner
 from paxiom.model_check.explore.engine.kernel.maps import (
     I64,
     LOW,
@@ -348,7 +348,7 @@ def insert_displaced(table, geometry, bucket, remainder, words, state, width, ca
     return OVERFLOW
 
 
-@entry(U64, U64Matrix, int, int, U64, U8, U64, U64, int, int, I64, int, nogil=True)
+@entry(U64, U64Matrix, int, int, U64, U8, U64, U64, int, int, I64, int, nogil=True, only_for=SEARCH)
 def insert(
     out,
     filled,
@@ -414,7 +414,7 @@ def insert(
     return int64(count), int64(visible_count), True
 
 
-@entry(U64, int, int, U8, U64, U64, nogil=True)
+@entry(U64, int, int, U8, U64, U64, nogil=True, only_for=SEARCH)
 def rehash_states(words, width, count, table, geometry, carried):
     """Insert the first ``count`` states into an empty table; return False if it overflows.
 
@@ -440,7 +440,7 @@ def rehash_states(words, width, count, table, geometry, carried):
     return True
 
 
-@entry(U8, U64, U8, U64, int, U64, U64, nogil=True)
+@entry(U8, U64, U8, U64, int, U64, U64, nogil=True, only_for=SEARCH)
 def copy_table(old, geometry, table, new_geometry, width, old_entry, carried):
     """Copy a table into a larger, empty table; return False if the new table overflows.
 

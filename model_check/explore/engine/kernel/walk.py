@@ -17,7 +17,7 @@ the position of the delivered message in its inbox, or -1 for a local event.
 
 from numpy import int64, uint8, uint32, uint64
 
-from paxiom.model_check.explore.engine.compiling import entry, inlined, inner
+from paxiom.model_check.explore.engine.compiling import WALKS, entry, inlined, inner
 from paxiom.model_check.explore.engine.kernel.encoding import (
     LOCAL_EVENTS,
     LOST,
@@ -401,7 +401,19 @@ def advance(c, config, data, layout, walkers, walker, limit, stats):
     return ENDED
 
 
-@entry(Components, WalkConfig, WalkData, Layout, Walkers, int, int, int, WalkStats, nogil=True)
+@entry(
+    Components,
+    WalkConfig,
+    WalkData,
+    Layout,
+    Walkers,
+    int,
+    int,
+    int,
+    WalkStats,
+    nogil=True,
+    only_for=WALKS,
+)
 def walk(c, config, data, layout, walkers, begin, end, limit, stats):
     """Advance the walkers in ``range(begin, end)`` until each has ended or must wait for Python.
 

@@ -1,0 +1,139 @@
+"""What is compiled, that it is announced, and what becomes of the compiler's processes."""
+
+import os
+import signal
+import subprocess
+import sys
+from collections.abc import Callable, Collection
+from functools import partial
+from pathlib import Path
+from typing import Annotated
+
+import psutil
+import pytest
+
+from paxiom import Model, Vary, check, simulate
+from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.engine import compiling, explorer
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.sweep.trials import Runner, Trial, local_workers
+from paxiom.model_check.explore.walks import simulate as simulator
+from paxiom.model_check.model.ranges import Space
+from paxiom.protocols import paxos
+from support.gossip import gossip
+
+# Calls an entry point that nothing has prepared; the kernel is reduced to that one.
+CALL = """
+import numpy as np
+from paxiom.model_check.explore.engine import compiling
+from paxiom.model_check.explore.engine.kernel import maps
+compiling.ENTRIES = {"maps.mix": compiling.ENTRIES["maps.mix"]}
+print(maps.mix(np.uint64(0)))
+"""
+# Starts a compiler whose only job never ends, once it has written its process id.
+ENDLESS = """
+import os, subprocess, sys
+from paxiom.model_check.explore.engine import compiling
+job = "print(os.getpid(), flush=True) or time.sleep(600)"
+patch = f"import os, time, {compiling.__name__} as c; c.Entry.compile = lambda _: {job}; "
+start = subprocess.Popen
+subprocess.Popen = lambda words, **named: start([*words[:3], patch + words[3], *words[4:]], **named)
+compiling.compiled(["maps.mix"])
+"""
+
+
+def python(code: str, **variables: str) -> subprocess.Popen[str]:
+    return subprocess.Popen(  # noqa: S603 - our own interpreter
+        [sys.executable, "-P", "-c", code],
+        env=os.environ | variables,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "run",
+    [
+        partial(check, gossip()),
+        partial(check, gossip(), symmetry=False),
+        partial(check, gossip(), reduce=False),
+        partial(check, gossip(4), max_states=100),
+        partial(check, paxos(nodes=1, ballots=1, liveness=True)),
+        partial(simulate, gossip(), walks=10),
+    ],
+    ids=["default", "no symmetry", "no reduction", "large group", "liveness", "walks"],
+)
+def test_exactly_the_features_in_use_are_prepared(
+    run: Callable[[], object], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    prepared, used = {""}, set[str]()
+
+    def prepare(_: object, *, features: Collection[str]) -> None:
+        prepared.update(features)
+
+    monkeypatch.setattr(explorer, "prepare", prepare)
+    monkeypatch.setattr(simulator, "prepare", prepare)
+    modules = [each for name, each in sys.modules.items() if name.startswith("paxiom.")]
+    entries = {id(each.function): each for each in compiling.ENTRIES.values() if each.only_for}
+
+    def call(entry: compiling.Entry, *arguments: object) -> object:
+        used.add(entry.only_for)
+        return entry.function(*arguments)
+
+    for module in modules:
+        for name, value in [*vars(module).items()]:
+            if entry := entries.get(id(value)):
+                monkeypatch.setattr(module, name, partial(call, entry))
+    monkeypatch.setattr("paxiom.model_check.explore.engine.search.direct", lambda each: each)
+
+    run()
+
+    assert used | {""} == prepared
+
+
+@pytest.mark.thorough
+def test_a_worker_of_a_sweep_leaves_compiling_to_its_parent() -> None:
+    def model(nodes: Annotated[int, Vary(2, 3)] = 2) -> Model:
+        return gossip(nodes)
+
+    def search(_: Model, *, on_progress: ProgressCallback, **limits: object) -> Result:
+        on_progress(Progress("compiling" if limits["max_seconds"] else "exploring"))
+        return reference.explore(gossip(), max_states=1)
+
+    space = Space(model, {})
+    with local_workers(Runner(space, search), 1, None) as workers:
+        cold, warm = (workers.submit(Trial(space.origin, each, None)) for each in (1, None))
+
+        assert cold.result() is None
+        assert warm.result()
+
+
+@pytest.mark.thorough
+def test_two_first_runs_at_once_leave_a_valid_cache(tmp_path: Path) -> None:
+    start = partial(python, CALL, PAXIOM_CACHE=str(tmp_path))
+    outs, errors = zip(*(each.communicate() for each in (start(), start())), strict=True)
+
+    assert outs == ("0\n", "0\n")
+    assert set(errors) - {""} == {"paxiom: compiling maps.mix\n"}
+    assert start().communicate() == ("0\n", "")
+    assert {each.name for each in tmp_path.glob("*/*")} <= {"lock", "maps.mix"}
+
+
+@pytest.mark.thorough
+@pytest.mark.skipif(os.name != "posix", reason="sends signals")
+@pytest.mark.parametrize("name", ["SIGINT", "SIGKILL"])
+def test_no_compiler_outlives_its_parent(name: str, tmp_path: Path) -> None:
+    with python(ENDLESS, TMPDIR=str(tmp_path)) as parent:
+        assert parent.stdout
+        compiler = psutil.Process(int(parent.stdout.readline()))
+        parent.send_signal(signal.Signals[name])
+        try:
+            parent.communicate(timeout=120)  # the compiler holds standard output until it ends
+        except subprocess.TimeoutExpired:
+            compiler.kill()
+            raise
+
+    assert not [*tmp_path.iterdir()]

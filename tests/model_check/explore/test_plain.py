@@ -1,0 +1,137 @@
+"""A small model is searched in plain Python, and any other by the engine."""
+
+import re
+from collections.abc import Callable
+from itertools import count
+from pathlib import Path
+from typing import Annotated, Any
+
+import pytest
+
+from paxiom import Model, ModelError, Subject, Vary, Verdict, check, eventually
+from paxiom.model_check.explore import breadth_first, plain, reference
+from paxiom.model_check.explore import check as choosing
+from paxiom.model_check.explore.check import search
+from support.agreement import by_engine, summary
+from support.asymmetric import ASYMMETRIC_MODELS
+from support.checkout import SOURCE
+from support.command import COMMAND, spawn
+from support.gossip import gossip
+from support.scripted import Scripted, invariant, model_of
+
+pytestmark = pytest.mark.usefixtures("plain_first")
+
+
+def fan(width: int, *properties: Any) -> Model:
+    """Return a model with one step from the initial state to each number below ``width``."""
+    return model_of(Scripted(lambda _, timer: timer, choices=tuple(range(width))), *properties)
+
+
+@pytest.mark.thorough
+def test_the_readme_example_needs_no_compiler(tmp_path: Path) -> None:
+    example = (SOURCE / "README.md").read_text().split("```python\n")[1].partition("```")[0]
+    (tmp_path / "vote.py").write_text(example)
+    by_engine(gossip())  # fills the usual cache
+    forbidden = "import sys; sys.modules.update(numba=None, llvmlite=None, numpy=None)\n"
+    command, empty = (*COMMAND[:-1], forbidden + COMMAND[-1]), tmp_path / "cache"
+
+    cold = spawn("check", "vote.py", cwd=tmp_path, command=command, PAXIOM_CACHE=str(empty))
+
+    assert cold.out.startswith("VIOLATED  Election: one leader, after 8 steps")
+    assert cold == spawn("check", "vote.py", cwd=tmp_path)
+    assert not empty.exists()
+
+
+def test_the_report_claims_no_symmetry_and_no_reduction() -> None:
+    report = check(gossip())
+
+    assert report.counts
+    assert (report.counts.symmetry, report.counts.reduced) == (1, False)
+    assert dict(report.details)["symmetry"].startswith("not used")
+    assert "reference" not in str((report.rows, report.details))
+    assert summary(search(gossip())) == summary(reference.explore(gossip()))
+
+
+def test_an_abandoned_attempt_leaves_no_trace(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(plain, "MAX_WORK", 100)
+    result = search(gossip())
+
+    assert result.explorer == "engine"
+    assert summary(result) == summary(by_engine(gossip()))
+
+
+@pytest.mark.parametrize(("width", "explorer"), [(20, "plain"), (60, "engine")])
+def test_a_level_with_a_violation_is_finished_for_the_first_property(
+    monkeypatch: pytest.MonkeyPatch, width: int, explorer: str
+) -> None:
+    """The first step violates the second property, and only the last step violates the first."""
+
+    def not_last(state: object) -> bool:
+        return state != width - 1
+
+    def not_first(state: object) -> bool:
+        return state != 0
+
+    monkeypatch.setattr(plain, "MAX_WORK", 100)
+    result = search(fan(width, invariant(not_last), invariant(not_first)))
+
+    assert search(fan(width)).explorer == "engine"
+    assert result.violation
+    assert (result.explorer, result.violation.name) == (explorer, "not last")
+
+
+def test_the_liveness_check_counts_as_work(monkeypatch: pytest.MonkeyPatch) -> None:
+    @eventually(Subject.NODE)
+    def moves(state: object) -> bool:
+        """The node takes a step."""
+        return state != "idle"
+
+    model = fan(2, moves)
+    assert search(model).explorer == "plain"
+
+    monkeypatch.setattr(plain, "POLL_WORK", plain.MAX_WORK)
+
+    assert search(model).explorer == "engine"
+
+
+def test_a_limit_on_states_applies_to_the_reduced_search() -> None:
+    limit = by_engine(gossip()).states + 1
+
+    assert search(gossip()).states > limit
+    assert search(gossip(), max_states=limit).verdict is Verdict.HOLDS
+
+
+def test_the_time_limit_ends_the_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(breadth_first, "now", count(step=10).__next__)
+    result = search(gossip(), max_seconds=25)
+
+    assert (result.explorer, result.stopped) == ("plain", "reached 25 seconds")
+
+
+def test_the_time_limit_includes_an_abandoned_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(plain, "MAX_WORK", 100)
+    monkeypatch.setattr(choosing, "now", count(step=1001).__next__)
+    result = search(gossip(), max_seconds=1000)
+
+    assert (result.explorer, result.stopped) == ("engine", "reached 1000 seconds")
+
+
+def test_checkpoints_and_sweeps_use_the_engine(tmp_path: Path) -> None:
+    def model(nodes: Annotated[int, Vary(2, 3)] = 2) -> Model:
+        return gossip(nodes)
+
+    swept = check(model, sweep=True, configurations=[""], workers=1).sweep
+
+    assert search(gossip(), checkpoint=tmp_path).explorer == "engine"
+    assert swept
+    assert [each.states for each in swept.exhausted] == [by_engine(gossip()).states]
+
+
+@pytest.mark.parametrize(
+    ("build", "message"),
+    [each for each in ASYMMETRIC_MODELS if not re.match("observe|the property|.*record", each[1])],
+)
+def test_asymmetric_handlers_are_rejected(build: Callable[[int], Model], message: str) -> None:
+    with pytest.raises(ModelError, match=re.escape(message)):
+        plain.explore(build(2), symmetry=True)
+    assert search(build(2), symmetry=False).explorer == "plain"
