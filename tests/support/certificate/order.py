@@ -18,7 +18,8 @@ class Order:
     def __init__(self, numbered: Numbered, claim: Claim) -> None:
         self._numbered, self._claim = numbered, claim
         self._stand_in, self.simulated = Table(self._ask_stand_in), Table(self._ask_simulated)
-        self.classes, self._lowered = cache(self._classes), cache(self._lower)
+        self.classes, self._widened = cache(self._classes), cache(self._widen)
+        self._chains, self._next_below = cache(self._follow_chains), cache(self._directly_below)
         self._is_free, self._costs_no_more = cache(self._only_spends), cache(self._is_no_dearer)
 
     def _ask_stand_in(self, key: tuple[int, int]) -> int:
@@ -38,27 +39,36 @@ class Order:
         return frozenset(self._stand_in[local, each] for each in inbox) - {NOTHING}
 
     def offers(self, large: int, inbox: Inbox, small: int) -> list[Inbox]:
-        """Return sets of classes with which ``small`` is covered by ``large`` with this inbox.
+        """Return sets of classes with which ``small`` is covered by ``large`` with this inbox."""
+        classes = self.classes(large, inbox)
+        if not self.simulated[large]:
+            return [classes] if small == large else []
+        return [self.classes(small, each) for each in self._chains(large, classes)[small]]
 
-        There is one for each chain of simulations, since classes differ between local states.
+    def _follow_chains(self, large: int, inbox: Inbox) -> dict[int, set[Inbox]]:
+        """Return the inboxes with which each simulated state is covered.
+
+        A message may be dead, or like another, only in a state between the two. The search relies
+        on that when it drops a state for one that it drops later.
         """
-        seen = {(large, self.classes(large, inbox))}
-        for local, classes in (queue := [*seen]):
-            for lower in self.simulated[local] if local != small else ():
-                is_between = lower == small or small in self.simulated[lower]
-                if (
-                    is_between
-                    and (pair := (lower, self._lowered(local, classes, lower))) not in seen
-                ):
-                    seen.add(pair)
-                    queue.append(pair)
-        return [classes for local, classes in queue if local == small]
+        found = defaultdict[int, set[Inbox]](set)
+        for local, messages in (queue := [(large, inbox)]):
+            if (widened := self._widened(local, messages)) not in found[local]:
+                found[local].add(widened)
+                queue += ((lower, widened) for lower in self._next_below(local))
+        return found
 
-    def _lower(self, large: int, classes: Inbox, small: int) -> Inbox:
-        """Return the classes at ``small`` of all that is dead at ``large``, or in ``classes``."""
-        pool, covered = self._pools[self._numbered.owner[large]], classes | {NOTHING}
-        messages = frozenset(each for each in pool if self._stand_in[large, each] in covered)
-        return self._classes(small, messages)
+    def _widen(self, local: int, inbox: Inbox) -> Inbox:
+        """Return all messages that are dead, or in the class of one in the inbox."""
+        pool, classes = self._pools[self._numbered.owner[local]], self._classes(local, inbox)
+        classes |= {NOTHING}
+        return frozenset(each for each in pool if self._stand_in[local, each] in classes)
+
+    def _directly_below(self, large: int) -> frozenset[int]:
+        """Return the simulated states with no other strictly between: longer chains offer more."""
+        simulated = self.simulated
+        lower = (each for each in simulated[large] if large not in simulated[each])
+        return simulated[large] - {x for y in lower for x in simulated[y] if y not in simulated[x]}
 
     @cached_property
     def _pools(self) -> list[list[int]]:

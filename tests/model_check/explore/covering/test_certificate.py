@@ -4,6 +4,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass, replace
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -28,12 +29,14 @@ from paxiom import (
 )
 from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.events import MonitorEvent
+from paxiom.model_check.semantics.budgets import Budgets, Unnoticed
 from paxiom.model_check.semantics.environment import Envelope, LocalState
 from paxiom.spec.property import Kind
 from support.automata import Automata, to
 from support.certificate import checker
 from support.certificate.checker import certify
 from support.certificate.claim import Claim, Rejected, Stored
+from support.certificate.hints import Hints
 from support.random.covering import explore_all
 
 N1, N2 = node_ids(2)
@@ -46,10 +49,10 @@ Rules = Mapping[str | tuple[str, str], Step[str]]
 
 @dataclass(frozen=True)
 class Raising(Automata):
-    """Raises an exception in place of the step ``RAISES``, and ignores its clock."""
+    """Raises an exception in place of the step ``RAISES``. A tick is like the message "tick"."""
 
     def tick(self, state: str) -> Step[str]:
-        return Step(state)
+        return self.on_message.get((state, "tick"), Step(state))
 
     def receive(self, state: str, source: NodeId, message: str) -> Step[str] | None:
         if (step := super().receive(state, source, message)) is RAISES:
@@ -89,8 +92,12 @@ def model_of(rules: Rules, *initial: Step[str], **parts: Any) -> Model:
         {key: step for key, step in rules.items() if isinstance(key, tuple)},
         forgeries=("ping",),
     )
-    parts = {"properties": (NEVER_BAD,), "network": DUPLICATING, "monitor": Decisions()} | parts
-    return Model(protocol=protocol, **parts)
+    defaults: dict[str, Any] = {
+        "properties": (NEVER_BAD,),
+        "network": DUPLICATING,
+        "monitor": Decisions(),
+    }
+    return Model(protocol=protocol, **defaults | parts)
 
 
 def reachable(model: Model) -> list[Stored]:
@@ -183,7 +190,8 @@ def test_a_missing_message_is_rejected() -> None:
     assert_rejected(model, Claim(states), "a successor is not covered")
 
 
-def test_a_wrong_history_is_rejected() -> None:
+def test_a_wrong_history_is_rejected_whatever_the_hints(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Hints, "proposals", lambda self, _: product(range(len(self.boxes)), [()]))
     model = model_of(PING)
     states = [each._replace(history=frozenset()) for each in reachable(model)]
 
@@ -203,6 +211,14 @@ def test_clocks_must_be_equal() -> None:
     model = model_of({}, skew=1)
 
     assert_rejected(model, Claim(reachable(model)[:1]), "a successor is not covered")
+
+
+def test_markers_must_be_equal() -> None:
+    model = model_of(PING)
+    marked = Budgets(frozenset({(Unnoticed(N1, N2), 1)}))
+    states = [each._replace(budgets=marked) for each in reachable(model)]
+
+    assert_rejected(model, Claim(states), "an initial state is not covered")
 
 
 def test_a_state_stands_for_the_product_of_its_closures() -> None:
@@ -292,7 +308,7 @@ def with_and_without_x(rules: Rules, sent: str = "") -> tuple[Model, list[Stored
         {"faults": Faults(crashes=1)},
         {  # a Byzantine node would replay the message if it could
             "faults": Faults(crashes=1, byzantine=1),
-            "network": replace(DUPLICATING, partitioned=frozenset({(N1, N2)})),
+            "network": replace(DUPLICATING, partitioned=((N1, N2),)),
         },
     ],
     ids=["loss", "crash", "crash in the first step"],
@@ -317,6 +333,15 @@ def test_a_live_message_is_not_dead(state: str, effect: Callable[[str], Step[str
 
     claim = Claim(states, standing_in({("b0", "x"): None}))
     assert_rejected(model, claim, f"is not dead in .*'{state}'")
+
+
+@pytest.mark.parametrize("subject", [Subject.NODE, Subject.HISTORY])
+def test_a_dead_message_hides_no_step_that_violates_by_changing_nothing(subject: Subject) -> None:
+    model, states = with_and_without_x({("b0", "x"): to("b0")})
+    model = replace(model, properties=(prop(subject, lambda old, new: old != new, Kind.STEP),))
+
+    claim = Claim(states, standing_in({("b0", "x"): None}))
+    assert_rejected(model, claim, "is not dead|a step violates wanted")
 
 
 ALIKE: Rules = {("b0", "x"): to("b1", n1="z"), ("b0", "y"): to("b1", n1="z")}
@@ -374,6 +399,23 @@ def test_an_asymmetric_handler_is_rejected() -> None:
     protocol = Biased((to("s0"), to("s0")), {"s0": TO_BOTH["s0"]})
 
     assert_rejected(replace(model, protocol=protocol), claim, "the model is not symmetric")
+
+
+class Suspicious(Decisions):
+    """Records whether n2 has decided."""
+
+    def record(self, history: Any, event: Any) -> bool:
+        return bool(history or event.node == N2)
+
+
+def test_an_asymmetric_monitor_is_rejected() -> None:
+    """In the claim only n1 crashes, so that no step from a box is a decision of n2."""
+    parts = {"faults": Faults(crashes=1), "symmetry": ((N1, N2),), "monitor": Suspicious()}
+    model = model_of({"restarted": deciding("s1", "on")}, to("s0"), to("s0"), **parts)
+    states = [each for each in reachable(model) if each.locals[1].state == "s0"]
+
+    claim = Claim(states, generators=Symmetry.of(model).generators)
+    assert_rejected(model, claim, "the model is not symmetric")
 
 
 def test_an_asymmetric_invariant_is_rejected() -> None:
@@ -450,6 +492,13 @@ FALSE: dict[str, Rules] = {
 @pytest.mark.parametrize("case", FALSE)
 def test_a_false_simulation_is_rejected(case: str) -> None:
     model, states = forked(FALSE[case], timer_budgets={"timer": 1})
+
+    claim = Claim(states, simulated=simulating({"large": "small"}))
+    assert_rejected(model, claim, "'large'.* does not simulate .*'small'")
+
+
+def test_waiting_does_not_match_a_tick_of_the_clock() -> None:
+    model, states = forked({("large", "tick"): to("end")}, skew=1)
 
     claim = Claim(states, simulated=simulating({"large": "small"}))
     assert_rejected(model, claim, "'large'.* does not simulate .*'small'")
