@@ -22,6 +22,7 @@ PHASES = {
     "compiling": "compiling the parts of the search kernel that are needed and not yet cached",
     "after GST": "all states before GST visited; searching after GST",
     "liveness": "all states visited; checking temporal properties",
+    "confirming": "all states covered; checking the purity and symmetry of the handlers",
     "shrinking": "found a violation; shrinking its configuration",
     "tracing": "replaying the trace through the handlers",
 }

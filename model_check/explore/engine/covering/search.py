@@ -97,13 +97,15 @@ class CoveringSearch:
 
     def allowed_calls(self) -> int:
         """Return the budget of the local graph, which is a fraction of the work done so far."""
-        return min(self.work // ROWS_PER_CALL, self.shared.handlers.count, MAX_CALLS)
+        made = self.shared.handlers.count
+        return min(made // 2 + self.work // ROWS_PER_CALL, made, MAX_CALLS)
 
     def _search_by(self, graph: LocalGraph) -> bool:
         """Search with simulation; return whether the verdict stands."""
         self.passes = Passes(self, graph.steps, Simulation(graph.steps, self.actions).ranks())
         while not self.passes.advance():
             pass
+        self.passes.progress = replace(self.passes.progress, phase="confirming")
         return bool(self.passes.violation) or graph.confirm()
 
     def check_limits(self) -> None:
