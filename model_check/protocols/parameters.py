@@ -18,6 +18,7 @@ from paxiom.model_check.model.ranges import Vary
 DUPLICATING = Network(delivery=Delivery.DUPLICATING)
 # With at most one message in flight to each node, a search can afford to raise the other bounds.
 LOW_CAPACITY = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
+CAPACITY_ONE = Network(lossy=True, capacity=1)  # the same, but unordered
 
 
 class ProtocolModel(Parameters):
@@ -39,6 +40,11 @@ class ProtocolModel(Parameters):
 def default_faults(*, liveness: bool, refinement: bool) -> Faults:
     """Allow one crash, except in liveness and refinement checks, which would then take minutes."""
     return Faults() if liveness or refinement else Faults(crashes=1)
+
+
+def default_network(*, liveness: bool, refinement: bool) -> Network:
+    """Set a capacity only in liveness and refinement checks, which are much slower without."""
+    return CAPACITY_ONE if liveness or refinement else DUPLICATING
 
 
 def is_safe_quorum(field: str, other_field: str, model: Model) -> bool:
@@ -83,8 +89,8 @@ CrashFaults = Annotated[
 ]
 AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY)]
 # Tries the low-capacity network first. Use it for models that can be exhausted on the other
-# networks only at the lowest bounds.
-LowCapacityFirst = Annotated[Network, Vary(Network(lossy=True, capacity=1), DUPLICATING, Network())]
+# networks only at low bounds.
+LowCapacityFirst = Annotated[Network | None, Vary(CAPACITY_ONE, DUPLICATING, Network())]
 
 Ballots = Annotated[int, "Maximum number of ballots.", Limits(1)]
 Acceptors = Annotated[

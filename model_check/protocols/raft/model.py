@@ -25,6 +25,7 @@ from paxiom.model_check.protocols.parameters import (
     Terms,
     ValueCount,
     default_faults,
+    default_network,
 )
 from paxiom.model_check.protocols.raft.refinement import RaftMapping
 from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
@@ -108,7 +109,7 @@ class RaftModel(ProtocolModel):
         "the no-op would leave no room in the log for a request).",
         Vary(True, False, where=has_entries),
     ] = None
-    network: AnyNetwork = DUPLICATING
+    network: AnyNetwork | None = DUPLICATING
     faults: CrashFaults = None
     liveness: Annotated[
         bool, "Also check that, after GST, a leader commits its log and is not deposed."
@@ -156,7 +157,8 @@ class RaftModel(ProtocolModel):
             name=self.model_name,
             protocol=self.server(),
             properties=(*spec.SAFETY, some_leader, some_commit),
-            network=self.network,
+            network=self.network
+            or default_network(liveness=self.liveness, refinement=self.refinement),
             faults=self.faults
             or default_faults(liveness=self.liveness, refinement=self.refinement),
             requests=Requests(nodes=names, commands=commands, per_node=per_node)

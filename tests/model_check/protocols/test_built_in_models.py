@@ -8,7 +8,7 @@ from paxiom.model_check import load
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.model.environment import Faults, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.target import find
 from support.agreement import summary
 from support.command import Run
@@ -81,3 +81,19 @@ def test_a_model_passes_strict_at_its_defaults(paxiom: Run, name: str) -> None:
 
     assert "warning:" not in ran.out
     assert (ran.code, ran.out.split()[0]) == ((1, "VIOLATED") if name in VIOLATED else (0, "HOLDS"))
+
+
+@pytest.mark.parametrize(
+    ("name", "option"),
+    [
+        ("raft-pre-vote", "--liveness"),
+        ("raft-pre-vote", "--refinement"),
+        ("raft-transfer", "--liveness"),
+        ("raft-reads", "--liveness"),
+        ("raft-full", "--refinement"),
+    ],
+)
+def test_which_options_add_a_capacity(name: str, option: str) -> None:
+    assert find(name).model().network == Network(delivery=Delivery.DUPLICATING)
+    assert find(name).model(option).network == Network(lossy=True, capacity=1)
+    assert find(name).model(option, "--capacity=2").network == Network(lossy=True, capacity=2)

@@ -8,7 +8,6 @@ from paxiom.impl.protocol import SNAPSHOT
 from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.service import Replica
-from paxiom.model_check.model.environment import Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
@@ -63,6 +62,9 @@ class RaftFullModel(RaftMembershipModel, fixed=("learners", "batch", "noop", "li
 
     Combines the models raft-membership, raft-snapshots, raft-pre-vote and raft-transfer. Clients
     request only configuration changes and leadership transfers.
+
+    Unless a network is specified, it is duplicating. With ``refinement``, the default is a lossy
+    network with a capacity of one.
     """
 
     protocol: type[Any] = FullRaft
@@ -71,7 +73,7 @@ class RaftFullModel(RaftMembershipModel, fixed=("learners", "batch", "noop", "li
     snapshot_every: SnapshotEvery = 1
     trailing_entries: TrailingEntries = 0
     requests: Annotated[int, "Maximum number of client requests per node."] = 1
-    network: LowCapacityFirst = Network(lossy=True, capacity=1)
+    network: LowCapacityFirst = None
 
     def server_class(self) -> type[FullRaft]:
         """Return ``protocol``, unless it replaces another layer."""

@@ -9,13 +9,13 @@ from paxiom.impl.raft.lease import LeaseRaft
 from paxiom.impl.raft.pre_vote import PreCandidate
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.impl.service import Replica
-from paxiom.model_check.model.environment import Bound, Requests
+from paxiom.model_check.model.environment import Bound, Network, Requests
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.parameters import LeaseMargin, LeaseTicks
+from paxiom.model_check.protocols.parameters import CAPACITY_ONE, LeaseMargin, LeaseTicks
 from paxiom.model_check.protocols.raft.extensions.reads import RaftReadsModel
 
 
@@ -38,6 +38,7 @@ class RaftLeasesModel(RaftReadsModel, fixed=("noop", "liveness")):
     max_log: int = 1
     requests: Annotated[int, Vary(1, 2, 3)] = 2
     noop: bool = False
+    network: Network = CAPACITY_ONE
 
     def extra_fields(self) -> dict[str, Any]:
         """Add the terms of the lease."""

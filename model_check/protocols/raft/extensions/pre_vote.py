@@ -6,7 +6,7 @@ from typing import Annotated
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Candidate, Server
 from paxiom.impl.raft.pre_vote import PreCandidate, PreVoteRaft
-from paxiom.model_check.model.environment import Bound, Network
+from paxiom.model_check.model.environment import Bound
 from paxiom.model_check.model.errors import ModelError, require_counts
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.parameters import model_function
@@ -22,6 +22,9 @@ class RaftPreVoteModel(RaftExtensionModel, fixed=("value_count", "batch")):
 
     Checks the properties of the raft model. Also checks that no server gets more than one term
     ahead of a majority. Source: Ongaro's thesis, sections 4.2.3, 6.2 and 9.6.
+
+    Unless a network is specified, it is duplicating. With ``liveness`` or ``refinement``, the
+    default is a lossy network with a capacity of one.
     """
 
     protocol: type[PreVoteRaft] = PreVoteRaft
@@ -32,7 +35,7 @@ class RaftPreVoteModel(RaftExtensionModel, fixed=("value_count", "batch")):
     reachable_peers: Annotated[
         int | None, "Number of peers that the first server can reach after GST. Needs ``liveness``."
     ] = None
-    network: LowCapacityFirst = Network(lossy=True, capacity=1)
+    network: LowCapacityFirst = None
     liveness: Annotated[
         bool, "Also check that, after GST, a stable leader emerges and commits its log."
     ] = False

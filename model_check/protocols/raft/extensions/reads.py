@@ -7,7 +7,7 @@ from typing import Annotated, Any, ClassVar
 from paxiom.impl.raft.reads import ReadIndexRaft
 from paxiom.impl.requests import Client, Read, Request, Write
 from paxiom.impl.service import Replica, Replicated, Response
-from paxiom.model_check.model.environment import Network, Requests, UnboundedRounds
+from paxiom.model_check.model.environment import Requests, UnboundedRounds
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.model.parameters import model_function
@@ -58,11 +58,14 @@ class RaftReadsModel(RaftExtensionModel, fixed=("value_count", "batch", "refinem
 
     Checks the linearizability of a register with one writer and one reader. Source: Ongaro's
     thesis, section 6.4.
+
+    Unless a network is specified, it is duplicating. With ``liveness``, the default is a lossy
+    network with a capacity of one.
     """
 
     protocol: type[ReadIndexRaft] = ReadIndexRaft
     max_log: int = 3
-    network: LowCapacityFirst = Network(lossy=True, capacity=1)
+    network: LowCapacityFirst = None
     liveness: Annotated[bool, "Also check that no read stays pending after GST."] = False
 
     def safety_model(self) -> Model:

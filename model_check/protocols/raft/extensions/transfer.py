@@ -4,7 +4,7 @@ from dataclasses import replace
 from typing import Annotated
 
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
-from paxiom.model_check.model.environment import Bound, Network, Requests
+from paxiom.model_check.model.environment import Bound, Requests
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.parameters import model_function
@@ -31,10 +31,13 @@ class RaftTransferModel(RaftExtensionModel, fixed=("batch",)):
 
     Checks the properties of the raft model, and that the transferee has the leader's log. Source:
     Ongaro's thesis, section 3.10.
+
+    Unless a network is specified, it is duplicating. With ``liveness`` or ``refinement``, the
+    default is a lossy network with a capacity of one.
     """
 
     protocol: type[TransferRaft] = TransferRaft
-    network: LowCapacityFirst = Network(lossy=True, capacity=1)
+    network: LowCapacityFirst = None
     liveness: Annotated[
         bool,
         "Also check that a transfer that begins after GST completes without an election timeout. "

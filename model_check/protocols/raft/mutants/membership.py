@@ -8,11 +8,10 @@ from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import Nodes
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.mutant import mutant
+from paxiom.model_check.protocols.parameters import LOW_CAPACITY
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
 from paxiom.model_check.protocols.raft.recovery import RecoveringRaft, raft_recovery
-
-ONE_AT_A_TIME = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
 
 
 @mutant(
@@ -22,7 +21,7 @@ ONE_AT_A_TIME = Network(delivery=Delivery.FIFO, lossy=True, capacity=1)
     spare=0,
     add=0,
     remove=1,
-    network=ONE_AT_A_TIME,
+    network=LOW_CAPACITY,
 )
 class ReconfiguresBeforeFirstCommit(Membership):
     """A leader changes the configuration before it has committed an entry of its own term.
@@ -95,7 +94,7 @@ class CountsNonVoters(Membership):
     remove=1,
     max_log=3,
     requests=2,
-    network=ONE_AT_A_TIME,
+    network=LOW_CAPACITY,
 )
 class UsesAppliedConfiguration(Membership):
     """A server uses the last applied configuration, not the latest one in its log.

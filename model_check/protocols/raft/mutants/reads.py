@@ -7,6 +7,7 @@ from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft,
 from paxiom.impl.raft.transfer import TransferServer
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.mutant import mutant
+from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 
@@ -33,7 +34,7 @@ class SkipsLeadershipCheck(ReadIndexRaft):
         return True
 
 
-@mutant(raft_reads, "linearizability", max_log=1, noop=False, requests=2)
+@mutant(raft_reads, "linearizability", max_log=1, noop=False, requests=2, network=CAPACITY_ONE)
 class CountsOldConfirmations(ReadIndexRaft):
     """A leader counts confirmations from rounds that began before the read.
 
@@ -45,7 +46,7 @@ class CountsOldConfirmations(ReadIndexRaft):
         return self.quorum_of(server).is_quorum({server.id, *confirmers})
 
 
-@mutant(raft_reads, "linearizability", terms=1, max_log=1, noop=False)
+@mutant(raft_reads, "linearizability", terms=1, max_log=1, noop=False, network=CAPACITY_ONE)
 class ReadsBeforeApplying(FollowerReadRaft):
     """A follower serves a read before it has applied the log up to the read index.
 

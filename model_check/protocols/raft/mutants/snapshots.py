@@ -17,8 +17,9 @@ from paxiom.impl.raft.snapshots import (
     SnapshotServer,
     compacted,
 )
-from paxiom.model_check.model.environment import Faults, Network
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.mutant import mutant
+from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
 
 CRASH = Faults(crashes=1)
@@ -113,7 +114,7 @@ class CompactsUnappliedEntries(SnapshotRaft):
     "all followers catch up",
     max_log=1,
     liveness=True,
-    network=Network(lossy=True, capacity=1),
+    network=CAPACITY_ONE,
 )
 class IgnoresHigherTerm(SnapshotRaft):
     """A leader ignores a higher term in a response to InstallSnapshot.

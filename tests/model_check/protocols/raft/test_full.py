@@ -11,8 +11,9 @@ from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import ConfChange
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.model.environment import Faults, Network
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
@@ -29,13 +30,13 @@ def test_a_server_joins_another() -> None:
 
 @pytest.mark.thorough
 def test_a_server_joins_by_a_snapshot() -> None:
-    assert_holds(raft_full())
+    assert_holds(raft_full(network=CAPACITY_ONE))
 
 
 def with_reads(members: int, nodes: int, **bounds: Any) -> Any:
     """Return FullRaft with a register. Clients write, read, transfer and reconfigure."""
     full: Any = partial(FullRaft, snapshot_every=1, trailing_entries=0)
-    made: Any = raft_reads(protocol=full, nodes=nodes, requests=2, **bounds)
+    made: Any = raft_reads(protocol=full, nodes=nodes, requests=2, network=CAPACITY_ONE, **bounds)
     first, new = made.nodes[:members], frozenset(made.nodes[members:])
     change = ConfChange(add=new) if new else ConfChange(remove=frozenset(first[-1:]))
     log = replace(made.protocol.log, quorum=majority(first))
@@ -65,7 +66,7 @@ def test_nothing_is_found_at_random_beyond_these_bounds(walks: int) -> None:
     """Three servers, of which one may crash, and a fourth; several terms and snapshots."""
     large: dict[str, Any] = {"nodes": 3, "terms": 3, "max_log": 5, "requests": 2}
     for model in (
-        raft_full(**large, faults=Faults(crashes=1)),
+        raft_full(**large, faults=Faults(crashes=1), network=CAPACITY_ONE),
         with_reads(members=3, nodes=4, terms=3, max_log=5),
     ):
         found = simulate(model, walks=walks, depth=120)
@@ -75,14 +76,14 @@ def test_nothing_is_found_at_random_beyond_these_bounds(walks: int) -> None:
 
 @pytest.mark.thorough
 def test_engine_and_reference_agree() -> None:
-    both_hold(raft_full(nodes=1, max_log=3))
+    both_hold(raft_full(nodes=1, max_log=3, network=CAPACITY_ONE))
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     "model",
     [
-        raft_reads(protocol=FullRaft, nodes=2, max_log=1, noop=False),
+        raft_reads(protocol=FullRaft, nodes=2, max_log=1, noop=False, network=CAPACITY_ONE),
         raft_leases(protocol=FullLeaseRaft, nodes=2, requests=1),
     ],
     ids=["ReadIndex", "leases"],
@@ -94,9 +95,8 @@ def test_reads_are_linearizable_at_leaders_and_followers(model: Model) -> None:
 @pytest.mark.thorough
 def test_full_raft_holds_with_a_witness() -> None:
     """Properties do not observe the witness, as in raft-witness."""
-    one_at_a_time = Network(lossy=True, capacity=1)
     plain = raft_snapshots(
-        protocol=FullRaft, terms=2, max_log=1, requests=1, noop=False, network=one_at_a_time
+        protocol=FullRaft, terms=2, max_log=1, requests=1, noop=False, network=CAPACITY_ONE
     )
     protocol: Any = plain.protocol
     *others, last = plain.nodes
@@ -113,14 +113,13 @@ def test_full_raft_holds_with_a_witness() -> None:
 @pytest.mark.thorough
 @pytest.mark.parametrize(("nodes", "terms"), [pytest.param(3, 1, marks=pytest.mark.slow), (2, 2)])
 def test_full_raft_refines_the_raft_spec_with_a_fixed_configuration(nodes: int, terms: int) -> None:
-    one_at_a_time = Network(lossy=True, capacity=1)
     assert_holds(
         raft_snapshots(
             protocol=FullRaft,
             nodes=nodes,
             terms=terms,
             max_log=1,
-            network=one_at_a_time,
+            network=CAPACITY_ONE,
             refinement=True,
         )
     )
@@ -143,4 +142,4 @@ def test_full_raft_refines_the_membership_spec(bounds: dict[str, Any]) -> None:
 
 @pytest.mark.slow
 def test_full_raft_holds_though_a_server_crashes() -> None:
-    assert_holds(raft_full(terms=2, faults=Faults(crashes=1)))
+    assert_holds(raft_full(terms=2, faults=Faults(crashes=1), network=CAPACITY_ONE))

@@ -8,6 +8,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Raft, RequestVote, Server
 from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
 from support.agreement import both_hold, no_violation
 from support.mutants import (
@@ -62,7 +63,7 @@ def test_one_broken_link_prevents_a_stable_leader_in_plain_raft() -> None:
 
 @pytest.mark.thorough
 def test_engine_and_reference_agree() -> None:
-    both_hold(raft_pre_vote(nodes=2, max_log=0, noop=False))
+    both_hold(raft_pre_vote(nodes=2, max_log=0, noop=False, network=CAPACITY_ONE))
 
 
 @pytest.mark.thorough

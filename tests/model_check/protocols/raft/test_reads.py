@@ -7,6 +7,7 @@ from paxiom.impl.raft.lease import LeaseRaft, LeaseTransferRaft
 from paxiom.impl.raft.reads import ReadIndexRaft
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from support.agreement import both_hold, no_violation
@@ -37,7 +38,7 @@ def test_every_rule_has_a_mutant() -> None:
 
 @pytest.mark.thorough
 def test_engine_and_reference_agree() -> None:
-    both_hold(raft_reads(nodes=2, max_log=1, noop=False))
+    both_hold(raft_reads(nodes=2, max_log=1, noop=False, network=CAPACITY_ONE))
     both_hold(raft_leases(nodes=2, terms=1, requests=1))
 
 

@@ -10,9 +10,9 @@ import pytest
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Stable
-from paxiom.model_check.model.environment import Network
 from paxiom.model_check.model.events import Monitor
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from paxiom.model_check.protocols.raft.extensions.snapshots import SnapshotMapping
@@ -32,9 +32,11 @@ def refining(model: Model, log: Any, facts: Monitor, terms: int, length: int) ->
 @pytest.mark.parametrize(
     ("model", "terms", "length"),
     [
-        pytest.param(raft_reads(nodes=2, terms=1, max_log=2), 1, 2, id="reads"),
         pytest.param(
-            raft_reads(nodes=3, terms=1, max_log=2),
+            raft_reads(nodes=2, terms=1, max_log=2, network=CAPACITY_ONE), 1, 2, id="reads"
+        ),
+        pytest.param(
+            raft_reads(nodes=3, terms=1, max_log=2, network=CAPACITY_ONE),
             1,
             2,
             id="reads of three",
@@ -67,6 +69,6 @@ class MappingWithData(RaftMapping):
 
 @pytest.mark.thorough
 def test_raft_refines_its_spec_with_a_witness() -> None:
-    model = raft_witness(terms=1, max_log=2, network=Network(lossy=True, capacity=1))
+    model = raft_witness(terms=1, max_log=2, network=CAPACITY_ONE)
 
     assert_holds(refining(model, model.protocol, MappingWithData(model.protocol), 1, 2))

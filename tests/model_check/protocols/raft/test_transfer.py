@@ -5,6 +5,7 @@ import pytest
 from paxiom import ModelError
 from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.impl.raft.transfer import TransferRaft
+from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
 from support.agreement import both_hold
 from support.mutants import (
@@ -32,7 +33,7 @@ def test_every_rule_has_a_mutant() -> None:
 
 @pytest.mark.thorough
 def test_engine_and_reference_agree() -> None:
-    both_hold(raft_transfer(nodes=2, terms=1, max_log=0, noop=False))
+    both_hold(raft_transfer(nodes=2, terms=1, max_log=0, noop=False, network=CAPACITY_ONE))
 
 
 @pytest.mark.thorough
