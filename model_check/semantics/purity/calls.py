@@ -6,6 +6,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from enum import Enum
 from itertools import islice
+from threading import get_ident
 from types import NoneType
 from typing import Any, NamedTuple, NoReturn, TypeVar, cast
 
@@ -34,6 +35,13 @@ Value = TypeVar("Value", bound=Hashable)
 
 class UserCodeError(ModelError):
     """A part of the model other than a handler raised an exception."""
+
+
+class Interrupt(KeyboardInterrupt):
+    """Ends a call that takes too long. It is not turned into a violation or an error."""
+
+
+interrupted = set[int]()  # the threads to which an Interrupt has been sent
 
 
 def describe_error(error: BaseException) -> str:
@@ -170,6 +178,8 @@ def call_pure(
     is_user_defined = runs_user_code(function)
     digest = hash(arguments) if is_user_defined or not once else None
     result = call()
+    if interrupted and get_ident() in interrupted:  # the function has caught the interrupt
+        raise Interrupt
     if log and log.listener:
         log.listener(call, result)
     if digest is not None and hash(arguments) != digest:

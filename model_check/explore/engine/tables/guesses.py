@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.semantics.purity.calls import Interrupt, interrupted
 
 MAX_SECONDS = 1.0  # of CPU time, for one call
 MAX_TIMEOUTS = 8  # after this many, every speculative call fails at once
@@ -19,10 +20,6 @@ MAX_TIMEOUTS = 8  # after this many, every speculative call fails at once
 
 class GuessTimeoutError(ModelError):
     """A speculative call was interrupted."""
-
-
-class _Interrupt(KeyboardInterrupt):
-    """Passes through the code that turns a handler's exceptions into violations."""
 
 
 class Guesses:
@@ -44,7 +41,8 @@ class Guesses:
                 finally:
                     if not self._running.pop(self._calls, None):
                         self._await_interrupt()
-            except _Interrupt:
+            except Interrupt:
+                interrupted.discard(threading.get_ident())
                 self.timeouts += 1
         raise GuessTimeoutError("a handler takes too long on a message that may never arrive")
 
@@ -53,7 +51,7 @@ class Guesses:
         while self._interrupted != self._calls:
             time.sleep(0)
         time.sleep(0)
-        raise _Interrupt
+        raise Interrupt
 
     @contextmanager
     def watched(self) -> Iterator[None]:
@@ -74,7 +72,8 @@ class Guesses:
             if call != self._calls:
                 call, since = self._calls, now
             elif now - since >= MAX_SECONDS and (thread := self._running.pop(call, None)):
+                interrupted.add(thread)
                 ctypes.pythonapi.PyThreadState_SetAsyncExc(
-                    ctypes.c_ulong(thread), ctypes.py_object(_Interrupt)
+                    ctypes.c_ulong(thread), ctypes.py_object(Interrupt)
                 )
                 self._interrupted = call
