@@ -24,6 +24,7 @@ from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result, Violation, verdict_of
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.global_state import boot_combinations
+from paxiom.model_check.semantics.trace import ReplayError
 
 STAGES = 20_000  # the most that the kernel runs between two checks of the limits
 MEMORY_INTERVAL = 64  # checks of the other limits between two measurements of memory
@@ -103,8 +104,13 @@ class CoveringSearch:
     def _search_by(self, graph: LocalGraph) -> bool:
         """Search with simulation; return whether the verdict stands."""
         self.passes = Passes(self, graph.steps, Simulation(graph.steps, self.actions).ranks())
-        while not self.passes.advance():
-            pass
+        try:
+            while not self.passes.advance():
+                pass
+        except ReplayError:  # the path may rest on a call that is not symmetric
+            if graph.confirm():
+                raise
+            return False
         self.passes.progress = replace(self.passes.progress, phase="confirming")
         return bool(self.passes.violation) or graph.confirm()
 
