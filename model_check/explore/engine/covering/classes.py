@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.covering.steps import LocalSteps, Memo, decoded
-from paxiom.model_check.explore.engine.tables.outcomes import has_effect
+from paxiom.model_check.explore.engine.tables.outcomes import LOST, has_effect
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.environment import (
@@ -205,6 +205,8 @@ class MessageClasses:
             with suppress(ModelError):
                 records = decoded(steps.evaluate(local, message))
                 steps.idle_actions.update(
-                    x.action for x in records if x.target == local and not x.operations
+                    x.action
+                    for x in records
+                    if x.target == local and (x.flags & LOST or not x.operations)
                 )
         return self.learn()

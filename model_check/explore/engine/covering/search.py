@@ -104,6 +104,9 @@ class CoveringSearch:
     def _search_by(self, graph: LocalGraph) -> bool:
         """Search with simulation; return whether the verdict stands."""
         self.passes = Passes(self, graph.steps, Simulation(graph.steps, self.actions).ranks())
+        # Much of the graph is unreachable. Coverage counts only the steps that a pass asks for.
+        graph.steps.records.clear()
+        graph.steps.idle_actions.clear()
         try:
             while not self.passes.advance():
                 pass
