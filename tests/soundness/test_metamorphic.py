@@ -19,12 +19,13 @@ import pytest
 
 from paxiom import Delivery, Faults, Model, ModelError, Network, Requests, Verdict
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.engine.covering.search import CoveringSearch
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.options import flags, spelling
 from paxiom.model_check.target import Target
 from paxiom.spec.property import Kind, Subject
 from support.command import Run, refused, write
-from support.covering import check_covering_first
+from support.covering import calls_of, check_covering_first, is_supported
 from support.random.descriptions import Description, describe
 from support.random.protocols import NAMES
 from support.random.renderings import Style, model_functions, render
@@ -139,8 +140,20 @@ def test_a_false_symmetry_is_rejected_or_changes_no_verdict(batch: range) -> Non
 def test_reduction_changes_no_verdict(batch: range) -> None:
     for seed, drawn in drawn_for(batch, is_protocol):
         assert_same(seed, verdicts, render(drawn), symmetry=False)
-        if not (drawn.is_asymmetric or is_temporal(drawn)):
+
+
+def can_be_covered(drawn: Description) -> bool:
+    is_duplicating = is_protocol(drawn) and drawn.network.delivery is Delivery.DUPLICATING
+    return is_duplicating and not drawn.is_asymmetric and is_supported(render(drawn))
+
+
+@batches(quick=1, thorough=10)
+def test_the_covering_search_changes_no_verdict(batch: range) -> None:
+    with calls_of(CoveringSearch, "run") as finished:
+        for seed, drawn in drawn_for(batch, can_be_covered):
             assert_same(seed, verdicts, render(drawn), check_covering_first)
+
+    assert finished
 
 
 # --- other ways to write the same model --------------------------------------------------------

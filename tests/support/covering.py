@@ -1,74 +1,101 @@
-"""Compare the covering search with the reference explorer."""
+"""Force the covering search, and compare it with the reference explorer."""
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
-from itertools import chain, product
-from typing import Any, NamedTuple
+from typing import Any
 
+import numpy as np
 import pytest
 
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.engine import handover
-from paxiom.model_check.explore.engine.covering.search import MAX_CALLS, CoveringSearch, Passes
-from paxiom.model_check.explore.engine.kernel.covering import STATE
-from paxiom.model_check.semantics.environment import Envelope, LocalState
+from paxiom.model_check.explore.engine.covering import search
+from paxiom.model_check.explore.engine.covering.classes import MessageClasses
+from paxiom.model_check.explore.engine.covering.search import CoveringSearch, Passes
+from paxiom.model_check.explore.engine.covering.tables import CoveringTables
+from paxiom.model_check.explore.engine.kernel.covering import END, OBSERVATION, STATE
+from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.result import Result, Violation, verdict_of
-from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics import global_state
+from paxiom.model_check.semantics.environment import Envelope, LocalState
 from paxiom.spec.property import Kind
+from support.certificate.claim import Claim, Stored
 from support.random.covering import Explored
 
+Combination = tuple[Hashable, ...]  # a local state for each node, and then the history
 
-def check_covering_first(model: Model, *, simulation: bool = False, **options: Any) -> Result:
-    """Check a model without any budget for the breadth-first search.
 
-    With ``simulation``, the local graph is built at once; without, it may be built later.
+def check_covering_first(
+    model: Model, *, simulation: bool | None = None, budget: int = 0, **options: Any
+) -> Result:
+    """Check a copy of a model, by default without any budget for the breadth-first search.
+
+    ``simulation`` says whether to build the local graph at once or never; None leaves it open.
     """
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(handover, "BUDGET", 0)
-        if simulation:
-            patch.setattr(CoveringSearch, "allowed_calls", lambda _: MAX_CALLS)
-        return engine.explore(model, workers=1, **options)
+        patch.setattr(handover, "BUDGET", budget)
+        if simulation is not None:
+            patch.setattr(CoveringSearch, "allowed_calls", lambda _: search.MAX_CALLS * simulation)
+        return engine.explore(replace(model), workers=1, **options)
+
+
+@contextmanager
+def calls_of(owner: type, name: str) -> Iterator[list[tuple[Any, Any]]]:
+    """Yield a list that gains the object and the result whenever a method returns."""
+    calls, method = list[tuple[Any, Any]](), getattr(owner, name)
+
+    def spy(self: Any, *arguments: Any) -> Any:
+        calls.append((self, result := method(self, *arguments)))
+        return result
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(owner, name, spy)
+        yield calls
+
+
+@contextmanager
+def splits() -> Iterator[list[object]]:
+    """Yield a list that, after the block, has an item for each pass in which a class has split."""
+    found = list[object]()
+    with calls_of(MessageClasses, "learn") as calls:
+        yield found
+    found += [classes for classes, stands in calls if not stands]
 
 
 def covering_search(model: Model, **options: Any) -> tuple[Result, Passes]:
-    """Like :func:`check_covering_first`, but also return the passes that gave the result."""
-    searches, run = list[CoveringSearch](), CoveringSearch.run
-
-    def spy(search: CoveringSearch) -> Result:
-        searches.append(search)
-        return run(search)
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(CoveringSearch, "run", spy)
+    """Like :func:`check_covering_first`, but the covering search must give the result."""
+    with calls_of(CoveringSearch, "run") as calls:
         result = check_covering_first(model, **options)
     assert result.covering, result.unreduced_reason
-    return result, searches[0].passes
+    return result, calls[0][0].passes
 
 
-class Claimed(NamedTuple):
-    """What the last pass has stored and assumed, in the model's own values."""
-
-    states: list[tuple[tuple[Any, ...], frozenset[Envelope], Hashable, Any]]
-    stand_in: Callable[[int, LocalState, Envelope], Envelope | None]
-    simulated: Callable[[int, LocalState], list[Any]]
-    generators: Sequence[Callable[[Any], Any]]
+def is_supported(model: Model) -> bool:
+    needs_every_state = model.temporal_properties or model.after_gst or model.rounds
+    reads_more = model.message_properties or model.network.capacity
+    return model.network.delivery is Delivery.DUPLICATING and not (needs_every_state or reads_more)
 
 
-def claim_of(passes: Passes) -> Claimed:
-    """Translate the numbers of a finished search."""
-    steps, tables, objects = passes.steps, passes.tables, passes.steps.objects
+def is_by_local_graph(passes: Passes) -> bool:
+    return bool(passes.steps.unchecked)
+
+
+def claim_of(passes: Passes) -> Claim:
+    """Return what the last pass has stored and assumed, in the model's own values."""
+    tables, objects = passes.tables, passes.steps.objects
     nodes, families = range(objects.history_slot), defaultdict[int, list[int]](list)
     for local, (family, _) in sorted(passes.simulation.items()):
         families[family].append(local)
     chosen = defaultdict[int, dict[Hashable, Envelope | None]](lambda: {b"": None})
 
-    def state(row: Any) -> Any:
-        *locals_, history, budgets = (objects.locals[x][1] for x in row[STATE:][: len(nodes) + 2])
-        sent = frozenset(objects.envelopes[x] for node in nodes for x in tables.inbox(row, node))
-        return tuple(locals_), sent, history, budgets
+    def state(row: Any) -> Stored:
+        values: list[Any] = [objects.locals[x][1] for x in row[STATE:][: len(nodes) + 2]]
+        sent = [objects.envelopes[x] for node in nodes for x in tables.inbox(row, node)]
+        return Stored(values[:-2], sent, *values[-2:])
 
     def stand_in(node: int, local: LocalState, envelope: Envelope) -> Envelope | None:
         number = objects.local(node, local)
@@ -81,7 +108,7 @@ def claim_of(passes: Passes) -> Claimed:
         return [objects.locals[each][1] for each in below]
 
     rows = tables.t.rows[tables.stored()]
-    return Claimed([*map(state, rows)], stand_in, simulated, objects.generators)
+    return Claim([*map(state, rows)], stand_in, simulated, objects.generators)
 
 
 def assert_replays(model: Model, violation: Violation) -> None:
@@ -99,49 +126,71 @@ def assert_replays(model: Model, violation: Violation) -> None:
     assert violation.name in violated
 
 
-def assert_same_verdict(full: Explored) -> Result:
+def assert_same_verdict(full: Explored, result: Result) -> None:
     """The verdict is the reference's, with the same examples or with a trace that replays."""
     model = full.model
-    result = check_covering_first(replace(model))  # a copy has caches of its own
     if full.violated:
         assert result.violation
         assert result.violation.name in full.violated
         assert_replays(model, result.violation)
-        return result
+        return
     examples = {
         prop.name: any(global_state.satisfied(model, state, prop) for state in full.states)
         for prop in model.properties
         if prop.kind is Kind.REACHABLE
     }
     assert (result.verdict, result.examples) == (verdict_of(None, None, examples), examples)
-    return result
 
 
-def combinations(search: Any) -> Iterator[tuple[tuple[Hashable, ...], Hashable]]:
-    """Yield the local states and histories that the stored states and their images stand for."""
-    last, objects, images = search.current, search.steps.objects, search.steps.local_images
-    for stored in chain.from_iterable(last._antichains.values()):  # noqa: SLF001
-        closures = last.components.saturate([*stored.state])
-        members = [[*map(last.components.local_of, each.members)] for each in closures]
-        for by, reorder in enumerate(last._reorder):  # noqa: SLF001
-            sets = [
-                {objects.locals[images[x][by]][1] for x in each}
-                for each in (*members, [stored.state[-2]])
-            ]
-            for *nodes, history in product(*reorder([*sets, None])[:-1]):
-                yield tuple(nodes), history
+def without_violations(model: Model) -> Model:
+    """Make every property true. Without its properties, a model would observe nothing."""
+    true = (replace(prop, predicate=lambda *_: True) for prop in model.properties)
+    return replace(model, properties=tuple(true))
 
 
-def assert_same_combinations(full: Explored) -> None:
-    """The covering search finds the reference's combinations of whole local states and histories.
+def combinations(model: Model, **options: Any) -> tuple[set[Combination], Passes]:
+    """Return the combinations that the last pass finds, and their images; ignore the properties.
 
-    Observations would not do: without properties, a model observes nothing.
+    The kernel itself lists them: each value is its own observation, and one group reads all slots.
     """
-    model = replace(full.model, properties=())
-    group = Symmetry.of(model) if model.symmetry else None
-    search = _Search(
-        model, group if group and group.order > 1 else None, lambda _: None, lambda: None
-    )
+    found, add_values = list[Sequence[int]](), CoveringTables._add_values  # noqa: SLF001
 
-    assert search.run() is None
-    assert set(combinations(search)) == {(state.locals, state.history) for state in full.states}
+    class Recorder:
+        def __init__(self, _: Tables) -> None:
+            self.groups = np.array([[0, *range(len(model.nodes) + 1), END]])
+            self.examples = dict[str, bool]()
+            found.clear()
+
+        def violated_by(self, _: int, values: Sequence[int]) -> None:
+            found.append(values[: len(model.nodes) + 1])
+
+    def observing_all(tables: CoveringTables, least: int) -> int:
+        orbit = add_values(tables, least)
+        tables.t.values[:, OBSERVATION] = np.arange(len(tables.t.values))
+        return orbit
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(search, "InvariantChecker", Recorder)
+        patch.setattr(CoveringTables, "_add_values", observing_all)
+        _, passes = covering_search(without_violations(model), **options)
+    values, images = passes.steps.objects.locals, passes.steps.local_images
+    renamed = (x for each in found for x in zip(*map(images.__getitem__, each), strict=True))
+    by_slot = (dict(map(values.__getitem__, each)) for each in renamed)
+    return {tuple(map(each.get, sorted(each))) for each in by_slot}, passes
+
+
+def observed(model: Model, found: set[Any]) -> set[Combination]:
+    """Replace the local states of combinations by their observations."""
+    return {(*(global_state.observation(model, x) for x in each[:-1]), each[-1]) for each in found}
+
+
+def assert_same_combinations(full: Explored, **options: Any) -> tuple[set[Combination], Passes]:
+    """The combinations are the reference's; with simulation, only as far as they are observed."""
+    found, passes = combinations(full.model, **options)
+    expected = {(*state.locals, state.history) for state in full.states}
+    if passes.simulation:
+        assert found <= expected
+        assert observed(full.model, found) == observed(full.model, expected)
+    else:
+        assert found == expected
+    return found, passes

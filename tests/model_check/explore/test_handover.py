@@ -1,22 +1,27 @@
 """The covering search takes over from a large breadth-first search, and fits the rest."""
 
 import json
+import os
 import signal
+import subprocess
+import sys
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from paxiom import Delivery, Faults, Model, ModelError, Network, Subject, Verdict
+from paxiom import Delivery, Faults, Model, Network, Subject, Verdict
 from paxiom.model_check.explore import reference
-from paxiom.model_check.explore.check import search
-from paxiom.model_check.explore.engine import handover, limits
+from paxiom.model_check.explore.engine import explore, handover, limits
 from paxiom.model_check.explore.engine.covering import search as covering
+from paxiom.model_check.explore.engine.covering import tables
+from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.engine.covering.witness import Witness
+from paxiom.model_check.explore.engine.tables.handler_cache import HANDLER
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import INTERRUPTED, Result
@@ -26,17 +31,21 @@ from paxiom.model_check.report.viewer.find import nearest
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.trace import ReplayError
 from support.adapted import election
-from support.command import SMALL, STUBBORN, Run, write
-from support.gossip import gossip
+from support.checkout import SOURCE
+from support.command import SMALL, Run
+from support.covering import calls_of, covering_search, is_by_local_graph
+from support.gossip import gossip as gossiping
+from support.letters import DUPLICATING
 from support.mutants import mutant_named
 from support.partitions import comparable, explore_partitioned
 from support.ranged import ranged
 from support.reduction import coverage
 from support.scripted import invariant
 
-Budgets = Callable[[int, int], None]
+Budget = Callable[[int], None]
 
 undecided = invariant(lambda history: not history.decisions, Subject.HISTORY)
+gossip = partial(gossiping, network=DUPLICATING)
 
 
 def deciding() -> Model:
@@ -45,18 +54,13 @@ def deciding() -> Model:
 
 
 @pytest.fixture
-def budgets(monkeypatch: pytest.MonkeyPatch) -> Budgets:
-    """Set both budgets to zero, and return a function that sets them to other values."""
-
-    def set_budgets(before_covering: int, for_shortest: int) -> None:
-        monkeypatch.setattr(handover, "COVERING_BUDGET", before_covering)
-        monkeypatch.setattr(handover, "SHORTEST_BUDGET", for_shortest)
-
-    set_budgets(0, 0)
-    return set_budgets
+def budget(monkeypatch: pytest.MonkeyPatch) -> Budget:
+    """Set the budget to zero, and return a function that sets it to another value."""
+    monkeypatch.setattr(handover, "BUDGET", 0)
+    return partial(monkeypatch.setattr, handover, "BUDGET")
 
 
-at_once = pytest.mark.usefixtures("budgets")
+at_once = pytest.mark.usefixtures("budget")
 
 
 def counts(result: Result) -> Result:
@@ -68,148 +72,163 @@ def counts(result: Result) -> Result:
 
 
 def test_a_small_model_is_searched_breadth_first() -> None:
-    result = search(gossip())
+    result = explore(gossip())
 
     assert (result.reduced, result.covering, result.unreduced_reason) == (True, False, "")
 
 
-def test_components_count_towards_the_budget(budgets: Budgets) -> None:
-    whole = search(gossip(), shortest=True)
-    budgets(whole.states + 1, 0)
-    assert search(gossip()).covering
+def test_components_count_towards_the_budget(budget: Budget) -> None:
+    whole = explore(gossip(), shortest=True)
+    budget(whole.states + 1)
+    assert explore(gossip()).covering
 
-    budgets(whole.states + handover.COMPONENT_WEIGHT * whole.components + 1, 0)
-    assert not search(gossip()).covering
-
-
-def never_finish(*arguments: Any) -> covering.Covering:
-    """Stand in for a covering search that gets nowhere, and that distrusts the model's errors."""
-    take_turn = arguments[-1]
-    for _poll in range(25 * handover.POLLS_PER_BUDGET):
-        with suppress(ModelError):
-            if reason := take_turn():
-                return covering.Covering(stopped=reason)
-    return covering.Covering(gave_up="starved")
+    budget(whole.states + handover.COMPONENT_WEIGHT * whole.components + 1)
+    assert not explore(gossip()).covering
 
 
-@pytest.mark.parametrize("model", [gossip(), deciding()], ids=["holds", "violated"])
-def test_the_breadth_first_search_gets_turns_until_it_has_too_many_components(
-    budgets: Budgets, monkeypatch: pytest.MonkeyPatch, model: Model
-) -> None:
-    monkeypatch.setattr(covering, "cover", never_finish)
-    budgets(500, 10**6)
-    result = search(model)
-    assert not result.unreduced_reason
-    assert counts(result) == counts(search(model, shortest=True))
+@at_once
+@pytest.mark.parametrize("delivery", [Delivery.ONCE, Delivery.FIFO])
+def test_other_networks_are_searched_breadth_first(delivery: Delivery) -> None:
+    result = explore(gossip(network=Network(delivery=delivery)))
 
-    budgets(500, 500)
-    assert "starved" in search(model).unreduced_reason
+    assert (result.reduced, result.covering, result.unreduced_reason) == (True, False, "")
+    assert result.verdict is Verdict.HOLDS
 
 
-def test_an_error_in_a_turn_of_the_breadth_first_search_is_raised(
-    budgets: Budgets, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(covering, "cover", never_finish)
-    budgets(500, 10**6)
-    raises = invariant(lambda history: 1 / (not history.decisions) > 0, Subject.HISTORY)
+def test_a_counterexample_within_the_budget_is_a_shortest_one(budget: Budget) -> None:
+    shortest = explore(deciding(), shortest=True)
+    budget(shortest.states + handover.COMPONENT_WEIGHT * shortest.components + 1)
+    assert counts(explore(deciding())) == counts(shortest)
 
-    with pytest.raises(ModelError, match="ZeroDivisionError"):
-        search(replace(gossip(), properties=(raises,)))
+    budget(10)
+    assert explore(deciding()).covering
+
+
+def test_the_two_searches_repeat_no_handler_call(budget: Budget) -> None:
+    budget(handover.COMPONENT_WEIGHT * explore(gossip(), shortest=True).components // 2)
+    with calls_of(covering.CoveringSearch, "run") as calls:
+        assert explore(gossip()).covering
+    shared = calls[0][0].shared
+    keys = [key for key, result in shared.handlers.log if result == HANDLER]
+
+    assert shared.outcomes.starts.keys() & keys  # only the breadth-first search stores outcomes
+    assert len(set(keys)) == len(keys)
 
 
 @at_once
 @pytest.mark.parametrize("options", [{"shortest": True}, {"reduce": False}], ids=str)
 def test_the_covering_search_can_be_declined(options: dict[str, Any]) -> None:
-    result = search(gossip(), **options)
+    result = explore(gossip(), **options)
 
     assert (result.covering, result.unreduced_reason) == (False, "")
 
 
-def test_a_shortest_counterexample_is_sought_within_the_second_budget(budgets: Budgets) -> None:
-    budgets(0, 10**6)
-    assert counts(search(deciding())) == counts(search(deciding(), shortest=True))
-
-    budgets(10, 10)
-    assert search(deciding()).covering
-
-
-def test_the_breadth_first_search_continues_if_the_covering_search_gives_up(
-    budgets: Budgets, monkeypatch: pytest.MonkeyPatch
+def test_the_breadth_first_search_decides_if_the_covering_search_gives_up(
+    budget: Budget, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    real = covering.cover
-    monkeypatch.setattr(covering, "cover", lambda *given: replace(real(*given), gave_up="tired"))
-    budgets(10, 10)
-    result = search(gossip())
+    def tire(*arguments: Any) -> None:
+        real(*arguments)
+        raise GiveUp("tired")
+
+    real = covering.CoveringSearch.run
+    monkeypatch.setattr(covering.CoveringSearch, "run", tire)
+    budget(10)
+    result = explore(gossip())
 
     assert result.unreduced_reason == "the covering search gave up: tired"
-    assert counts(result) == counts(search(gossip(), shortest=True))
+    assert counts(result) == counts(explore(gossip(), shortest=True))
 
 
 @at_once
 def test_a_capacity_is_named_as_the_reason_to_fall_back() -> None:
-    model = gossip(network=Network(lossy=True, capacity=1))
-    result = search(model)
+    model = gossip(network=replace(DUPLICATING, capacity=1))
+    result = explore(model)
 
     assert "no covering search" in result.unreduced_reason
     assert model.network.bound in result.unreduced_reason
-    assert counts(result) == counts(search(model, shortest=True))
+    assert counts(result) == counts(explore(model, shortest=True))
 
 
 @at_once
 @pytest.mark.thorough
 def test_a_search_with_checkpoints_falls_back(tmp_path: Path) -> None:
-    first = search(gossip(), checkpoint=tmp_path, max_states=3)
-    resumed = search(gossip(), resume=tmp_path)
+    first = explore(gossip(), checkpoint=tmp_path, max_states=3)
+    resumed = explore(gossip(), resume=tmp_path)
 
     assert first.verdict is Verdict.INCOMPLETE
     assert resumed.unreduced_reason == "no covering search, because it has no checkpoints"
-    assert (resumed.covering, resumed.states) == (False, search(gossip(), shortest=True).states)
+    assert (resumed.covering, resumed.states) == (False, explore(gossip(), shortest=True).states)
 
 
 @at_once
 def test_a_distributed_search_falls_back() -> None:
     for result in explore_partitioned(gossip(), 2):
         assert result.unreduced_reason == "no covering search, because it does not run on Ray"
-        assert (result.covering, result.states) == (False, search(gossip(), shortest=True).states)
+        assert (result.covering, result.states) == (False, explore(gossip(), shortest=True).states)
 
 
 @pytest.mark.parametrize(
     "model", [gossip(faults=Faults(crashes=1)), deciding()], ids=["holds", "violated"]
 )
-def test_the_result_does_not_depend_on_the_workers(budgets: Budgets, model: Model) -> None:
-    budgets(10, 10)
-    one, two = (search(model, workers=workers) for workers in (1, 2))
+def test_the_result_does_not_depend_on_the_workers(budget: Budget, model: Model) -> None:
+    budget(10)
+    one, two = (explore(model, workers=workers) for workers in (1, 2))
 
     assert one.covering
     assert counts(one) == counts(two)
+
+
+PRINT_RESULTS = """
+from paxiom import Faults
+from paxiom.model_check.report.search import search_report
+from support.covering import covering_search
+from support.gossip import gossip
+from support.letters import DUPLICATING
+from support.mutants import mutant_named
+
+holds = gossip(network=DUPLICATING, faults=Faults(crashes=1))
+for model in holds, mutant_named("generals.DoesNotWait").mutant_model():
+    for simulation in False, True:
+        result, _ = covering_search(model, simulation=simulation)
+        trace = search_report(model, result).trace
+        print(result.states, result.transitions, result.handler_calls, trace)
+"""
+
+
+@pytest.mark.thorough
+def test_the_result_does_not_depend_on_the_hash_seed() -> None:
+    def printed(seed: str) -> bytes:
+        command, variables = [sys.executable, "-c", PRINT_RESULTS], {"PYTHONHASHSEED": seed}
+        return subprocess.check_output(command, cwd=SOURCE / "tests", env=os.environ | variables)  # noqa: S603 - our own
+
+    assert printed("1") == printed("2") != b""
 
 
 # --- traces ------------------------------------------------------------------------------------
 
 
 @at_once
-@pytest.mark.parametrize("omitted", range(4))
+@pytest.mark.parametrize("omitted", range(2))
 def test_a_path_that_lacks_a_step_is_rejected(
     omitted: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    real, numbers = Witness._step, count()  # noqa: SLF001
-    monkeypatch.setattr(Witness, "_step", lambda *given: next(numbers) == omitted or real(*given))
+    real, numbers = Witness._take, count()  # noqa: SLF001
+    monkeypatch.setattr(Witness, "_take", lambda *given: next(numbers) == omitted or real(*given))
 
     with pytest.raises(ReplayError):
-        search(deciding())
+        explore(deciding())
 
 
 @at_once
-@pytest.mark.parametrize("delivery", Delivery)
 @pytest.mark.thorough
-def test_no_step_of_a_counterexample_is_superfluous(delivery: Delivery) -> None:
+def test_no_step_of_a_counterexample_is_superfluous() -> None:
     model = paxos(
         protocol=mutant_named("paxos.VotesDespitePromise").protocol,
         nodes=2,
-        network=Network(delivery=delivery),
+        network=DUPLICATING,
         faults=Faults(),
     )
-    result = search(model)
+    result = explore(model)
     assert result.covering
     assert result.violation
     steps, name = steps_of(result.violation.trace), result.violation.name
@@ -222,7 +241,7 @@ def test_no_step_of_a_counterexample_is_superfluous(delivery: Delivery) -> None:
 @at_once
 @pytest.mark.thorough
 def test_the_output_does_not_call_a_counterexample_shortest(paxiom: Run) -> None:
-    command = "check", write("stubborn.py", STUBBORN)
+    command = "check", "generals", "--mutant=DoesNotWait"
     covered, shortest = paxiom(*command), paxiom(*command, "--shortest")
     document = json.loads(paxiom(*command, "--json").out)
 
@@ -236,7 +255,7 @@ def test_the_output_does_not_call_a_counterexample_shortest(paxiom: Run) -> None
 @pytest.mark.thorough
 def test_callers_that_promise_a_shortest_trace_decline_the_covering_search(paxiom: Run) -> None:
     assert not nearest(deciding(), undecided, None).covering
-    ran = paxiom("check", "paxos", "--mutant=CountsNonAcceptors", "--shortest", "--json")
+    ran = paxiom("check", "generals", "--mutant=DoesNotWait", "--shortest", "--json")
     assert json.loads(ran.out)["trace"]["shortest"]
 
 
@@ -245,7 +264,7 @@ def test_callers_that_promise_a_shortest_trace_decline_the_covering_search(paxio
 
 @at_once
 def test_the_covering_search_stops_at_the_limit_on_states() -> None:
-    result = search(gossip(3), max_states=5)
+    result = explore(gossip(3), max_states=5)
 
     assert (result.covering, result.verdict) == (True, Verdict.INCOMPLETE)
     assert result.stopped == "reached 5 states"
@@ -253,47 +272,58 @@ def test_the_covering_search_stops_at_the_limit_on_states() -> None:
 
 @at_once
 def test_the_covering_search_stops_at_the_time_limit() -> None:
-    result = search(gossip(), max_seconds=1e-9)
+    result = explore(gossip(), max_seconds=1e-9)
 
     assert (result.covering, result.stopped) == (True, "reached 1e-09 seconds")
 
 
 @at_once
-def test_the_covering_search_stops_at_the_memory_limit(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "POLL_SECONDS", 0)
-    result = search(gossip(), max_memory=10_000_000)
+@pytest.mark.parametrize("spare", [-1, 1], ids=["at the limit", "a table would exceed it"])
+@pytest.mark.parametrize("model", [gossip(), deciding()], ids=["holds", "violated"])
+def test_the_breadth_first_search_decides_if_memory_is_short(
+    monkeypatch: pytest.MonkeyPatch, model: Model, spare: int
+) -> None:
+    def resident(watchdog: limits.Watchdog) -> int:
+        return 10**9 - spare if watchdog.search.stopped == handover.PAUSED else 0
 
-    assert (result.covering, result.stopped) == (True, "reached 0.01 GB of memory")
+    monkeypatch.setattr(limits.Watchdog, "_resident", resident)
+    monkeypatch.setattr(tables, "INITIAL_SIZE", 2 if spare > 0 else 1 << 12)
+    result = explore(model, max_memory=10**9)
+
+    assert "do not fit in memory" in result.unreduced_reason
+    assert not result.stopped
+    assert counts(result) == counts(explore(model, shortest=True))
 
 
 @at_once
+def test_the_memory_limit_still_applies_afterwards(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(limits, "POLL_SECONDS", 0)
+    result = explore(gossip(), max_memory=10_000_000)
+
+    assert "do not fit in memory" in result.unreduced_reason
+    assert (result.covering, result.stopped) == (False, "reached 0.01 GB of memory")
+
+
+@pytest.mark.parametrize("simulation", [False, True])
 def test_the_covering_search_reports_progress_and_can_be_interrupted(
-    monkeypatch: pytest.MonkeyPatch,
+    monkeypatch: pytest.MonkeyPatch, *, simulation: bool
 ) -> None:
+    """The kernel returns after some stages, even if it needs nothing from Python."""
+
     def interrupt(progress: Progress) -> None:
-        if progress.states and progress.memory and not reports:
-            reports.append(progress)
+        reports.append(progress)
+        if progress.states >= 5:
             signal.raise_signal(signal.SIGINT)
 
     reports = list[Progress]()
     monkeypatch.setattr(limits, "POLL_SECONDS", 0)
-    result = search(gossip(3), on_progress=interrupt)
+    monkeypatch.setattr(covering, "STAGES", 1)
+    result, passes = covering_search(gossip(), on_progress=interrupt, simulation=simulation)
 
-    assert (result.covering, result.stopped) == (True, INTERRUPTED)
-
-
-def test_an_interrupt_does_not_lose_the_counterexample(
-    budgets: Budgets, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def interrupt(progress: Progress) -> None:
-        if progress.phase == "shortening":
-            signal.raise_signal(signal.SIGINT)
-
-    budgets(0, 10**6)
-    monkeypatch.setattr(limits, "POLL_SECONDS", 0)
-    result = search(deciding(), on_progress=interrupt)
-
-    assert (result.covering, result.verdict) == (True, Verdict.VIOLATED)
+    assert (result.stopped, is_by_local_graph(passes)) == (INTERRUPTED, simulation)
+    assert {each.states for each in reports} >= {1, 2, 3, 4, 5}
+    assert (result.states, reports[-1].phase) == (5, "exploring")
+    assert min(reports[-1].depth, reports[-1].frontier, reports[-1].memory) > 0
 
 
 @at_once
@@ -305,7 +335,7 @@ def test_an_interrupt_ends_the_shrinking(monkeypatch: pytest.MonkeyPatch) -> Non
 
     reruns = list[object]()
     monkeypatch.setattr("paxiom.model_check.explore.rerun.rerun", interrupt)
-    result = search(deciding())
+    result = explore(deciding())
 
     assert (result.covering, result.verdict, len(reruns)) == (True, Verdict.VIOLATED, 1)
 
@@ -319,7 +349,7 @@ def test_the_time_limit_ends_the_shrinking(monkeypatch: pytest.MonkeyPatch) -> N
     reruns = list[object]()
     monkeypatch.setattr("paxiom.model_check.explore.rerun.rerun", take_an_hour)
     monkeypatch.setattr(limits.Watchdog, "seconds", property(lambda _: 3600 * len(reruns)))
-    result = search(deciding(), max_seconds=60)
+    result = explore(deciding(), max_seconds=60)
 
     assert (result.covering, result.verdict, len(reruns)) == (True, Verdict.VIOLATED, 1)
 
@@ -331,16 +361,16 @@ def test_the_time_limit_ends_the_shrinking(monkeypatch: pytest.MonkeyPatch) -> N
 @pytest.mark.parametrize(
     "model",
     [
-        gossip(network=Network(lossy=True), faults=Faults(crashes=1)),
-        gossip(network=Network(delivery=Delivery.DUPLICATING, lossy=True)),
-        gossip(network=Network(delivery=Delivery.FIFO, lossy=True, drops=1)),
-        gossip(1, network=Network(lossy=True)),
-        paxos(nodes=2, ballots=1, refinement=True),
+        gossip(faults=Faults(crashes=1)),
+        gossip(network=replace(DUPLICATING, lossy=True)),
+        gossip(network=replace(DUPLICATING, lossy=True, drops=1)),
+        gossip(1, network=replace(DUPLICATING, lossy=True)),
+        paxos(nodes=2, ballots=1, refinement=True, network=DUPLICATING),
     ],
-    ids=["crash", "duplicating", "fifo", "no messages", "refinement"],
+    ids=["crash", "losses", "one loss", "no messages", "refinement"],
 )
 def test_verdicts_coverage_and_warnings_are_those_of_the_reference(model: Model) -> None:
-    result, oracle = search(model), reference.explore(model)
+    result, oracle = explore(model), reference.explore(model)
     report, expected = search_report(model, result), search_report(model, oracle)
 
     assert result.covering
@@ -351,23 +381,33 @@ def test_verdicts_coverage_and_warnings_are_those_of_the_reference(model: Model)
 @at_once
 @pytest.mark.thorough
 def test_existing_code_is_audited_and_confirmed() -> None:
-    holds = search(election(holds=True))
+    def duplicated(**options: Any) -> Model:
+        return replace(election(**options), network=DUPLICATING)
+
+    holds = explore(duplicated(holds=True))
     assert holds.covering
     assert holds.audit_checks
 
-    trace = search_report(model := election(), violated := search(model)).trace
+    trace = search_report(model := duplicated(), violated := explore(model)).trace
     assert violated.covering
     assert trace
     assert trace.confirmed
 
     with pytest.raises(AdapterError):
-        search(election(live="Fickle"))
+        explore(duplicated(live="Fickle"))
 
 
 @at_once
 @pytest.mark.thorough
 def test_a_sweep_does_not_call_a_counterexample_shortest(paxiom: Run) -> None:
-    ran = paxiom("check", ranged(), "--sweep", "--limit", "2", "--workers", "1", "--json")
+    path = ranged(
+        """
+from functools import partial
+from paxiom import Delivery
+counter = partial(counter, network=Network(delivery=Delivery.DUPLICATING))
+"""
+    )
+    ran = paxiom("check", path, "--sweep", "--limit", "2", "--workers", "1", "--json")
     document = json.loads(ran.out)
 
     assert (document["verdict"], document["counts"]["covering"]) == ("VIOLATED", True)
@@ -377,7 +417,7 @@ def test_a_sweep_does_not_call_a_counterexample_shortest(paxiom: Run) -> None:
 @at_once
 @pytest.mark.thorough
 def test_a_baseline_tells_the_two_searches_apart(paxiom: Run) -> None:
-    command = "check", *SMALL[:-1], "--baseline", "counts.json"
+    command = "check", *SMALL[:-1], "--network", "duplicating", "--baseline", "counts.json"
 
     assert paxiom(*command, "--update-baseline").code == 0
     assert paxiom(*command).code == 0

@@ -109,14 +109,6 @@ def on(network: Network, model: Model) -> Model:
 
 
 @pytest.mark.thorough
-@given(random_models())
-def test_losing_messages_only_by_overwriting_is_sound(model: Model) -> None:
-    """On a lossy network that holds one message for each node."""
-    network = replace(model.network, lossy=True, drops=None, capacity=1)
-    assert_reduction_is_sound(on(network, model))
-
-
-@pytest.mark.thorough
 @given(random_models(), st.integers(1, 3))
 def test_deferring_delivery_is_sound_if_messages_occupy_capacity_forever(
     model: Model, capacity: int
@@ -250,32 +242,6 @@ def test_each_rule_of_the_reduction_is_applied(
 ) -> None:
     """Each case fails if one rule of the reduction is omitted."""
     assert_reduction_is_sound(script_model(script, properties, Network(delivery=delivery)))
-
-
-@pytest.mark.parametrize(
-    "script",
-    [
-        pytest.param(
-            Script(
-                "A",
-                {
-                    (0, "A"): Step(1, (Send(N1, "B"),)),
-                    (0, "B"): Step(1, (Send(N2, "C"),)),
-                    (1, "C"): Step(2, (DECIDE_X,)),
-                },
-            ),
-            id="the last message is lost before the next is sent",
-        ),
-        pytest.param(
-            Script("A", {(0, "A"): Step(1, (Send(N2, "B"),)), (1, "B"): Step(2, (DECIDE_X,))}),
-            id="a message cannot be lost while it is received",
-        ),
-    ],
-)
-def test_a_duplicated_message_stays_until_it_is_overwritten(script: Script) -> None:
-    """On a duplicating network, a message that was received is still in the inbox."""
-    one_stays = Network(delivery=Delivery.DUPLICATING, lossy=True, capacity=1)
-    assert_reduction_is_sound(script_model(script, (validity,), one_stays))
 
 
 def test_a_step_that_fills_its_own_inbox_is_visible() -> None:

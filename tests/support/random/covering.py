@@ -17,9 +17,11 @@ from hypothesis.control import BuildContext
 from hypothesis.errors import UnsatisfiedAssumption
 from hypothesis.internal.conjecture.data import ConjectureData
 
-from paxiom.impl.protocol import Step, Steps
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Send, Step, Steps
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model, observe_nothing
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states
@@ -47,6 +49,18 @@ class ClockedProtocol(TableProtocol):
     def tick(self, state: Node) -> Steps[Node]:
         """Look up the reaction; without one, only the clock advances."""
         return self._react(Event.ASK, state, state.id, state.kept) or Step(state)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AnsweringProtocol(TableProtocol):
+    """Nodes that answer a message without changing their state, so that such steps are eager."""
+
+    def receive(self, state: Node, source: NodeId, message: Any) -> Steps[Node] | None:
+        """Answer a note of kind 0. Without a reaction to another, remember its source."""
+        if source and message.kind == 0:
+            return Step(state, (Send(source, replace(message, kind=1)),))
+        remembered = Step(replace(state, known=state.known | {source or state.id}))
+        return TableProtocol.receive(self, state, source, message) or remembered
 
 
 class StateMonitor(TallyMonitor):
@@ -101,11 +115,11 @@ def reducible(table: Table, random: Random) -> Table:
 @st.composite
 def small_models(draw: st.DrawFn, random: Random) -> Explored | None:
     """Draw a model with any feature that the covering search supports, and explore it."""
-    model: Any = draw(
-        random_models(
-            symmetric=random.random() < 0.4, small=False, connected=random.random() < 0.15
-        )
+    model: Any = draw(random_models(symmetric=random.random() < 0.4, small=False))
+    network = replace(
+        model.network, delivery=Delivery.DUPLICATING, keeps_ignored=random.random() < 0.1
     )
+    model = replace(model, network=network)
     if len(model.nodes) == 1 and random.random() < 0.8:
         return None
     protocol = replace(model.protocol, tireless=random.random() < 0.3)
@@ -114,10 +128,12 @@ def small_models(draw: st.DrawFn, random: Random) -> Explored | None:
         protocol = replace(protocol, tables=tables)
         if isinstance(model.monitor, TallyMonitor):  # it would tell any two messages apart
             model = replace(model, monitor=TallyMonitor(model.monitor.kinds - {"Received"}))
+    values: dict[str, Any] = {x.name: getattr(protocol, x.name) for x in fields(protocol)}
     if has_clocks := random.random() < 0.1:
-        values: dict[str, Any] = {x.name: getattr(protocol, x.name) for x in fields(protocol)}
         protocol = ClockedProtocol(**values)
         model = replace(model, protocol=protocol, skew=1)
+    elif random.random() < 0.3:
+        protocol = AnsweringProtocol(**values)
     if random.random() < 0.2:
         model = replace(model, timer_budgets={random.choice(["tick", "Poke"]): 1})
     if isinstance(model.monitor, TallyMonitor) and not model.faults.byzantine:

@@ -1,48 +1,56 @@
-"""A call with a message that cannot arrive never rejects a model, and never hangs."""
+"""A call in a state that cannot be reached never rejects a model, and never hangs."""
 
+import sys
 import threading
 import time
 from collections.abc import Callable, Hashable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from traceback import walk_stack
 from typing import Any
 
 import pytest
 
 from paxiom import (
-    Faults,
+    Bound,
     Model,
     ModelError,
+    Network,
     NodeId,
     Protocol,
     Requests,
     Send,
     Step,
+    Subject,
     Verdict,
-    check,
+    values,
 )
+from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.tables import guesses
-from paxiom.model_check.explore.symmetry import Symmetry
-from paxiom.protocols import ben_or, paxos
+from paxiom.protocols import ben_or
+from paxiom.spec.property import Kind
+from support.covering import check_covering_first, covering_search, is_by_local_graph
+from support.letters import DUPLICATING, prop
 from support.scripted import N1, N2
 
 Answer = Callable[[], Any]
+V1, V2 = VALUES = values(2)
+CALLERS = set[str]()  # the functions that have led to a call of ``late``
 
 
 @pytest.fixture(autouse=True)
-def short_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+def speculating(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Shorten the time limit, and let the covering search use each local state that it learns."""
     monkeypatch.setattr(guesses, "MAX_SECONDS", 0.2)
+    monkeypatch.setattr(search, "FIRST_REVIEW", 0)
+    CALLERS.clear()
 
 
-def cover(model: Model) -> search.Covering:
-    symmetry = Symmetry.of(model) if model.symmetry else None
-    return search.cover(model, symmetry, lambda _: None, lambda: None)
-
-
-def holds(covering: search.Covering) -> bool:
-    return not (covering.violation or covering.gave_up or covering.stopped)
+def noted(late: Answer) -> Any:
+    CALLERS.update(frame.f_code.co_name for frame, _ in walk_stack(sys._getframe()))  # noqa: SLF001
+    return late()
 
 
 def impure() -> Step[str] | None:
@@ -61,55 +69,77 @@ def endless_and_caught() -> None:
         endless()
 
 
+def raising() -> None:
+    raise KeyError
+
+
+def alike() -> Step[Any]:
+    """Enter a state that equals the initial one, but has another type."""
+    return Step(True)  # noqa: FBT003
+
+
+def asymmetric() -> Step[Any]:
+    return Step(("chose", V1))
+
+
+IDLE = 1
+
+
 @dataclass(frozen=True)
-class Echo(Protocol[str, str]):
-    """N2 asks N1 once, and is then done. Another answer would be given to ``late``."""
+class Echo(Protocol[Any, str]):
+    """N2 asks N1. Only after a second request would the answer be given to ``late``."""
 
     late: Answer
-    answers: int = 1
     nodes: tuple[NodeId, ...] = (N1, N2)
 
-    def start(self, node: NodeId) -> Step[str]:
-        return Step("idle")
+    def start(self, node: NodeId) -> Step[Any]:
+        return Step(IDLE)
 
-    def request(self, state: str, command: Hashable) -> Step[str]:
-        """Ask; the budget disables a second request."""
-        return Step("asked", (Send(N1, "ask"),)) if state == "idle" else Step("done")
+    def request(self, state: Any, command: Hashable) -> Step[str]:
+        return Step("asked", (Send(N1, "ask"),)) if state == IDLE else Step("asked again")
 
-    def receive(self, state: str, source: NodeId, message: str) -> Any:
+    def receive(self, state: Any, source: NodeId, message: str) -> Any:
         if message == "ask":
-            return Step("answered", (Send(N2, "answer"),) * self.answers)
-        return self.late() if state == "done" else Step("done")
+            return Step("answered", (Send(N2, "answer"),))
+        return noted(self.late) if state == "asked again" else Step("done")
 
 
-def echo(late: Answer, answers: int = 1) -> Model:
-    requests = Requests(nodes=(N2,), commands=("go",), per_node=1)
-    return Model(protocol=Echo(late, answers), properties=(), requests=requests)
+def echo(late: Answer, *, arrives: bool = False) -> Model:
+    requests = Requests(nodes=(N2,), commands=("go",), per_node=1 + arrives)
+    return Model(protocol=Echo(late), properties=(), requests=requests, network=DUPLICATING)
 
 
 @dataclass(frozen=True)
-class Either(Protocol[str, str]):
-    """N1 sends "a" or "b", and N2 answers; only a second message would be given to ``late``."""
+class Either(Protocol[Any, Any]):
+    """N1 sends one of two values, and N2 keeps it. Only the other would be given to ``late``."""
 
     late: Answer
-    copies: int = 1
+    sends_both: bool
     nodes: tuple[NodeId, ...] = (N1, N2)
 
     def start(self, node: NodeId) -> Any:
         if node == N2:
-            return Step("idle")
-        return [Step(each, (Send(N2, each),) * self.copies) for each in "ab"]
+            return Step(IDLE)
+        if self.sends_both:
+            return Step("sent", (Send(N2, V1), Send(N2, V2)))
+        return [Step(each, (Send(N2, each),)) for each in VALUES]
 
-    def receive(self, state: str, source: NodeId, message: str) -> Any:
-        return Step("done") if state == "idle" else self.late()
+    def receive(self, state: Any, source: NodeId, message: Any) -> Any:
+        if state == IDLE:
+            return Step(message)
+        return noted(self.late) if state in VALUES and state != message else None
 
 
-def either(late: Answer, copies: int = 1) -> Model:
-    return Model(protocol=Either(late, copies), properties=())
+def either(late: Answer, *, arrives: bool = False) -> Model:
+    return Model(protocol=Either(late, arrives), properties=(), network=DUPLICATING)
+
+
+def symmetric(late: Answer) -> Model:
+    return replace(either(late), symmetry=(VALUES,))
 
 
 @dataclass(frozen=True)
-class Armed(Protocol[str, Any]):
+class Armed(Protocol[Any, Any]):
     """N1 sends "a", or else "arm" and "b". The two letters look alike, so "a" may stand for "b"."""
 
     late: Answer
@@ -117,56 +147,133 @@ class Armed(Protocol[str, Any]):
 
     def start(self, node: NodeId) -> Any:
         if node == N2:
-            return Step("idle")
+            return Step(IDLE)
         letters = ("a",), ("arm", "b")
         return [Step(each[0], tuple(Send(N2, ("to", x)) for x in each)) for each in letters]
 
-    def receive(self, state: str, source: NodeId, message: Any) -> Any:
+    def receive(self, state: Any, source: NodeId, message: Any) -> Any:
         if message[1] == "arm":
             return Step("armed")
         if state == "armed" and message[1] == "a":
-            return self.late()
-        return Step("done") if state == "idle" else None
+            return noted(self.late)
+        return Step("done") if state == IDLE else None
 
 
 def armed(late: Answer) -> Model:
-    return Model(protocol=Armed(late), properties=())
+    return Model(protocol=Armed(late), properties=(), network=DUPLICATING)
 
 
 SLOW = [pytest.param(each, marks=pytest.mark.thorough) for each in (endless, endless_and_caught)]
+each_model = pytest.mark.parametrize("build", [echo, either, symmetric, armed])
+each_answer = pytest.mark.parametrize("late", [impure, raising, alike, asymmetric, *SLOW])
 
 
-@pytest.mark.parametrize("late", [impure, *SLOW])
-@pytest.mark.parametrize("build", [echo, either, armed])
-def test_a_message_that_cannot_arrive_does_not_matter(
-    build: Callable[[Answer], Model], late: Answer
+@each_answer
+@each_model
+@pytest.mark.parametrize("network", [Network(), DUPLICATING], ids=["once", "duplicating"])
+def test_a_message_that_cannot_arrive_does_not_matter_to_the_breadth_first_search(
+    network: Network, build: Callable[[Answer], Model], late: Answer
+) -> None:
+    threads, model = threading.active_count(), replace(build(late), network=network)
+
+    assert reference.explore(model).verdict is Verdict.HOLDS
+    assert not CALLERS
+    assert engine.explore(replace(model), workers=1).verdict is Verdict.HOLDS
+    assert threading.active_count() == threads
+
+
+@each_answer
+@each_model
+@pytest.mark.parametrize("simulation", [False, True], ids=["classes", "local graph"])
+def test_a_message_that_cannot_arrive_does_not_matter_to_the_covering_search(
+    build: Callable[[Answer], Model], late: Answer, *, simulation: bool
 ) -> None:
     threads = threading.active_count()
+    result, _ = covering_search(build(late), simulation=simulation)
 
-    assert check(build(late), reference=True).verdict is Verdict.HOLDS
-    assert check(build(late), workers=1).verdict is Verdict.HOLDS
-    assert holds(cover(build(late)))
+    assert result.verdict is Verdict.HOLDS
+    # Classes do not look beyond a step that a budget disables.
+    assert ("grow" in CALLERS) if simulation else (bool(CALLERS) == (build is not echo))
     assert threading.active_count() == threads
 
 
 @pytest.mark.parametrize("build", [echo, either])
-def test_a_message_that_can_arrive_does(build: Callable[[Answer, int], Model]) -> None:
-    for explore in (check, cover):
-        with pytest.raises(ModelError, match="order of a set"):
-            explore(build(impure, 2))
+@pytest.mark.parametrize(
+    "options", [{"shortest": True}, {"simulation": False}, {"simulation": True}], ids=str
+)
+def test_a_message_that_can_arrive_does(
+    build: Callable[..., Model], options: dict[str, Any]
+) -> None:
+    with pytest.raises(ModelError, match="order of a set") as raised:
+        check_covering_first(build(impure, arrives=True), **options)
+
+    assert any(each.name == "covered" for each in raised.traceback) == ("simulation" in options)
+
+
+def strange() -> Step[str]:
+    return Step("strange")
+
+
+def parts(name: str, late: Answer) -> dict[str, Any]:
+    """Return a part of a model that calls ``late`` in the state "strange"."""
+
+    def check(*states: Any) -> bool:
+        return bool(states[-1] != "strange" or noted(late))
+
+    def stays(before: Any, after: Any) -> bool:
+        return before != after or check(after)
+
+    anything = prop(Kind.ALWAYS, Subject.NODE, lambda _: True)
+    found: dict[str, dict[str, Any]] = {
+        "observe": {"observe": check, "properties": (anything,)},
+        "bound": {"bounds": (Bound("checked", check),)},
+        "action property": {"properties": (prop(Kind.STEP, Subject.NODE, check),)},
+        "stuttering": {"properties": (prop(Kind.STEP, Subject.NODE, stays),)},
+    }
+    return found[name]
+
+
+@pytest.mark.parametrize("late", [bool, raising, impure, SLOW[0]])
+@pytest.mark.parametrize("part", ["observe", "bound", "action property", "stuttering"])
+@pytest.mark.parametrize("build", [either, symmetric])
+def test_a_local_state_that_only_the_local_graph_reaches_does_not_matter(
+    build: Callable[[Answer], Model], part: str, late: Answer
+) -> None:
+    model = replace(build(strange), **parts(part, late))
+    if part == "stuttering":
+        model = replace(model, network=replace(DUPLICATING, lossy=True))
+    result, _ = covering_search(model, simulation=True)
+
+    assert result.verdict is Verdict.HOLDS
+    assert {"grow", "check"} <= CALLERS
+
+
+@pytest.mark.parametrize(("late", "is_trusted"), [(strange, True), (impure, False)])
+def test_a_local_graph_is_dropped_if_any_call_fails_its_checks(
+    late: Answer, *, is_trusted: bool
+) -> None:
+    assert is_by_local_graph(covering_search(either(late), simulation=True)[1]) == is_trusted
 
 
 @pytest.mark.thorough
-def test_the_limit_works_in_another_thread() -> None:
+@pytest.mark.parametrize("simulation", [False, True])
+def test_the_limit_works_in_another_thread(*, simulation: bool) -> None:
     with ThreadPoolExecutor(1) as pool:
-        assert holds(pool.submit(cover, either(endless)).result())
+        result, _ = pool.submit(covering_search, either(endless), simulation=simulation).result()
+
+    assert (result.verdict, bool(CALLERS)) == (Verdict.HOLDS, True)
 
 
 @pytest.mark.thorough
-def test_the_covering_search_gives_up_after_many_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("simulation", [False, True])
+def test_the_covering_search_gives_up_after_many_timeouts(
+    monkeypatch: pytest.MonkeyPatch, *, simulation: bool
+) -> None:
     monkeypatch.setattr(search, "MAX_TIMEOUTS", 1)
+    result = check_covering_first(either(endless), simulation=simulation)
 
-    assert "too long" in (cover(either(endless)).gave_up or "")
+    assert result.verdict is Verdict.HOLDS
+    assert "too long" in result.unreduced_reason
 
 
 @pytest.mark.thorough
@@ -183,36 +290,4 @@ def test_only_speculative_calls_are_interrupted() -> None:
 
 @pytest.mark.thorough
 def test_ben_or_can_be_covered() -> None:
-    assert holds(cover(ben_or()))
-
-
-@pytest.mark.thorough
-def test_a_huge_budget_takes_few_bits() -> None:
-    model = paxos(nodes=2, ballots=1, faults=Faults(crashes=50_000))
-    running = search._Search(model, None, lambda _: None, lambda: None)  # noqa: SLF001 - its bits
-
-    assert running.run() is None
-    assert len(running.current.components.bits) < 1000
-
-
-@dataclass(frozen=True)
-class Tally(Protocol[int, str]):
-    """Raises at the request after the fifth."""
-
-    nodes: tuple[NodeId, ...] = (N1,)
-
-    def start(self, node: NodeId) -> Step[int]:
-        return Step(0)
-
-    def request(self, state: int, command: Any) -> Step[int]:
-        assert state < 5
-        return Step(state + command)
-
-
-@pytest.mark.parametrize("budget", [5, 6])
-def test_a_budget_beyond_the_bits_is_exact(monkeypatch: pytest.MonkeyPatch, budget: int) -> None:
-    monkeypatch.setattr(search, "MAX_SPARE", 2)
-    requests = Requests(nodes=(N1,), commands=(0, 1), per_node=budget)
-    model = Model(protocol=Tally(), properties=(), requests=requests)
-
-    assert bool(cover(model).violation) == (budget > 5)
+    assert covering_search(ben_or(network=DUPLICATING))[0].verdict is Verdict.HOLDS

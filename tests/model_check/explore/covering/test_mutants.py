@@ -3,26 +3,17 @@
 import pytest
 
 from paxiom.model_check.protocols.parameters import DUPLICATING
-from support.covering import assert_replays, check_covering_first
+from support.covering import assert_replays, covering_search, is_supported
 from support.mutants import KILLED, KnownMutant, each, explore, mutant_named
 
 IN_CI = {
-    "paxos.CountsNonAcceptors",
     "multi-paxos.PromisesLowerBallots",
     "raft.VotesForAnyLog",
     "raft.AcknowledgesBeforePersisting",
     "raft-snapshots.RestartsWithCommitIndexZero",
-    "zab.CommitsAlone",
     "vr.CommitsAlone",
     "generals.DoesNotWait",
 }
-
-
-def may_be_handed_over(mutant: KnownMutant) -> bool:
-    """Whether the model has only safety properties and no capacity."""
-    model = mutant.mutant_model()
-    needs_every_state = model.temporal_properties or model.after_gst or model.rounds
-    return not (needs_every_state or model.network.capacity)
 
 
 def is_coverable(mutant: KnownMutant) -> bool:
@@ -31,7 +22,7 @@ def is_coverable(mutant: KnownMutant) -> bool:
     The prototype did not finish the models of leases, or those whose one node is a whole system.
     """
     model = mutant.mutant_model()
-    return may_be_handed_over(mutant) and not model.skew and len(model.nodes) > 1
+    return is_supported(model) and not model.skew and len(model.nodes) > 1
 
 
 @pytest.mark.thorough
@@ -40,9 +31,8 @@ def test_a_mutant_is_found(mutant: KnownMutant) -> None:
     if mutant.name not in IN_CI and not is_coverable(mutant):
         pytest.skip("left to the breadth-first search")
     model = mutant.mutant_model()
-    result = check_covering_first(model)
+    result, _ = covering_search(model)
 
-    assert result.covering
     assert result.violation
     assert_replays(model, result.violation)
     assert len(result.violation.trace) >= mutant.length
@@ -53,17 +43,18 @@ def test_figure_8_is_found_without_its_capacity() -> None:
     """The mutant needs its capacity to find a shortest counterexample. Reaching the limit fails."""
     mutant = mutant_named("raft.CommitsOldTerms")
     model = mutant.mutant_model(network=DUPLICATING)
-    result = check_covering_first(model, max_states=100_000)
+    result, _ = covering_search(model, max_states=100_000)
 
     assert result.violation, result.stopped
     assert_replays(model, result.violation)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mutant", each(filter(may_be_handed_over, KILLED)))
+@pytest.mark.parametrize("mutant", each(KILLED))
 def test_the_default_check_finds_a_mutant(mutant: KnownMutant) -> None:
     """The mutants' own tests ask for a shortest counterexample, so they never hand over."""
-    model = mutant.mutant_model()
+    if not is_supported(model := mutant.mutant_model()):
+        pytest.skip("left to the breadth-first search")
     result = explore(model)
 
     assert result.violation

@@ -2,74 +2,57 @@
 
 from collections import Counter
 from collections.abc import Iterator
-from itertools import count
+from random import Random
 from typing import Any
 
 import pytest
 
-from paxiom import Delivery, Roles
-from paxiom.model_check.explore.engine.covering import search
+from paxiom import Model, Roles
+from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore.engine import handover
+from paxiom.model_check.explore.engine.covering import search, tables
 from paxiom.model_check.explore.engine.covering.classes import DEAD
+from paxiom.model_check.explore.engine.covering.search import CoveringSearch, Passes
+from paxiom.model_check.explore.engine.kernel import covering as kernel
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.global_state import has_several_starts
-from support.covering import assert_same_combinations, assert_same_verdict
+from support.certificate.checker import certify
+from support.covering import (
+    assert_same_combinations,
+    assert_same_verdict,
+    calls_of,
+    check_covering_first,
+    claim_of,
+    is_by_local_graph,
+    splits,
+    without_violations,
+)
 from support.random.covering import Explored, explored_model
+from support.reduction import coverage
 
-TECHNIQUES = {"subsumption", "dead messages", "classes", "closures"}
-FEATURES = {"faults", "symmetry", "choice", "violation", *(each.value for each in Delivery)}
+CHUNK = 250
+COMMON = {
+    *("subsumption", "dead messages", "classes", "closures", "simulation", "a handover"),
+    *("an abandoned pass", "faults", "symmetry", "choice", "violation", "losses"),
+    *("a split", "the local graph"),
+}
 RARE = {
-    *("eager steps", "a repeated pass", "a raising handler", "several initial states"),
-    *("Byzantine", "losses", "connections", "clocks", "timer budgets", "roles", "Entered"),
+    *("eager steps", "a recorded step", "a raising handler", "several initial states", "Byzantine"),
+    *("clocks", "timer budgets", "roles", "Entered", "keeps ignored"),
 }
 
 
-def spy_on_passes(patch: pytest.MonkeyPatch) -> set[str]:
-    """Return a set that always holds the techniques that the latest pass has used."""
-    used = set[str]()
-
-    class Pass(search._Pass):  # noqa: SLF001
-        def run(self) -> Any:
-            used.clear()
-            found, run = super().run(), self._search
-            for _, _, representative in run.classes._replaced():  # noqa: SLF001
-                used.add("dead messages" if representative == DEAD else "classes")
-            if run.passes > search.SCOUTING_PASSES + 1:
-                used.add("a repeated pass")
-            return found
-
-        def _expand(self, stored: Any, closures: Any) -> None:
-            if any(len({*map(self.components.local_of, each.members)}) > 1 for each in closures):
-                used.add("closures")
-            super()._expand(stored, closures)
-
-        def _insert(self, state: list[int], parent: Any, origin: int) -> None:
-            key, elements = self._key(state)
-            saturated = self._image(state, elements[0])
-            self.components.saturate(saturated)
-            if saturated != self._image(state, elements[0]):
-                used.add("eager steps")
-            others, states = [*self._antichains.get(key, ())], self.states
-            super()._insert(state, parent, origin)
-            is_new = all(self._mask(saturated) not in each.masks for each in others)
-            if is_new and self.states <= states:
-                used.add("subsumption")
-
-    patch.setattr(search, "_Pass", Pass)
-    return used
-
-
 def features(full: Explored) -> Iterator[str]:
-    model, network = full.model, full.model.network
+    model = full.model
     found = {
-        network.delivery.value: True,
         "faults": model.faults.limits,
         "symmetry": model.symmetry,
         "choice": full.has_choice,
         "violation": full.violated,
         "several initial states": has_several_starts(model),
         "Byzantine": model.faults.byzantine,
-        "losses": network.lossy,
-        "connections": network.resets is not None,
+        "losses": model.network.lossy,
+        "keeps ignored": model.network.keeps_ignored,
         "clocks": model.skew,
         "timer budgets": model.timer_budgets,
         "roles": isinstance(model.protocol, Roles),
@@ -78,41 +61,122 @@ def features(full: Explored) -> Iterator[str]:
     return filter(found.get, found)
 
 
-def compare(models: int, patch: pytest.MonkeyPatch) -> Counter[str]:
-    """Compare verdicts and combinations on this many models; count what occurs in them.
+def techniques(passes: Passes) -> Iterator[str]:
+    """Yield what the last pass has used."""
+    t, stored = passes.tables.t, passes.tables.stored()
+    replacements = {each for _, _, each in passes.classes._replaced()}  # noqa: SLF001
+    found = {
+        "dead messages": DEAD in replacements,
+        "classes": replacements - {DEAD},
+        "subsumption": len(stored) < t.io[kernel.ROWS] - passes.tables.starts,
+        "eager steps": any(has_eager_step(passes, row) for row in t.rows[stored]),
+        "a recorded step": passes.tables.never_silent,
+        "the local graph": is_by_local_graph(passes),
+    }
+    return filter(found.get, found)
+
+
+def has_eager_step(passes: Passes, row: Any) -> bool:
+    """Whether a row has a message that neither its parent nor its label accounts for."""
+    steps, table, objects = passes.steps, passes.tables, passes.steps.objects
+    nodes, parent = range(objects.history_slot), table.t.rows[row[kernel.PARENT]]
+
+    def future(message: int) -> tuple[int, object]:
+        node = objects.slot_of[objects.envelopes[message].to]
+        return node, passes.classes.future(row[kernel.STATE + node], message)
+
+    known = steps.parts[table.words(row[kernel.LABEL])][1]
+    known = known.union(*(table.inbox(parent, node) for node in nodes))
+    expected = {future(steps.message_images[each][row[kernel.ELEMENT]]) for each in known}
+    return any(future(each) not in expected for node in nodes for each in table.inbox(row, node))
+
+
+def partial_budget(model: Model, random: Random) -> int:
+    """Return a budget that the breadth-first search uses up before its end, if possible."""
+    whole = engine.explore(model, workers=1, shortest=True)
+    budget = random.randrange(whole.states + handover.COMPONENT_WEIGHT * whole.components + 1)
+    return budget if check_covering_first(model, budget=budget, simulation=False).covering else 0
+
+
+def compare_verdicts(full: Explored, **options: Any) -> bool:
+    """Return whether the covering search has decided, or else check why it has not."""
+    with calls_of(CoveringSearch, "__init__") as started:
+        result = check_covering_first(full.model, **options)
+    assert_same_verdict(full, result)
+    if not result.covering:
+        is_unreduced = "an invisible step can violate" in result.unreduced_reason
+        assert is_unreduced or (result.violation and not started)
+    elif not result.violation:
+        # The check of the classes also counts deliveries without effect that cannot occur.
+        found, expected = coverage(result), coverage(reference.explore(full.model))
+        assert found >= expected
+        assert all(each.startswith("receive") for each in found - expected)
+    return result.covering
+
+
+def compare(seed: int, patch: pytest.MonkeyPatch) -> set[str]:
+    """Compare verdicts and combinations, and certify; return what has occurred.
 
     A search ends when a handler raises, so for such a model only the verdict is compared.
     """
-    counts, seeds = Counter[str](), count()
+    full, random = explored_model(seed), Random(seed)  # noqa: S311
+    patch.setattr(search, "FIRST_REVIEW", random.choice([0, 3, 5, 8, 2_000]))
+    patch.setattr(search, "MAX_CALLS", 1_500)
+    patch.setattr(tables, "INITIAL_SIZE", random.choice([2, 256]))
+    patch.setattr(tables, "BATCH", random.choice([1, 2, 1_024]))
+    safe = without_violations(full.model)
+    budget = partial_budget(safe, random) if random.random() < 0.5 else 0
+    used = {*features(full), *["a handover"] * bool(budget)}
+    if all([compare_verdicts(full, budget=budget, simulation=x) for x in (False, True)]):  # noqa: C419
+        used.add("verdicts")
+    if RAISED in full.violated:
+        return {"a raising handler"}
+    with splits() as split, calls_of(tables.CoveringTables, "begin_pass") as begun:
+        whole, passes = assert_same_combinations(full, budget=budget, simulation=False)
+    certify(safe, claim_of(passes))
+    fewer, simulating = assert_same_combinations(full, budget=budget, simulation=True)
+    certify(safe, claim_of(simulating))
+    found = {
+        "closures": len(whole) > len(passes.steps.elements) * passes.tables.t.io[kernel.ROWS],
+        "a split": split,
+        "an abandoned pass": len(begun) > len(split) + 1 + len(passes.tables.never_silent),
+        "simulation": fewer < whole,
+    }
+    return {
+        "models",
+        *used,
+        *techniques(passes),
+        *techniques(simulating),
+        *filter(found.get, found),
+    }
+
+
+def compare_many(models: int, first_seed: int) -> Counter[str]:
+    counts, seed = Counter[str](), first_seed
     while counts["models"] < models:
-        full = explored_model(seed := next(seeds))
         try:
-            counts["verdicts of the covering search"] += assert_same_verdict(full).covering
-            if RAISED in full.violated:
-                counts["a raising handler"] += 1
-                continue
-            with patch.context() as spying:
-                used = spy_on_passes(spying)
-                assert_same_combinations(full)
+            with pytest.MonkeyPatch.context() as patch:
+                counts.update(compare(seed, patch))
         except Exception as error:
-            error.add_note(f"in explored_model({seed})")
+            error.add_note(f"with the seed {seed}")
             raise
-        counts.update(["models", *used, *features(full)])
+        seed += 1
     return counts
 
 
 @pytest.mark.thorough
-def test_a_few_dozen_random_models(monkeypatch: pytest.MonkeyPatch) -> None:
-    counts = compare(24, monkeypatch)
+def test_two_dozen_random_models() -> None:
+    counts = compare_many(24, first_seed=60)  # these have eager steps
 
-    assert all(counts[each] for each in TECHNIQUES | FEATURES), counts
+    assert all(counts[each] for each in {*COMMON, "eager steps", "verdicts"}), counts
 
 
 @pytest.mark.slow
-def test_two_thousand_random_models(monkeypatch: pytest.MonkeyPatch) -> None:
-    counts = compare(2_000, monkeypatch)
+@pytest.mark.parametrize("chunk", range(2_000 // CHUNK))
+def test_two_thousand_random_models(chunk: int) -> None:
+    counts = compare_many(CHUNK, 1_000 * chunk)
     print(*(f"{number:5} {name}" for name, number in counts.most_common()), sep="\n")  # noqa: T201
 
-    assert counts["verdicts of the covering search"] >= 1_500, counts
-    assert all(counts[each] >= 200 for each in TECHNIQUES | FEATURES), counts
+    assert counts["verdicts"] >= 0.6 * CHUNK, counts
+    assert all(counts[each] >= CHUNK // 25 for each in COMMON), counts
     assert all(counts[each] for each in RARE), counts

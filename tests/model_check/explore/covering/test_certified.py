@@ -1,0 +1,162 @@
+"""The certificate checker accepts the covering search, and rejects bugs seeded into its kernel."""
+
+from typing import Any, NamedTuple
+
+import numpy as np
+import pytest
+
+from paxiom import Decide, Model, Step, Verdict
+from paxiom.model_check.explore.engine.covering import search
+from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.target import find
+from support.certificate.checker import certify
+from support.certificate.claim import Rejected
+from support.covering import claim_of, combinations, covering_search, is_supported, observed
+from support.gossip import gossip
+from support.letters import DUPLICATING, A, AfterOpening, letters, sending
+from support.uncompiled import uncompiled
+
+
+def built_in(command: str) -> Model:
+    name, *options = command.split()
+    return find(name).given(options).model()
+
+
+def assert_certified(model: Model, **options: Any) -> search.Passes:
+    result, passes = covering_search(model, **options)
+    assert result.verdict is Verdict.HOLDS
+    certify(model, claim_of(passes))
+    return passes
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", ["generals", "raft", "vr"])
+def test_a_built_in_model_is_certified(name: str) -> None:
+    assert_certified(built_in(name))
+
+
+@pytest.mark.thorough
+def test_a_simulation_is_certified() -> None:
+    model = built_in("raft --requests 0 --crashes 0")
+    passes = assert_certified(model, simulation=True)
+
+    assert len(passes.tables.stored()) < covering_search(model, simulation=False)[0].states
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", [*MODELS, "raft --nodes 5 --requests 0 --crashes 0"])
+def test_every_supported_model_is_certified(command: str) -> None:
+    if not is_supported(model := built_in(command)):
+        pytest.skip("left to the breadth-first search")
+    assert_certified(model)
+
+
+# --- seeded bugs -------------------------------------------------------------------------------
+
+
+class Bug(NamedTuple):
+    """A change to the source of the kernel, and a model on which it loses a combination."""
+
+    old: str
+    new: str
+    model: Model
+    simulation: bool = False
+
+
+HEARS = {("b0", "X"): Step("b1"), ("b0", "Y"): Step("b2")}
+OPENS = Decide("open")
+MANY = [f"X{at}" for at in range(64)]
+
+BUGS = {
+    "covering ignores inboxes": Bug(
+        "if small[column] & ~large[column]:",
+        "if False:",
+        letters({("a0", "x"): sending("a1", "X"), ("a0", "y"): sending("a1", "Y"), **HEARS}),
+    ),
+    "covering ignores budgets": Bug(
+        "t.values[less, MASK] & ~t.values[more, MASK]",
+        "False",
+        letters(
+            {("a0", "go"): sending("a1", "X"), ("a0", "x"): sending("a1", "X")}
+            | {("a1", "go"): Step("a2"), **HEARS},
+            timer_budgets={"go": 1},
+        ),
+    ),
+    "simulation ignores inboxes": Bug(
+        "if bit & ~large[column]:",
+        "if False:",
+        letters(
+            {("b0", "x"): sending("large", "X"), ("b0", "y"): sending("small", "Y")}
+            | {("large", "X"): Step("b1"), ("large", "Y"): Step("b2"), ("small", "Y"): Step("b2")},
+            observe=lambda state: state if state.startswith("b") else "",
+        ),
+        simulation=True,
+    ),
+    "an inbox has one word": Bug(
+        "range(t.representatives.shape[1] >> 6)",
+        "range(1)",
+        letters(
+            {("a0", "go"): sending("a1", MANY), ("a1", "go"): sending("a2", "X")}
+            | {("b0", "X"): sending("b1", "Z", to=A), ("a2", "Z"): Step("a3")}
+        ),
+    ),
+    "only the first state of a closure has timers": Bug(
+        "for event in range(events + 1):",
+        "for event in range(events + (done == 1)):",
+        letters({("a0", "go"): Step("a1"), ("a1", "go"): sending("a2", "X"), **HEARS}),
+    ),
+    "a label stays silent": Bug(
+        "if t.labels[label, ASKED] != stamp:",
+        "if not t.labels[label, ASKED]:",
+        letters(
+            {("a0", "x"): sending("a1", "XY"), ("a1", "go"): sending("a2", "X")}
+            | {("a0", "y"): sending("a3", "Y"), ("a3", "go"): sending("a4", "X"), **HEARS}
+        ),
+    ),
+    "a label has one target": Bug(
+        "elif t.candidates[t.labels[label, LAST], TARGET] == target:",
+        "elif True:",
+        letters({("a0", "x"): sending("a1", "X"), ("a0", "y"): sending("a2", "X"), **HEARS}),
+    ),
+    "an exit is left out for one that leads to it visibly": Bug(
+        "t.labels[t.records[at, LABEL], WORDS] == END and ",
+        "",
+        letters(
+            {("a0", "x"): sending("a1", "X"), ("a0", "y"): sending("a2", "X")}
+            | {("a1", "go"): Step("a2", (OPENS,)), **HEARS},
+            monitor=AfterOpening(),
+        ),
+    ),
+    "a step that one history ignores stays silent": Bug(
+        "if after[history] != source[history]:",
+        "if False:",
+        letters(
+            {("a0", "go"): Step("a1", (OPENS,)), ("b0", "go"): Step("b1", (Decide("late"),))},
+            monitor=AfterOpening(),
+        ),
+    ),
+    "renaming leaves out the history and the budgets": Bug(
+        "row[column] = image(t, t.values, source[column], element)",
+        "pass",
+        gossip(network=DUPLICATING),
+    ),
+}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", BUGS)
+def test_a_seeded_bug_loses_a_combination_and_is_rejected(
+    monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    old, new, model, simulation = BUGS[name]
+    expected, compiled = combinations(model, simulation=simulation)
+    monkeypatch.setattr(search, "direct", lambda _: uncompiled())
+    _, unseeded = combinations(model, simulation=simulation)
+    monkeypatch.setattr(search, "direct", lambda _: uncompiled(old, new))
+    found, seeded = combinations(model, simulation=simulation)
+
+    assert np.array_equal(unseeded.tables.t.rows, compiled.tables.t.rows)
+    assert observed(model, expected) - observed(model, found) if simulation else expected - found
+    certify(model, claim_of(compiled))
+    with pytest.raises(Rejected, match="is not covered"):
+        certify(model, claim_of(seeded))

@@ -1,0 +1,284 @@
+"""The conditions of simulation: each model here gets a wrong result without one of them."""
+
+from collections.abc import Callable, Hashable, Iterable
+from dataclasses import dataclass, replace
+from typing import Any
+
+import pytest
+
+from paxiom import (
+    Bound,
+    Decide,
+    Model,
+    ModelError,
+    NodeId,
+    Protocol,
+    Send,
+    Step,
+    Subject,
+    values,
+)
+from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.engine.covering import search, simulation
+from paxiom.model_check.explore.engine.covering.simulation import Simulation
+from paxiom.model_check.explore.result import Result
+from paxiom.spec.property import Kind
+from support.covering import (
+    assert_same_verdict,
+    calls_of,
+    check_covering_first,
+    covering_search,
+    is_by_local_graph,
+)
+from support.letters import (
+    DUPLICATING,
+    NEVER_BAD,
+    RAISES,
+    A,
+    AfterOpening,
+    B,
+    Rules,
+    explored,
+    letters,
+    prop,
+    sending,
+)
+from support.reduction import coverage
+
+# B enters "large" or "small". Z makes these steps visible, so that both lead to rows.
+FORK = {
+    ("b0", "left"): sending("large", "Z", to=A),
+    ("b0", "right"): sending("small", "Z", to=A),
+    ("a0", "Z"): Step("a1"),
+}
+FAILS = Step("bad")
+NO_DECISION = prop(Kind.ALWAYS, Subject.HISTORY, lambda history: not history)
+
+
+def only_bad(state: Any) -> Hashable:
+    return state if state in ("b0", "bad") else "good"
+
+
+def simulated(model: Model) -> Result:
+    result, passes = covering_search(model, simulation=True)
+    assert is_by_local_graph(passes)
+    return result
+
+
+@pytest.fixture
+def all_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Act as if every action had been covered, so that no step is kept for its name."""
+    monkeypatch.setattr(
+        search, "Simulation", lambda steps, _: Simulation(steps, steps.objects.actions)
+    )
+
+
+@pytest.mark.usefixtures("all_seen")
+@pytest.mark.parametrize(
+    "rules",
+    [
+        {("small", "go"): Step("b1"), ("large", "go"): Step("b1"), ("b1", "go"): Step("b0")},
+        {("small", "go"): Step("b1"), ("large", "go"): Step("b0")},
+        {("small", "go"): sending("b1", "X"), ("large", "go"): sending("b1", "XY")},
+        {("small", "X"): Step("b0"), ("large", "go"): Step("b0"), ("a1", "go"): sending("a1", "X")},
+    ],
+    ids=["the same step", "waiting", "more messages", "a timer for a message"],
+)
+def test_a_simulated_state_is_not_stored(rules: Rules) -> None:
+    model = letters({**FORK, **rules}, observe=only_bad)
+
+    assert simulated(model).states < covering_search(model, simulation=False)[0].states
+
+
+VIOLATIONS: dict[str, tuple[Rules, dict[str, Any]]] = {
+    "another observation": (
+        {("b0", "right"): sending("bad", "Z", to=A)},
+        {},
+    ),
+    "unrelated targets": (
+        {("small", "go"): Step("b1"), ("large", "go"): Step("b2"), ("b1", "go"): FAILS},
+        {},
+    ),
+    "another message": (
+        {("small", "X"): FAILS, ("large", "Y"): FAILS, ("a1", "go"): sending("a2", "X")}
+        | {("a2", "never"): sending("a2", "Y")},
+        {"timer_budgets": {"never": 0}},
+    ),
+    "fewer messages": (
+        {("small", "go"): sending("b1", "XY", to=A), ("large", "go"): sending("b1", "X", to=A)}
+        | {("a1", "Y"): FAILS},
+        {},
+    ),
+    "waiting for a step that sends": (
+        {("small", "go"): sending("b1", "Y", to=A), ("a1", "Y"): FAILS},
+        {},
+    ),
+    "another budget": (
+        {("small", "go"): sending("bad", "X"), ("large", "never"): sending("bad", "X")},
+        {"timer_budgets": {"never": 0}},
+    ),
+    "another history": (
+        {
+            ("small", "go"): Step("b1", (Decide("open"),)),
+            ("large", "go"): Step("b1", (Decide("late"),)),
+        },
+        {"monitor": AfterOpening()},
+    ),
+    "a pruned step for one that raises": (
+        {("small", "go"): RAISES, ("large", "go"): Step("out")},
+        {"bounds": (Bound("inside", lambda state: state != "out"),)},
+    ),
+    # The exit to "bad" is left out, because "small" leads there. And "large" would cover "small".
+    "a step that sends for one that does not": (
+        {
+            ("b0", "right"): sending("large", "Z", to=A),
+            ("large", "one"): sending("small", "X"),
+            ("large", "two"): sending("bad", "X"),
+            ("large", "X"): Step("b1"),
+            ("small", "go"): FAILS,
+        },
+        {},
+    ),
+}
+
+
+@pytest.mark.usefixtures("all_seen")
+@pytest.mark.parametrize("name", VIOLATIONS)
+def test_a_step_needs_a_match(name: str) -> None:
+    rules, parts = VIOLATIONS[name]
+    properties = NEVER_BAD, *[NO_DECISION] * ("monitor" in parts)
+    full = explored({**FORK, **rules}, *properties, observe=only_bad, **parts)
+
+    assert full.violated
+    assert_same_verdict(full, simulated(full.model))
+
+
+OUTSIDE = tuple(Bound(f"not {x}", lambda state, x=x: state != x) for x in ("b1", "b2"))  # type: ignore[misc]
+COVERAGE: dict[str, tuple[Rules, dict[str, Any]]] = {
+    "an action": ({("small", "rare"): Step("b1"), ("large", "go"): Step("b1")}, {}),
+    "a bound": ({("small", "go"): Step("b1"), ("large", "go"): Step("b2")}, {"bounds": OUTSIDE}),
+}
+
+
+@pytest.mark.parametrize("name", COVERAGE)
+def test_coverage_is_that_of_the_reference(name: str) -> None:
+    rules, parts = COVERAGE[name]
+    model = letters({**FORK, **rules}, observe=only_bad, **parts)
+
+    assert coverage(simulated(model)) == coverage(reference.explore(model))
+
+
+@pytest.mark.parametrize("lossy", [False, True])
+def test_a_message_that_only_the_local_graph_sends_is_not_covered(*, lossy: bool) -> None:
+    rules = {("a0", "never"): sending("a1", "X"), ("b0", "X"): Step("b0")}
+    model = letters(rules, timer_budgets={"never": 0}, network=replace(DUPLICATING, lossy=lossy))
+
+    assert coverage(simulated(model)) == coverage(reference.explore(model))
+
+
+def test_the_loss_of_a_dead_message_is_covered() -> None:
+    network = replace(DUPLICATING, lossy=True, drops=1)
+
+    assert (
+        "lose Letter"
+        in simulated(letters({("a0", "go"): sending("a1", "X")}, network=network)).actions
+    )
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("all_seen")
+@pytest.mark.parametrize(("length", "is_ranked"), [(60, True), (70, False)])
+def test_a_family_that_is_too_large_for_a_mask_is_not_compared(
+    length: int, *, is_ranked: bool
+) -> None:
+    """Each state of B can send X fewer times than the one before it."""
+    rules = {(f"c{at}", "go"): sending(f"c{at + 1}", "X", to=A) for at in range(length)}
+    rules |= {("b0", "go"): Step("c0"), ("a0", "X"): Step("a1")}
+    full = explored(rules, observe=only_bad)
+    result, passes = covering_search(full.model, simulation=True)
+
+    assert is_by_local_graph(passes)
+    assert (len(passes.simulation) > length) == is_ranked
+    assert_same_verdict(full, result)
+
+
+def test_too_many_pairs_are_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
+    model = letters(FORK, observe=only_bad)
+    assert covering_search(model, simulation=True)[1].simulation
+
+    monkeypatch.setattr(simulation, "MAX_PAIRS", 1)
+    assert not covering_search(model, simulation=True)[1].simulation
+
+
+# --- calls on which a simulation rests ---------------------------------------------------------
+
+V1, V2 = VALUES = values(2)
+
+
+@dataclass(frozen=True)
+class Keeper(Protocol[Any, Any]):
+    """B may keep a value, and then gives it to ``act``. In "large", it only sends more."""
+
+    act: Callable[[Any], Any]
+    nodes: tuple[NodeId, ...] = (A, B)
+
+    def start(self, node: NodeId) -> Any:
+        return Step("a0") if node == A else [Step(each) for each in ("large", *VALUES)]
+
+    def timers(self, state: Any) -> Iterable[str]:
+        return ["go"] * (state in ("large", *VALUES)) + ["send"] * (state == "large")
+
+    def fire(self, state: Any, timer: Hashable) -> Any:
+        if timer == "send":
+            return Step("done", (Send(A, "done"),))
+        return Step("done" if state == "large" else self.act(state))
+
+    def receive(self, state: Any, source: NodeId, message: Any) -> Any:
+        return None
+
+
+def keeper(act: Callable[[Any], Any]) -> Model:
+    return letters({}, protocol=Keeper(act), observe=only_bad, symmetry=(VALUES,))
+
+
+@pytest.mark.parametrize(
+    ("act", "error"),
+    [
+        (lambda _: "done" if next(iter({1, 2})) == 1 else "bad", "order of a set"),
+        (lambda value: "done" if value == V1 else "bad", "symmetr"),
+    ],
+    ids=["impure", "asymmetric"],
+)
+def test_a_call_on_which_a_simulation_rests_is_checked(act: Any, error: str) -> None:
+    """If the first call were trusted, no state with a value would be expanded."""
+    assert simulated(keeper(lambda _: "done")).states == 1
+
+    with calls_of(Simulation, "ranks") as ranked, pytest.raises(ModelError, match=error):
+        check_covering_first(keeper(act), simulation=True)
+    assert ranked
+
+
+class Chooser(Keeper):
+    """A sends a value. If B keeps the other one, it gives the message to ``act``."""
+
+    def start(self, node: NodeId) -> Any:
+        return [Step(each) for each in VALUES]
+
+    def timers(self, state: Any) -> Iterable[str]:
+        return ["send"] * (state in VALUES)
+
+    def fire(self, state: Any, timer: Hashable) -> Any:
+        return Step("sent", (Send(B, state),))
+
+    def receive(self, state: Any, source: NodeId, message: Any) -> Any:
+        return Step(self.act(message)) if state in VALUES and state != message else None
+
+
+def test_a_violation_in_the_wrong_image_is_blamed_on_the_asymmetry() -> None:
+    """The local graph has only the call with V2, but the first path needs the one with V1."""
+    chooser = Chooser(lambda value: "bad" if value == V2 else "done")
+    model = letters({}, protocol=chooser, observe=only_bad, symmetry=(VALUES,))
+
+    with calls_of(Simulation, "ranks") as ranked, pytest.raises(ModelError, match="symmetr"):
+        check_covering_first(model, simulation=True)
+    assert ranked
