@@ -153,6 +153,11 @@ class MessageClasses:
             for local, message, other in self._replaced()
         )
 
+    def sent(self) -> set[int]:
+        """Return the messages that this pass has sent, with their images."""
+        asked = {message for chosen in self.representatives.values() for message in chosen}
+        return {image for message in asked for image in self._steps.message_images[message]}
+
     def _replaced(self) -> Iterator[tuple[int, int, int]]:
         """Yield each local state, message and representative where the last two differ."""
         for local, chosen in self.representatives.items():

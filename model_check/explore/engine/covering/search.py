@@ -111,11 +111,11 @@ class CoveringSearch:
             while not self.passes.advance():
                 pass
         except ReplayError:  # the path may rest on a call that is not symmetric
-            if graph.confirm():
+            if graph.confirm(self.passes.classes.sent()):
                 raise
             return False
         self.passes.progress = replace(self.passes.progress, phase="confirming")
-        return bool(self.passes.violation) or graph.confirm()
+        return bool(self.passes.violation) or graph.confirm(self.passes.classes.sent())
 
     def check_limits(self) -> None:
         """Report progress if it is due, and raise if the search must end."""

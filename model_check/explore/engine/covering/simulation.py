@@ -7,6 +7,7 @@ wrong in them, they are dropped, and the search goes on without simulation.
 
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator
+from contextlib import nullcontext
 from dataclasses import replace
 
 import networkx as nx
@@ -85,14 +86,18 @@ class LocalGraph:
                     self._sent.add(image)
                     self._events[objects.slot_of[objects.envelopes[image].to]].append(image)
 
-    def confirm(self) -> bool:
-        """Repeat every call with all checks; return whether the outcomes are the same."""
+    def confirm(self, sent: Collection[int]) -> bool:
+        """Repeat every call with all checks; return whether the outcomes are the same.
+
+        Coverage sees only the messages that are really ``sent``, or it would warn of the others.
+        """
         steps, handlers = self.steps, self.steps.tables.handlers
         handlers.call = handlers.guesses.call
-        return all(
-            sorted(decoded(steps.evaluate(*key))) == sorted(decoded(words))
-            for key, words in steps.unchecked.items()
-        )
+        for (local, event), words in steps.unchecked.items():
+            with nullcontext() if event == LOCAL_EVENTS or event in sent else logging_to(None):
+                if sorted(decoded(steps.evaluate(local, event))) != sorted(decoded(words)):
+                    return False
+        return True
 
 
 class Simulation:

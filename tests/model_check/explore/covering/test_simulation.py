@@ -282,3 +282,10 @@ def test_a_violation_in_the_wrong_image_is_blamed_on_the_asymmetry() -> None:
     with calls_of(Simulation, "ranks") as ranked, pytest.raises(ModelError, match="symmetr"):
         check_covering_first(model, simulation=True)
     assert ranked
+
+
+def test_a_message_that_only_the_local_graph_sends_causes_no_warning() -> None:
+    rules = {("a0", "go"): Step("a1"), ("a1", "go"): sending("a2", "W")}
+    model = letters(rules, timer_budgets={"go": 1})
+
+    assert simulated(model).warnings == reference.explore(model).warnings
