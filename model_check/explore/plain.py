@@ -8,7 +8,6 @@ from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
 from itertools import chain, islice, product
-from math import inf
 from typing import Any
 
 from paxiom.model_check.explore import reference
@@ -30,7 +29,7 @@ class _TooLargeError(Exception):
 
 
 def explore(model: Model, *, symmetry: bool, **options: Any) -> Result | None:
-    """Search a small model; return None if it is not small, or reaches ``max_states``.
+    """Search a small model; return None if it is not small.
 
     The search after GST is not limited, since the engine would run the same one. A declared
     symmetry is not used, but with ``symmetry`` the initial states and handlers must respect it.
@@ -49,12 +48,6 @@ class _Attempt(BreadthFirstSearch):
         self.symmetry = Symmetry.of(model) if symmetry else None
         self.calls = model._cache[cached_outcomes.__qualname__]  # by (node, local state, event)
 
-    def visit_all(
-        self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
-    ) -> None:
-        self.max_states = max_states or inf  # left to the engine, whose reductions may need fewer
-        super().visit_all(None, max_seconds, max_memory)
-
     def _record_violations(self, *arguments: Any) -> None:
         super()._record_violations(*arguments)
         self._require_small()  # at each step, since one state may have very many
@@ -68,7 +61,7 @@ class _Attempt(BreadthFirstSearch):
         work = self.transitions + CALL_WORK * len(self.calls) + PROPERTY_WORK * evaluations
         # The level of a violation must be finished, since it may violate an earlier property too.
         allowed = MAX_WORK * (2 if self.violations else 1)
-        if work + POLL_WORK * self._polls > allowed or len(self.parents) >= self.max_states:
+        if work + POLL_WORK * self._polls > allowed:
             raise _TooLargeError
 
     def result(self, *, deadlock: bool) -> Result:

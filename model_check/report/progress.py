@@ -16,7 +16,7 @@ from paxiom.model_check.report.layout import count, duration, rate, size
 PLAIN_SECONDS = 10.0  # the interval between progress lines if standard error is not a terminal
 RATE_SNAPSHOTS = 20  # the rate is averaged over this many snapshots, about three seconds
 
-COUNTING = ("exploring", "walking", "sweeping")  # other phases have no counts
+COUNTING = ("exploring", "covering", "walking", "sweeping")  # other phases have no counts
 PHASES = {
     "reference": "exploring with the reference explorer, which reports its counts at the end",
     "compiling": "compiling the parts of the search kernel that are needed and not yet cached",
@@ -59,7 +59,8 @@ class ProgressLine:
             parts = [elapsed, *counts, f"longest {last.depth}", size(last.memory)]
         else:
             counts = [count(last.states, "state"), self._rate("states"), f"depth {last.depth}"]
-            parts = [elapsed, *counts, f"frontier {last.frontier:,}", size(last.memory)]
+            search = "covering search" if last.phase == "covering" else ""
+            parts = [elapsed, search, *counts, f"frontier {last.frontier:,}", size(last.memory)]
         return "  ".join(part for part in parts if part)
 
     def _rate(self, noun: str) -> str:

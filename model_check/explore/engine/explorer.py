@@ -26,7 +26,13 @@ from paxiom.model_check.explore.engine.compiling import (
     TEMPORAL,
     prepare,
 )
-from paxiom.model_check.explore.engine.handover import PAUSED, covered, covering_obstacle, is_large
+from paxiom.model_check.explore.engine.handover import (
+    PAUSED,
+    covered,
+    covering_obstacle,
+    is_due,
+    is_large,
+)
 from paxiom.model_check.explore.engine.limits import SearchLimits, Watchdog
 from paxiom.model_check.explore.engine.liveness import check_liveness
 from paxiom.model_check.explore.engine.memory import infrequent_gc, spill_directory
@@ -121,21 +127,22 @@ def explore(
         limits = SearchLimits(states=max_states, seconds=max_seconds, memory=memory)
         watchdog = Watchdog(start(), limits, on_progress)
         watchdog.start_time -= seconds_spent
-        may_cover = not shortest and model.network.delivery is Delivery.DUPLICATING
+        is_wanted = not shortest and model.network.delivery is Delivery.DUPLICATING
         obstacle = covering_obstacle(
             watchdog.search, has_checkpoints=bool(writer), is_distributed=bool(communicator)
         )
+        may_cover, gave_up = is_wanted and not obstacle, ""
         with ExitStack() as stack:
             stack.callback(lambda: watchdog.search.close())  # noqa: PLW0108 - it may be replaced
             with interruptible(watchdog):
-                _search(watchdog, reader, writer, pauses=may_cover and not obstacle)
-                if watchdog.search.stopped == PAUSED:
+                _search(watchdog, reader, writer, pauses=may_cover)
+                if may_cover and is_due(watchdog):
                     outcome = covered(watchdog, _result(watchdog, compile_seconds, None, None))
                     if isinstance(outcome, Result):
                         return outcome
                     # The tables are full of what the covering search has guessed, so start afresh.
                     watchdog.search.close()
-                    watchdog.search, obstacle = start(), outcome
+                    watchdog.search, gave_up = start(), outcome
                     gc.collect()
                     _search(watchdog, reader, writer, pauses=False)
                 search = watchdog.search
@@ -147,7 +154,11 @@ def explore(
             if deadlock and nearest_deadlock is not None:
                 trace = trace_of(search, ViolationSite(0, nearest_deadlock))
             result = _result(watchdog, compile_seconds, liveness, violation)
-            reasons = [result.unreduced_reason, obstacle if may_cover and is_large(search) else ""]
+            reasons = [
+                result.unreduced_reason,
+                gave_up,
+                obstacle * (is_wanted and is_large(search)),
+            ]
             reason = "; ".join(filter(None, reasons))
             result = replace(result, deadlocks=count, deadlock=trace, unreduced_reason=reason)
             if not model.after_gst or result.violation or result.stopped:
@@ -223,8 +234,8 @@ def _search(
 
     def must_stop() -> str | None:
         # A level with a violation is always finished.
-        is_due = pauses and is_large(search) and not search.violations
-        return _must_stop(search, watchdog, writer) or (PAUSED if is_due else None)
+        must_pause = pauses and is_large(search) and not search.violations
+        return _must_stop(search, watchdog, writer) or (PAUSED if must_pause else None)
 
     # A partition may not stop on its own: all of them must stop after the same superstep. And they
     # must compute equal tables, which a time limit does not ensure.

@@ -28,6 +28,13 @@ def is_large(search: Search) -> bool:
     return search.tables.reduction.enabled and size >= BUDGET
 
 
+def is_due(watchdog: Watchdog) -> bool:
+    """Whether the search has paused, or has run out of memory, of which the other may need less."""
+    search = watchdog.search
+    is_open = search.tables.reduction.enabled and not search.violations
+    return search.stopped == PAUSED or (is_open and search.stopped == watchdog.out_of_memory)
+
+
 def covering_obstacle(search: Search, *, has_checkpoints: bool, is_distributed: bool) -> str:
     """Return why a reduced search cannot hand over to the covering search, or an empty string.
 
@@ -51,9 +58,10 @@ def covering_obstacle(search: Search, *, has_checkpoints: bool, is_distributed: 
 
 
 def covered(watchdog: Watchdog, so_far: Result) -> Result | str:
-    """Finish a paused check by the covering search; return its result, or why it gave up."""
+    """Finish a check by the covering search; return its result, or why it gave up."""
     from paxiom.model_check.explore.engine.covering import search, steps  # noqa: PLC0415 - slow
 
+    watchdog.search.discard()
     started, report = now(), watchdog.on_progress
     prepare(lambda: report(Progress("compiling")) if report else None, features=[COVERING])
     watchdog.start_time += (seconds := now() - started)

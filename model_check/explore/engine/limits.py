@@ -43,6 +43,11 @@ class Watchdog:
         """The elapsed time."""
         return now() - self.start_time
 
+    @property
+    def out_of_memory(self) -> str:
+        """The reason to stop at the memory limit."""
+        return f"reached {(self.limits.memory or 0) / 1e9:.2f} GB of memory"
+
     def __call__(self, covering: Progress | None = None) -> str | None:
         """Report progress if it is due, and return the reason to stop, if there is one.
 
@@ -72,12 +77,11 @@ class Watchdog:
 
         Before giving up, this method moves the visited set to disk and checks the limit again.
         """
-        limit, store = self.limits.memory, self.search.store
-        if not limit or self.has_room(size):
+        if self.has_room(size):
             return None
-        if store.on_disk:
-            return f"reached {limit / 1e9:.2f} GB of memory"
-        store.move_to_disk()
+        if self.search.store.on_disk:
+            return self.out_of_memory
+        self.search.store.move_to_disk()
         return self.over_memory(size)
 
     def _resident(self) -> int:

@@ -185,6 +185,11 @@ class Search:
         """Discard all states and start from the initial ones, keeping the handler cache."""
         self.restart_threshold = max(2 * self.store.count, RESTART_THRESHOLD)
         self.restarts += 1
+        self.discard()
+        self.begin(interrupted)
+
+    def discard(self) -> None:
+        """Free all states and components, but keep the handler cache."""
         self.tables.restart()
         self.store.close()
         self.store = Store(self.tables.slots, self.communicator.owned_shards)
@@ -192,7 +197,6 @@ class Search:
         self.actions[:], self.pruned[:] = 0, 0
         self._deferred_lengths = [0] * packed.SHARDS
         self._make_buffers()
-        self.begin(interrupted)
 
     @property
     def must_restart(self) -> bool:

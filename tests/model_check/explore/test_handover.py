@@ -271,10 +271,12 @@ def test_the_covering_search_stops_at_the_limit_on_states() -> None:
 
 
 @at_once
-def test_the_covering_search_stops_at_the_time_limit() -> None:
-    result = explore(gossip(), max_seconds=1e-9)
+def test_the_covering_search_stops_at_the_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    with calls_of(tables.CoveringTables, "answer") as answers:
+        monkeypatch.setattr(limits.Watchdog, "seconds", property(lambda _: len(answers)))
+        result = explore(gossip(), max_seconds=10)
 
-    assert (result.covering, result.stopped) == (True, "reached 1e-09 seconds")
+    assert (result.covering, result.stopped) == (True, "reached 10 seconds")
 
 
 @at_once
@@ -293,6 +295,32 @@ def test_the_breadth_first_search_decides_if_memory_is_short(
     assert "do not fit in memory" in result.unreduced_reason
     assert not result.stopped
     assert counts(result) == counts(explore(model, shortest=True))
+
+
+def test_the_covering_search_decides_if_the_other_is_short_of_memory(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def resident(watchdog: limits.Watchdog) -> int:
+        return 10**8 * watchdog.search.store.count
+
+    monkeypatch.setattr(limits, "POLL_SECONDS", 0)
+    monkeypatch.setattr(limits.Watchdog, "_resident", resident)
+    result = explore(gossip(), max_memory=10**9)
+
+    assert explore(gossip(), max_memory=10**9, shortest=True).verdict is Verdict.INCOMPLETE
+    assert (result.covering, result.verdict) == (True, Verdict.HOLDS)
+
+
+def test_a_limit_just_after_the_handover_keeps_the_counts(monkeypatch: pytest.MonkeyPatch) -> None:
+    def seconds(watchdog: limits.Watchdog) -> int:
+        return 3600 * (watchdog.search.stopped == handover.PAUSED)
+
+    monkeypatch.setattr(handover, "BUDGET", 1_000)
+    monkeypatch.setattr(limits.Watchdog, "seconds", property(seconds))
+    result = explore(gossip(), max_seconds=60)
+
+    assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "reached 60 seconds")
+    assert min(result.states, result.depth) > 0
 
 
 @at_once
@@ -322,7 +350,7 @@ def test_the_covering_search_reports_progress_and_can_be_interrupted(
 
     assert (result.stopped, is_by_local_graph(passes)) == (INTERRUPTED, simulation)
     assert {each.states for each in reports} >= {1, 2, 3, 4, 5}
-    assert (result.states, reports[-1].phase) == (5, "exploring")
+    assert (result.states, reports[-1].phase) == (5, "covering")
     assert min(reports[-1].depth, reports[-1].frontier, reports[-1].memory) > 0
 
 
@@ -387,6 +415,7 @@ def test_existing_code_is_audited_and_confirmed() -> None:
     holds = explore(duplicated(holds=True))
     assert holds.covering
     assert holds.audit_checks
+    assert not is_by_local_graph(covering_search(duplicated(holds=True), simulation=True)[1])
 
     trace = search_report(model := duplicated(), violated := explore(model)).trace
     assert violated.covering

@@ -94,11 +94,10 @@ def test_the_liveness_check_counts_as_work(monkeypatch: pytest.MonkeyPatch) -> N
     assert search(model).explorer == "engine"
 
 
-def test_a_limit_on_states_applies_to_the_reduced_search() -> None:
-    limit = by_engine(gossip()).states + 1
+def test_a_limit_on_states_does_not_start_the_engine() -> None:
+    result = search(gossip(), max_states=5)
 
-    assert search(gossip()).states > limit
-    assert search(gossip(), max_states=limit).verdict is Verdict.HOLDS
+    assert (result.explorer, result.verdict) == ("plain", Verdict.INCOMPLETE)
 
 
 def test_the_time_limit_ends_the_attempt(monkeypatch: pytest.MonkeyPatch) -> None:

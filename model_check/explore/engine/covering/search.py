@@ -23,6 +23,7 @@ from paxiom.model_check.explore.engine.tables.guesses import MAX_TIMEOUTS, Guess
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result, Violation, verdict_of
 from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.global_state import boot_combinations
 from paxiom.model_check.semantics.trace import ReplayError
 
@@ -55,13 +56,10 @@ class CoveringSearch:
     def __init__(self, watchdog: Watchdog, so_far: Result) -> None:
         self.watchdog, self._so_far, self.shared = watchdog, so_far, watchdog.search.tables
         # These three come only from passes without a split.
-        self.examples, self.actions, self.pruned = (
-            {**so_far.examples},
-            {*so_far.actions},
-            {*so_far.pruned},
-        )
+        self.examples = dict(so_far.examples)
+        self.actions, self.pruned = set(so_far.actions), set(so_far.pruned)
         self.work = 0  # the rows of all passes
-        self._checks = count()
+        self._checks, self._farthest = count(), Progress("covering")  # of the largest pass
         self.passes = Passes(self, LocalSteps(self.shared, self.check_limits), {})
 
     def run(self) -> Result:
@@ -83,14 +81,16 @@ class CoveringSearch:
         """Search by the graph that the passes learn, but change to the local graph if it closes."""
         learning = self.passes
         learning.steps.learn_from_cache()
-        graph: LocalGraph | None = LocalGraph(learning.steps)
+        # An adapter remembers the states that it has seen, so an unreachable one would count.
+        is_adapted = any(isinstance(each, Adapter) for each in self.shared.model.protocols)
+        graph = None if is_adapted else LocalGraph(learning.steps)
         while True:
             try:
                 if graph and graph.grow(self.allowed_calls()):
                     if self._search_by(graph):
                         return
                     graph = None
-            except (ModelError, GiveUp):  # the cause may be unreachable
+            except (ModelError, GiveUp, RecursionError):  # the cause may be unreachable
                 graph = None
             self.passes = learning
             if learning.advance():
@@ -119,6 +119,8 @@ class CoveringSearch:
 
     def check_limits(self) -> None:
         """Report progress if it is due, and raise if the search must end."""
+        if self.passes.progress.states > self._farthest.states:
+            self._farthest = self.passes.progress
         if reason := self.watchdog(self.passes.progress):
             raise _Stopped(reason)
         if self.shared.handlers.guesses.timeouts >= MAX_TIMEOUTS:
@@ -132,7 +134,10 @@ class CoveringSearch:
             raise MemoryError
 
     def _result(self, stopped: str | None) -> Result:
+        if stopped and not self._farthest.states:
+            return replace(self._so_far, stopped=stopped, seconds=self.watchdog.seconds)
         passes, t = self.passes, self.passes.tables.t
+        depth = int(t.rows[: t.io[kernel.ROWS], kernel.DEPTH].max(initial=0))
         used = {self.shared, passes.steps.tables}
         return replace(
             self._so_far,
@@ -140,9 +145,9 @@ class CoveringSearch:
             verdict=verdict_of(passes.violation, stopped, self.examples),
             violation=passes.violation,
             stopped=stopped,
-            states=passes.progress.states if stopped else len(passes.tables.stored()),
+            states=self._farthest.states if stopped else len(passes.tables.stored()),
             transitions=int(t.io[kernel.TRANSITIONS]),
-            depth=int(t.rows[: t.io[kernel.ROWS], kernel.DEPTH].max(initial=0)),
+            depth=max(depth, self._so_far.depth) if stopped else depth,
             examples=self.examples,
             actions=dict.fromkeys(sorted(self.actions), 1),
             pruned=dict.fromkeys(sorted(self.pruned), 1),
@@ -165,7 +170,7 @@ class Passes:
         self.classes = MessageClasses(steps)
         self.tables = CoveringTables(steps, self.classes, simulation, search.require_memory)
         self.violation: Violation | None = None
-        self.progress = Progress("exploring")
+        self.progress = Progress("covering")
         self._checker: InvariantChecker | None = None  # None between two passes
         self._combinations = 0  # that this pass has evaluated
         self._review, self._run = float(FIRST_REVIEW), direct(kernel.search)
@@ -262,6 +267,6 @@ class Passes:
         shown = self._combinations // max(len(t.groups) * len(t.products), 1)
         depth = max(int(t.rows[rows - 1, kernel.DEPTH]), 0)
         self.progress = Progress(
-            "exploring", max(rows - self.tables.starts, shown), depth, rows - cursor
+            "covering", max(rows - self.tables.starts, shown), depth, rows - cursor
         )
         self._search.check_limits()

@@ -13,6 +13,7 @@ from dataclasses import replace
 import networkx as nx
 
 from paxiom.model_check.explore.engine.covering.steps import (
+    GiveUp,
     LocalSteps,
     Memo,
     Record,
@@ -28,10 +29,12 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
 )
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.model.json_values import text_or_none
 from paxiom.model_check.semantics.environment import all_boots
 from paxiom.model_check.semantics.purity.calls import logging_to
 
-MAX_PAIRS = 300_000  # of local states with the same observation, up to symmetry
+MAX_TEXT = 4_000  # characters of a state or message; without budgets, one may grow exponentially
+MAX_COMPARISONS = 100_000  # of two local states, in all rounds together
 NOWHERE = -1  # the target of a step that is pruned, or violates a property
 
 # A step: what its match must have in common with it, the messages that it sends, and its target.
@@ -70,6 +73,8 @@ class LocalGraph:
                 self._send(map(objects.envelope, boot.sent))
         while pending := [x for x in done if done[x] < len(self._events[objects.locals[x][0]])]:
             for local in pending:
+                if not done[local]:
+                    _require_small(steps.state(local))
                 for event in self._events[objects.locals[local][0]][done[local] :]:
                     yield local, event
                     done[local] += 1
@@ -82,6 +87,7 @@ class LocalGraph:
         objects = self.steps.objects
         for message in messages:
             if message not in self._sent:
+                _require_small(objects.envelopes[message])
                 for image in dict.fromkeys(self.steps.message_images[message]):
                     self._sent.add(image)
                     self._events[objects.slot_of[objects.envelopes[image].to]].append(image)
@@ -98,6 +104,12 @@ class LocalGraph:
                 if sorted(decoded(steps.evaluate(local, event))) != sorted(decoded(words)):
                     return False
         return True
+
+
+def _require_small(value: object) -> None:
+    text = text_or_none(repr, value)
+    if text is None or len(text) > MAX_TEXT:
+        raise GiveUp("the local graph has a large value")
 
 
 class Simulation:
@@ -121,7 +133,10 @@ class Simulation:
         self._pairs = dict[tuple[int, int], None]()  # the larger state, and a least smaller one
 
     def ranks(self) -> Ranks:
-        """Return the families of comparable states, except those that are too large for a mask."""
+        """Return the families of comparable states, except those that are too large for a mask.
+
+        Returns none at all if that takes too many comparisons.
+        """
         steps, objects = self._steps, self._steps.objects
 
         def shown(local: int) -> tuple[int, int]:
@@ -130,11 +145,14 @@ class Simulation:
         alike = defaultdict[tuple[int, int], list[int]](list)
         for local in sorted({x for least in self._records for x in steps.local_images[least]}):
             alike[shown(local)].append(local)
-        if sum(len(alike[shown(small)]) for small in self._records) > MAX_PAIRS:
+        if sum(len(alike[shown(small)]) for small in self._records) > MAX_COMPARISONS:
             return {}
-        self._pairs = {(x, y): None for y in self._records for x in alike[shown(y)] if x != y}
-        size = -1
+        smaller = reversed(self._records)  # successors tend to come first, which saves rounds
+        self._pairs = {(x, y): None for y in smaller for x in alike[shown(y)] if x != y}
+        size, comparisons = -1, 0
         while size != (size := len(self._pairs)):
+            if (comparisons := comparisons + size) > MAX_COMPARISONS:
+                return {}
             for pair in [*self._pairs]:
                 steps.check_limits()
                 if not self._matches(*pair):

@@ -206,8 +206,66 @@ def test_too_many_pairs_are_not_compared(monkeypatch: pytest.MonkeyPatch) -> Non
     model = letters(FORK, observe=only_bad)
     assert covering_search(model, simulation=True)[1].simulation
 
-    monkeypatch.setattr(simulation, "MAX_PAIRS", 1)
+    monkeypatch.setattr(simulation, "MAX_COMPARISONS", 1)
     assert not covering_search(model, simulation=True)[1].simulation
+
+
+def test_the_rounds_of_comparisons_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The states lead to earlier ones, so each round tells only one more from the others."""
+    starts = {("a0", f"go {at}"): Step(f"a{at}") for at in range(1, 8)}
+    chain = {(f"a{at + 1}", "go"): Step(f"a{at}") for at in range(1, 7)}
+    model = letters(starts | chain | {("a1", "go"): sending("a9", "X")}, observe=only_bad)
+    with calls_of(Simulation, "_matches") as unlimited:
+        covering_search(model, simulation=True)
+    monkeypatch.setattr(simulation, "MAX_COMPARISONS", len(unlimited) - 1)
+    with calls_of(Simulation, "_matches") as limited:
+        _, passes = covering_search(model, simulation=True)
+
+    assert 0 < len(limited) < len(unlimited)
+    assert not passes.simulation
+
+
+@dataclass(frozen=True)
+class Growing(Protocol[Any, Any]):
+    """A value grows whenever a timer fires, in the state or in a message that comes back."""
+
+    first: Any
+    grown: Callable[[Any], Any]
+    is_sent: bool
+    nodes: tuple[NodeId, ...] = (A,)
+
+    def start(self, node: NodeId) -> Step[Any]:
+        return Step(self.first)
+
+    def timers(self, state: Any) -> Iterable[str]:
+        return ["grow"]
+
+    def fire(self, state: Any, timer: Hashable) -> Step[Any]:
+        grown = self.grown(state)
+        return Step(state, (Send(A, ("value", grown)),)) if self.is_sent else Step(grown)
+
+    def receive(self, state: Any, source: NodeId, message: Any) -> Step[Any]:
+        return Step(message[1])
+
+
+def nested(value: Any) -> Any:
+    for _ in range(40):
+        value = (value,)
+    return value
+
+
+@pytest.mark.parametrize("is_sent", [False, True], ids=["state", "message"])
+@pytest.mark.parametrize(
+    ("first", "grown"),
+    [(2, lambda x: x * x), ((0,), lambda x: x + x), ((), nested)],
+    ids=["squared", "doubled", "nested"],
+)
+def test_a_value_that_only_a_budget_keeps_small(first: Any, grown: Any, *, is_sent: bool) -> None:
+    model = letters({}, protocol=Growing(first, grown, is_sent), timer_budgets={"grow": 2})
+    result, passes = covering_search(model, simulation=True)
+
+    assert result
+    assert not is_by_local_graph(passes)
 
 
 # --- calls on which a simulation rests ---------------------------------------------------------
