@@ -214,7 +214,7 @@ class CoveringTables:
         if isinstance(value, Budgets) and slot == objects.budget_slot:
             if (left := value.spend(costs := self._steps.content(word))) is None:
                 return before, kernel.DISABLED
-            # A guard is never silent, because another node's step can make it false.
+            # Only this marker stays enabled whatever other nodes do.
             is_silent = left == value and set(costs) == {FirstStep()}
             return objects.local(slot, left), kernel.SILENT if is_silent else kernel.VISIBLE
         after = tables.auxiliary.record(before, operation_number(word))
