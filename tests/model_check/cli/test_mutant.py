@@ -218,9 +218,9 @@ def test_a_counterexample_says_where_it_leaves_the_base_class(
 
 def test_a_subclass_is_compared_with_its_base_only_if_it_fails() -> None:
     hasty = runpy.run_path("mine.py")["Hasty"]
-    broken = check(paxos(protocol=hasty, nodes=2, acceptors=1), reference=True)
+    broken = check(paxos(protocol=hasty, nodes=2, acceptors=1, faults=Faults()), reference=True)
     harmless = check(paxos(protocol=hasty, nodes=1), reference=True)
-    misconfigured = check(paxos(nodes=2, phase1=1, phase2=1), reference=True)
+    misconfigured = check(paxos(nodes=2, phase1=1, phase2=1, faults=Faults()), reference=True)
 
     assert (broken.name, broken.rows[0][0]) == ("Hasty (paxos)", "base class")
     assert harmless.headline.startswith("HOLDS  Hasty (paxos): ")
