@@ -2,13 +2,17 @@
 
 import json
 import os
+import pickle
 import subprocess
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from paxiom.model_check.explore.distributed.loading import pickled
+from paxiom.model_check.semantics.global_state import initial_states
 from support.command import COMPILED_COMMAND
+from support.gossip import gossip
 
 BROKEN = """
 from dataclasses import replace
@@ -90,3 +94,12 @@ def test_the_reference_explorer_is_deterministic_too(tmp_path: Path) -> None:
     runs = [outcome(tmp_path, seed, "broken.py:model", "--reference") for seed in ("0", "4242")]
 
     assert runs[0] == runs[1]
+
+
+def test_a_pickled_model_has_no_caches() -> None:
+    """Some are keyed by id(), so in another process they could answer for the wrong value."""
+    model = gossip()
+    list(initial_states(model))
+
+    assert model._cache
+    assert not pickle.loads(pickled(model))._cache  # noqa: S301
