@@ -154,12 +154,8 @@ def explore(
             if deadlock and nearest_deadlock is not None:
                 trace = trace_of(search, ViolationSite(0, nearest_deadlock))
             result = _result(watchdog, compile_seconds, liveness, violation)
-            reasons = [
-                result.unreduced_reason,
-                gave_up,
-                obstacle * (is_wanted and is_large(search)),
-            ]
-            reason = "; ".join(filter(None, reasons))
+            missed = obstacle if is_wanted and is_large(search) else ""
+            reason = "; ".join(filter(None, (result.unreduced_reason, gave_up, missed)))
             result = replace(result, deadlocks=count, deadlock=trace, unreduced_reason=reason)
             if not model.after_gst or result.violation or result.stopped:
                 return result

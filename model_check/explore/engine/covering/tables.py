@@ -12,12 +12,14 @@ from paxiom.model_check.explore.engine.kernel import covering as kernel
 from paxiom.model_check.explore.engine.kernel import maps
 from paxiom.model_check.explore.engine.kernel.covering import END, STATE
 from paxiom.model_check.explore.engine.kernel.encoding import (
+    key_high,
+    key_low,
     make_key,
     operation_number,
     operation_slot,
 )
 from paxiom.model_check.explore.engine.memory import zeros
-from paxiom.model_check.explore.engine.tables.images import label_permutations
+from paxiom.model_check.explore.engine.tables.images import multiplication_table
 from paxiom.model_check.explore.engine.tables.outcomes import PRUNED, VIOLATION
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.semantics.budgets import Budgets, Cost, FirstStep, initial_budgets
@@ -60,7 +62,7 @@ class CoveringTables:
         self._entries = Counter[str]()  # of the hash tables that Python fills
         self._bits = dict[int, dict[int, int]]()  # for each orbit, the bit of each representative
         self._units = _budget_units(initial_budgets(steps.model))
-        products = _products(steps)
+        products = multiplication_table(steps.tables.symmetry).astype(np.uint32)
         self._inverses, order = products.argmin(axis=1), len(products)
 
         def table(*shape: int, dtype: Any = np.int64) -> Any:
@@ -209,25 +211,20 @@ class CoveringTables:
 
     def _result(self, before: int, word: int) -> tuple[int, int]:
         """Apply an operation to the history or to the budgets."""
-        objects, tables = self._objects, self._steps.tables
-        slot, value = objects.locals[before]
-        if isinstance(value, Budgets) and slot == objects.budget_slot:
-            if (left := value.spend(costs := self._steps.content(word))) is None:
-                return before, kernel.DISABLED
-            # Only this marker stays enabled whatever other nodes do.
-            is_silent = left == value and set(costs) == {FirstStep()}
-            return objects.local(slot, left), kernel.SILENT if is_silent else kernel.VISIBLE
-        after = tables.auxiliary.record(before, operation_number(word))
-        violates = tables.evaluations.violates(
-            slot, *objects.observation_of[[before, after]].tolist()
-        )
-        tables.auxiliary.check_idle_steps()
+        auxiliary = self._steps.tables.auxiliary
+        if (result := auxiliary.result(before, operation_number(word))) == maps.NONE:
+            return before, kernel.DISABLED
+        auxiliary.check_idle_steps()
         self._steps.require_stuttering()
-        is_silent = after == before and word not in self.never_silent
-        return (
-            after,
-            kernel.VIOLATES if violates else kernel.SILENT if is_silent else kernel.VISIBLE,
-        )
+        if key_high(result) & VIOLATION:
+            return key_low(result), kernel.VIOLATES
+        if operation_slot(word) == self._objects.budget_slot:
+            # Only this marker stays enabled whatever other nodes do.
+            may_wait = set(self._steps.content(word)) == {FirstStep()}
+        else:
+            may_wait = word not in self.never_silent
+        after = key_low(result)
+        return after, kernel.SILENT if after == before and may_wait else kernel.VISIBLE
 
     # Values, messages and labels are added an orbit at a time.
 
@@ -311,21 +308,6 @@ class CoveringTables:
 
     def _replace(self, name: str, array: Any) -> None:
         self.t = self.t._replace(**{name: array})
-
-
-def _products(steps: LocalSteps) -> maps.U32Matrix:
-    """Return the multiplication table of the group."""
-    numbers, symmetry = steps.elements, steps.tables.symmetry
-    after = np.array(
-        [
-            [numbers[tuple(generator[at] for at in element)] for element in numbers]
-            for generator in (label_permutations(symmetry) if symmetry else ())
-        ]
-    )
-    columns = [np.arange(len(numbers))]
-    for earlier, generator in steps.factors:
-        columns.append(after[generator][columns[earlier]])
-    return np.ascontiguousarray(np.transpose(columns), np.uint32)
 
 
 def _budget_units(initial: Budgets) -> dict[object, list[tuple[int, int]]]:

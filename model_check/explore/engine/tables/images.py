@@ -66,22 +66,33 @@ def elements(symmetry: Symmetry) -> tuple[dict[tuple[int, ...], int], list[tuple
     return numbers, factors
 
 
+def multiplication_table(symmetry: Symmetry | None) -> NDArray[np.int64]:
+    """Return int64[order, order]: the element that does one element, and then the other."""
+    if not symmetry:
+        return np.zeros((1, 1), np.int64)
+    numbers, factors = elements(symmetry)
+    after = [
+        np.array([numbers[tuple(generator[at] for at in element)] for element in numbers])
+        for generator in label_permutations(symmetry)
+    ]
+    columns = [np.arange(len(numbers))]
+    for earlier, generator in factors:
+        columns.append(after[generator][columns[earlier]])
+    return np.ascontiguousarray(np.transpose(columns), np.int64)
+
+
 def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId]) -> Group:
     """Encode the group for the kernel.
 
     A small group is described by its elements, and a large group by the positions of its labels.
     """
     slots, small = len(nodes) + 2, is_small(symmetry)
-    slot_images, products = [np.arange(slots)], [[0]]
+    slot_images, products = [np.arange(slots)], multiplication_table(symmetry if small else None)
     if symmetry and small:
-        numbers, factors = elements(symmetry)
+        _, factors = elements(symmetry)
         permutations = np.array(slot_permutations(symmetry, nodes))
         for earlier, generator in factors:
             slot_images.append(permutations[generator][slot_images[earlier]])
-        products = [
-            [numbers[tuple(second[each] for each in first)] for second in numbers]
-            for first in numbers
-        ]
     sets = symmetry.sets if symmetry and not small else ()
     labels = [label for each in sets for label in each]
     slot_label, label_slot = np.full(slots, -1), np.full(len(labels), -1)
@@ -93,7 +104,7 @@ def group_of(symmetry: Symmetry | None, nodes: Sequence[NodeId]) -> Group:
     ends = np.repeat(np.cumsum(sizes), sizes)
     firsts = ends - np.repeat(sizes, sizes)
     origins = np.argsort(slot_images, axis=1)
-    return Group(slot_label, label_slot, firsts, ends, origins, np.array(products))
+    return Group(slot_label, label_slot, firsts, ends, origins, products)
 
 
 class Images:
