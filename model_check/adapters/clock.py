@@ -1,22 +1,13 @@
 """A fake clock for mutable nodes. Stored states hold its readings relative to the current time."""
 
-import threading
 import time
 from dataclasses import dataclass
 from typing import NoReturn
 
-EPOCH = 1_000_000.0  # far from 0, which code commonly uses to mean "long ago"
+from paxiom.model_check.adapters.running import now, reject
+
+TIME_PASSES = "time passes"  # the timer of an event loop that only advances its clock
 DIGITS = 6  # times are rounded to microseconds, so that their sums do not depend on the epoch
-
-
-class Now(threading.local):
-    """The time at the node that is running."""
-
-    seconds = EPOCH
-    missing: str | None = None  # a member of the module time that the node has looked for in vain
-
-
-now = Now()
 
 
 class Instant(float):
@@ -54,21 +45,19 @@ class RelativeTime:
         seconds = max(float(instant) - now.seconds, -horizon - is_deadline * 10**-DIGITS)
         return cls(round(seconds, DIGITS) + 0.0, is_deadline)  # -0.0 + 0.0 is 0.0
 
-    def instant(self) -> Instant:
-        """Return the instant at this distance from the current time."""
-        kind = Deadline if self.is_deadline else Instant
-        return kind(round(now.seconds + self.seconds, DIGITS))
-
     def __str__(self) -> str:
         return f"now{self.seconds:+g}" if self.seconds else "now"
 
 
 class _Incomplete(type):
-    """Notes what the fake clock lacks: that is a failure of the harness, and not of the node."""
+    """Rejects what the fake clock lacks: that is a failure of the harness, and not of the node."""
 
     def __getattr__(cls, name: str) -> NoReturn:
-        if not name.startswith("_") and hasattr(time, name):
-            now.missing = name
+        if now.node and not name.startswith("_") and hasattr(time, name):
+            reject(
+                f"uses time.{name}, which FakeClock lacks: define it in a subclass, or replace the "
+                "function that uses it"
+            )
         raise AttributeError(f"FakeClock has no attribute {name!r}")
 
 
@@ -80,7 +69,8 @@ class FakeClock(metaclass=_Incomplete):
     are stored relative to the current time, so nodes that differ only in their age are equal.
 
     Install it in a library with ``library.time = FakeClock`` or
-    ``library.monotonic = FakeClock.monotonic``, once, when the model is imported.
+    ``library.monotonic = FakeClock.monotonic``, once, when the model is imported. In an
+    :class:`~paxiom.AsyncNode` or a :class:`~paxiom.ThreadedNode`, ``time`` is already fake.
     """
 
     @staticmethod
@@ -92,7 +82,10 @@ class FakeClock(metaclass=_Incomplete):
 
     @staticmethod
     def sleep(seconds: float) -> None:
-        """Advance the node's time; raise ValueError if ``seconds`` is negative."""
+        """Advance the node's time, or block a simulated thread; raise ValueError if negative."""
         if seconds < 0:
             raise ValueError("sleep length must be non-negative")
-        now.seconds = round(now.seconds + seconds, DIGITS)
+        if now.thread:
+            now.thread.block([], Instant(now.seconds) + seconds)
+        else:
+            now.seconds = round(now.seconds + seconds, DIGITS)

@@ -1,17 +1,17 @@
 """Freeze mutable object graphs into values that the checker can compare, rename and print.
 
-Thawing a frozen value builds a new graph that behaves like the original. A second reference to a
-mutable object is frozen as the path to the first, so aliases and cycles survive. An object that
-cannot be rebuilt is rejected with its path.
+A second reference to a mutable object is frozen as the path to the first, so aliases and cycles are
+part of the value. An object that cannot be read is rejected with its path. A frozen node is only
+compared. Messages and records are also thawed, so they may hold less.
 """
 
+import copy
 import datetime as dt
 import io
 import logging
 import re
 import socket
-import threading
-from collections import OrderedDict, defaultdict, deque
+import weakref
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, make_dataclass
@@ -23,45 +23,47 @@ from keyword import iskeyword
 from pathlib import PurePath
 from pkgutil import resolve_name
 from types import (
-    AsyncGeneratorType,
     BuiltinFunctionType,
-    CoroutineType,
+    CodeType,
     FunctionType,
-    MemberDescriptorType,
     MethodDescriptorType,
     MethodType,
     ModuleType,
     NoneType,
-    SimpleNamespace,
+    WrapperDescriptorType,
 )
-from typing import Any, ClassVar, NamedTuple, NoReturn, cast
+from typing import Any, ClassVar, NoReturn
 from uuid import UUID
 
 from frozendict import frozendict
 
 from paxiom.impl.names import NodeId, Value
+from paxiom.model_check.adapters import frames
 from paxiom.model_check.adapters.clock import Instant, RelativeTime
-from paxiom.model_check.adapters.reordering import ReorderedDict, ReorderedFrozenSet, ReorderedSet
+from paxiom.model_check.adapters.contents import (
+    Machinery,
+    attributes_of,
+    captured_by,
+    layout,
+    reduced,
+)
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.calls import describe_error
-from paxiom.model_check.semantics.purity.iteration_order import MEMOIZED
+from paxiom.model_check.semantics.purity.iteration_order import MEMOIZED, original
 from paxiom.model_check.semantics.values import HashedOnce, difference, field_names
 
 Path = tuple[Hashable, ...]  # the name of the root, then attribute names and (key,) for each index
 
 MAX_INTERNED = 1 << 18
-IMMUTABLE_TYPE = 1 << 8  # the flag of classes that are implemented in C
 MEMBER = "<member>"  # in a path, stands for a member of a set or a key of a dict
+WAITING = "$waiting"  # the attribute that holds the machinery of a frozen node
 ATOMS = frozenset({NoneType, bool, int, float, str, bytes, NodeId, Value})
 SCALARS = (int, float, complex, str, bytes, range, re.Pattern, Decimal, Fraction, UUID, PurePath)
 DATES = (dt.date, dt.time, dt.timedelta)
-CODE = (type, ModuleType, MethodDescriptorType, MEMOIZED, logging.Logger)
-LOCK, RLOCK = type(threading.Lock()), type(threading.RLock())
+CODE = (type, ModuleType, MethodDescriptorType, WrapperDescriptorType, MEMOIZED, logging.Logger)
 REMEDIES: dict[Any, str] = {
     socket.socket: "replace the transport by one that calls Node.send",
-    threading.Thread: "disable the thread, and do its work in fire()",
-    io.IOBase: "replace the storage by one that calls Node.persist, or use a logger",
-    Iterator | CoroutineType | AsyncGeneratorType: "keep its progress in attributes instead",
+    io.IOBase | Iterator | FunctionType: "send and persist only plain data",
     object: "replace it by a Python object or, if it never changes, list it in constants=",
 }
 
@@ -74,6 +76,16 @@ class List(tuple[Any, ...]):
 
     __slots__ = ()
     _make: Any = classmethod(tuple.__new__)  # lets symmetry reduction rebuild it
+
+
+class Opaque(tuple[Any, ...]):
+    """A text for traces, followed by frozen values that they do not show."""
+
+    __slots__ = ()
+    _make: Any = classmethod(tuple.__new__)
+
+    def __repr__(self) -> str:
+        return str(self[0])
 
 
 class Set(frozenset[Any]):
@@ -187,101 +199,6 @@ def record_class(kind: type | str, attributes: tuple[str, ...]) -> Any:
     )
 
 
-# --- the contents of built-in classes ------------------------------------------------------------
-
-
-class Builtin(NamedTuple):
-    """How to read the contents of a built-in class, and how to put them into a new instance."""
-
-    read: Callable[[Any], dict[str, Any]]
-    fill: Callable[..., object]
-
-
-def _fill_ordered(target: Any, items: Iterable[tuple[Any, Any]]) -> None:
-    for key, value in items:
-        OrderedDict.__setitem__(target, key, value)
-
-
-def _fill_partial(target: Any, func: Any, args: Any, keywords: Any) -> None:
-    target.__setstate__((func, args, keywords, None))
-
-
-BUILTINS: dict[Any, Builtin] = {
-    object: Builtin(lambda _: {}, lambda _: None),
-    SimpleNamespace: Builtin(lambda _: {}, lambda _: None),
-    list: Builtin(lambda it: {"$items": list.copy(it)}, list.extend),
-    set: Builtin(lambda it: {"$items": set(it)}, set.update),
-    dict: Builtin(lambda it: {"$items": dict(dict.items(it))}, dict.update),
-    bytearray: Builtin(lambda it: {"$items": bytes(it)}, bytearray.extend),
-    deque: Builtin(lambda it: {"$items": [*it], "$maxlen": it.maxlen}, deque.__init__),
-    OrderedDict: Builtin(lambda it: {"$items": [*OrderedDict.items(it)]}, _fill_ordered),
-    defaultdict: Builtin(
-        lambda it: {"$default_factory": it.default_factory, "$items": dict(dict.items(it))},
-        defaultdict.__init__,
-    ),
-    partial: Builtin(
-        lambda it: {"$func": it.func, "$args": it.args, "$keywords": it.keywords}, _fill_partial
-    ),
-    BaseException: Builtin(
-        lambda it: {"$args": it.args}, lambda it, args: BaseException.__init__(it, *args)
-    ),
-    LOCK: Builtin(lambda it: {"$locked": it.locked()}, lambda it, locked: locked and it.acquire()),
-    RLOCK: Builtin(
-        lambda it: {"$count": int(repr(it).partition("count=")[2].split()[0])},
-        lambda it, count: [it.acquire() for _ in range(count)],
-    ),
-}
-
-
-class Layout(NamedTuple):
-    """Where the instances of a class keep their state."""
-
-    base: Any  # the nearest base class that is implemented in C
-    builtin: Builtin | None  # None if the contents of ``base`` cannot be read
-    slots: tuple[str, ...]
-    is_frozen: bool  # whether it is a frozen dataclass
-
-
-def _layout(kind: type) -> Layout:
-    """Return the layout of a class."""
-    own = list[type]()
-    for each in kind.__mro__:
-        if each.__flags__ & IMMUTABLE_TYPE or type(vars(each).get("__new__")) is type(len):
-            break
-        own.append(each)
-    base = kind.__mro__[len(own)]
-    own += [each for each in kind.__mro__[len(own) :] if "__slots__" in vars(each)]
-    slots = (n for each in own for n, x in vars(each).items() if type(x) is MemberDescriptorType)
-    builtin = BUILTINS.get(BaseException if issubclass(base, BaseException) else base)
-    parameters = getattr(kind, "__dataclass_params__", None)
-    is_frozen = bool(parameters and parameters.frozen and parameters.eq and base is object)
-    return Layout(
-        base, None if issubclass(kind, threading.Thread) else builtin, (*slots,), is_frozen
-    )
-
-
-layout: Callable[[type], Layout] = cache(_layout)
-
-
-def attributes_of(value: object) -> dict[str, Any]:
-    """Return the attributes in the ``__dict__`` and the slots of an instance."""
-    kind: type = type(value)
-    found = dict(vars(value)) if kind.__dictoffset__ else {}
-    for name in layout(kind).slots:
-        with suppress(AttributeError):  # the slot is empty
-            found[name] = object.__getattribute__(value, name)
-    return found
-
-
-def captured_by(function: FunctionType) -> list[Any]:
-    """Return the values in a function's closure, and its default arguments."""
-    values = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
-    for cell in function.__closure__ or ():
-        with suppress(ValueError):  # the cell is empty
-            values.append(cell.cell_contents)
-    return values
-
-
 def _instance(kind: Any, attributes: dict[str, Any], made: Any = None) -> Any:
     """Set the attributes of ``made`` or of a new instance, without running code of its class."""
     made = object.__new__(kind) if made is None else made
@@ -308,26 +225,50 @@ def _failure(verb: str, root: str, error: Exception) -> AdapterError:
 # --- freezing and thawing ------------------------------------------------------------------------
 
 
+def is_typed(message: Any) -> bool:
+    """Whether a message is a dict that is named after its "type"."""
+    is_named = type(message) is dict and type(message.get("type")) is str
+    return is_named and all(type(key) is str for key in message)
+
+
+class Seen(dict[int, tuple[Path, Any]]):
+    """The mutable objects that one freezing has met, with their paths, by id().
+
+    Attributes:
+        horizon: The age in seconds at which a time is clamped.
+        surroundings: What belongs to a node but is not in it. It is frozen like more attributes.
+        machinery: The tasks, futures, timers, threads and suspended frames.
+        awaited: The id() of those that other machinery refers to, and not only the node.
+        has_times: Whether there was a time, and ``has_clamped`` whether one was clamped.
+        has_frames: Whether there was a suspended frame.
+        inexact: Why anything else may differ although its frozen form does not.
+    """
+
+    horizon = float("inf")
+    has_times = has_clamped = has_frames = False
+
+    def __init__(self) -> None:
+        self.surroundings: dict[str, object] = {}
+        self.machinery: list[Any] = []
+        self.awaited: set[int] = set()
+        self.inexact: set[str] = set()
+
+
 class Freezer:
-    """Freezes and thaws the nodes of one protocol, and their messages and records.
+    """Freezes the nodes of one protocol, and freezes and thaws their messages and records.
 
     Attributes:
         classes: The classes of the instances that were frozen. The caller may empty it.
-        has_clamped: Whether a time was older than the horizon. The caller may reset it.
+        has_sets: Whether any set so far had several members.
     """
 
     def __init__(
-        self,
-        values: Iterable[type],
-        variables: dict[int, tuple[Any, str]],
-        *,
-        dict_order: bool,
-        horizon: float,
+        self, values: Iterable[type], variables: dict[int, tuple[Any, str]], *, dict_order: bool
     ) -> None:
         """``variables`` names, by id(), the objects that class and module variables refer to."""
         self.classes: set[type] = set()
-        self.has_clamped = False
-        self._values, self._variables, self._horizon = tuple(values), variables, horizon
+        self.has_sets = False
+        self._values, self._variables = (*values, weakref.ref), variables
         self._dict: Any = Dict if dict_order else frozendict
         self._constants: dict[Hashable, Constant] = {}
         self._objects: dict[str, Any] = {}  # by the name of their constant
@@ -350,29 +291,40 @@ class Freezer:
             if id(each) in self._constants or type(each) is object
         }
 
-    def freeze(self, value: object, root: str = "self") -> Any:
+    def freeze(self, value: object, root: str = "self", seen: Seen | None = None) -> Any:
         """Freeze a node, or a "message" or "record". A message with a "type" is named after it."""
         try:
-            return self._freeze_root(value, root)
+            return self._freeze_root(value, (root,), Seen() if seen is None else seen)
         except AdapterError:
             raise
         except Exception as error:
             raise _failure("store", root, error) from error
 
-    def _freeze_root(self, value: object, root: str) -> Any:
-        path, seen = (root,), dict[int, tuple[Path, object]]()
-        if (
-            root == "message"
-            and type(value) in (dict, ReorderedDict)
-            and type((items := dict(dict.items(cast("Any", value)))).get("type")) is str
-            and all(type(key) is str for key in items)
-        ):
+    def _freeze_root(self, value: Any, path: Path, seen: Seen) -> Any:
+        if path == ("message",) and is_typed(value):
             seen[id(value)] = path, value
-            items = items if self._dict is Dict else dict(sorted(items.items()))
+            items = dict(value if self._dict is Dict else sorted(value.items()))
             record = record_class(items["type"], tuple(items))
             del items["type"]
             return self._intern(record, self._attributes(items, path, seen), lambda x: record(*x))
-        return self._freeze(value, path, seen)
+        frozen = self._freeze(value, path, seen)
+        if not isinstance(frozen, Record) or not (seen.machinery or seen.surroundings):
+            return frozen
+        kind, names = frozen.__layout__
+        more = {k: self._freeze(x, (*path, k), seen) for k, x in seen.surroundings.items()}
+        hidden = [more.pop(name) for name in seen.surroundings if name.startswith("$")]
+        hidden += [  # the list grows meanwhile
+            self._instance(each, (*path, WAITING, (number,)), seen)
+            for number, each in enumerate(seen.machinery)
+        ]
+        places = (
+            each.place() if isinstance(each, Machinery) else frames.waiting_at(each)
+            for each in seen.machinery
+        )
+        text = ", ".join(sorted(filter(None, places))) or "nothing"
+        more |= {WAITING: self._intern(Opaque, [text, *hidden], Opaque)} if hidden else {}
+        record = record_class(kind, (*names, *more))
+        return self._intern(record, [*_parts(frozen), *more.values()], lambda x: record(*x))
 
     def _intern(self, kind: object, parts: list[Any], make: Callable[[Any], Any]) -> Any:
         """Share equal values, which then are hashed once and compared in constant time."""
@@ -389,8 +341,8 @@ class Freezer:
             for name, x in attributes.items()
         ]
 
-    def _freeze(self, value: Any, path: Path, seen: dict[int, tuple[Path, object]]) -> Any:
-        kind = getattr(type(value), "__stands_for__", type(value))
+    def _freeze(self, value: Any, path: Path, seen: Seen) -> Any:
+        kind = type(value)
         if kind in ATOMS:
             return value
         if constant := self._constants.get(id(value)):
@@ -400,6 +352,8 @@ class Freezer:
         if id(value) in self._variables and (path[0] == "self" or kind is object):
             return self.constant(*self._variables[id(value)], key=("variable", id(value)))
         if kind not in (list, set, dict):
+            if layout(kind).is_machinery and path[0] == "self":
+                return self._reference(value, path, seen)
             if (frozen := self._immutable(value, path, seen)) is not None:
                 return frozen
             if isinstance(value, self._values):
@@ -414,6 +368,15 @@ class Freezer:
             return self._collection(kind, value, path, seen)
         return self._instance(value, path, seen)
 
+    def _reference(self, value: Any, path: Path, seen: Seen) -> Any:
+        """Number a task or the like. It is frozen last, so that it hides no attribute's path."""
+        if id(value) not in seen:
+            seen[id(value)] = (len(seen.machinery),), value
+            seen.machinery.append(value)
+        if WAITING in path:
+            seen.awaited.add(id(value))
+        return self._intern(Opaque, [type(value).__name__, *seen[id(value)][0]], Opaque)
+
     def _collection(self, kind: Any, value: Any, path: Path, seen: Any) -> Any:
         freeze = self._freeze
         if issubclass(kind, dict | frozendict):
@@ -424,6 +387,7 @@ class Freezer:
             make = self._dict
             return self._intern(dict, parts, lambda x: make(zip(x[::2], x[1::2], strict=True)))
         if kind is set or kind is frozenset:
+            self.has_sets |= len(value) > 1
             parts = [freeze(x, (*path, MEMBER), seen) for x in kind.__iter__(value)]
             return self._intern(kind, sorted(parts, key=hash), Set if kind is set else kind)
         parts = [
@@ -438,13 +402,16 @@ class Freezer:
         if isinstance(value, Instant):
             if path[0] != "self":
                 _reject(path, "a time on this node's clock", "send or persist a duration instead")
-            time = RelativeTime.of(value, self._horizon)
-            self.has_clamped |= time != RelativeTime.of(value, float("inf"))
+            time = RelativeTime.of(value, seen.horizon)
+            seen.has_times = True
+            seen.has_clamped |= time != RelativeTime.of(value, float("inf"))
             return self._intern(RelativeTime, [time.seconds, time.is_deadline], lambda _: time)
         if isinstance(value, Enum) or (
             isinstance(value, SCALARS + DATES) and not getattr(value, "__dict__", None)
         ):
             return value
+        if kind is CodeType:
+            return self.constant(original(value), original(value).co_qualname)
         if callable(value) or isinstance(value, CODE):
             return self._code(value, path, seen)
         if isinstance(value, tuple) and hasattr(kind, "_make") and not attributes_of(value):
@@ -462,7 +429,7 @@ class Freezer:
         return None
 
     def _code(self, value: Any, path: Path, seen: Any) -> Constant | Method | None:
-        """Freeze a function, a class or a method; return None for a callable instance."""
+        """Freeze a function, a class or a method; return None for a closure or an instance."""
         owner = getattr(value, "__self__", None) if type(value) in (MethodType, type(len)) else None
         if owner is not None and not isinstance(owner, ModuleType):
             if isinstance(value, BuiltinFunctionType):
@@ -480,114 +447,96 @@ class Freezer:
             return method
         if isinstance(value, FunctionType):
             with suppress(ImportError, AttributeError, ValueError):
-                if resolve_name(f"{value.__module__}:{value.__qualname__}") is value:
+                name = value.__qualname__
+                if "<" not in name and resolve_name(f"{value.__module__}:{name}") is value:
                     return self.constant(value)
-            # A nested function is created again in each run, so identify it by its contents.
-            parts = [*captured_by(value), *vars(value).values()]
-            for each in parts:
-                if not (
-                    each is None
-                    or each is value
-                    or id(each) in self._constants
-                    or id(each) in self._variables
-                    or isinstance(each, (FunctionType, *CODE))
-                ):
-                    remedy = "use a bound method or functools.partial"
-                    _reject(path, f"a closure over a {type(each).__qualname__}", remedy)
-            captured = [self._freeze(each, path, seen) for each in parts if each is not value]
-            name = f"{value.__qualname__}:{value.__code__.co_firstlineno}"
-            return self.constant(value, name, key=(id(value.__code__), *captured))
+            if captured_by(value) or vars(value):
+                return None
+            code = original(value.__code__)  # a nested function is created again in each run
+            name = f"{code.co_qualname}:{code.co_firstlineno}"
+            return self.constant(value, name, key=("function", id(code)))
         if isinstance(value, (BuiltinFunctionType, *CODE)):
             return self.constant(value, value.name if isinstance(value, logging.Logger) else "")
         return None
 
-    def _instance(self, value: Any, path: Path, seen: Any) -> Any:
+    def _instance(self, value: Any, path: Path, seen: Seen) -> Any:
         kind: type = type(value)
-        if (builtin := layout(kind).builtin) is None:
+        base, read, _, omitted, _, _ = layout(kind)
+        if path[0] != "self" and base is not object:  # it must be thawed, as pickle would do it
+            read = None if isinstance(value, Iterator) else reduced
+        elif read is None:
+            read = reduced
+        if read is None or (own := read(value)) is None:
             remedy = next(text for kinds, text in REMEDIES.items() if isinstance(value, kinds))
             _reject(path, f"a {kind.__qualname__}", remedy)
         self.classes.add(kind)
-        own = builtin.read(value) | attributes_of(value)
+        seen.has_frames |= "$position" in own
+        if "$offset" in own:
+            seen.inexact.add("What an open file has buffered is not part of the state.")
+        own |= {name: x for name, x in attributes_of(value).items() if name not in omitted}
         record = record_class(kind, tuple(own))
         return self._intern(record, self._attributes(own, path, seen), lambda x: record(*x))
 
-    def thaw(self, value: Any, root: str = "self", *, reorder: bool = False) -> Any:
-        """Build new objects. With ``reorder``, sets iterate as the current rotation dictates."""
-        if type(value) in ATOMS:
-            return value
+    def thaw(self, value: Any, root: str) -> Any:
+        """Build a new "message" or "record"."""
         try:
-            return Thawing(self._objects, reorder=reorder).thaw(value, (root,))
+            return self._thaw(value, (root,), {})
         except Exception as error:
             raise _failure("restore", root, error) from error
 
+    def _thaw(self, value: Any, path: Path, made: dict[Path, Any]) -> Any:
+        """Return an object. Each is entered into ``made`` before its parts, because of cycles."""
 
-class Thawing:
-    """Builds one object graph."""
+        def attributes(frozen: Iterable[tuple[str, Any]]) -> dict[str, Any]:
+            return {name: self._thaw(each, (*path, name), made) for name, each in frozen}
 
-    def __init__(self, constants: dict[str, Any], *, reorder: bool) -> None:
-        self._constants, self._reorder = constants, reorder
-        self._made: dict[Path, Any] = {}  # an object is entered before its parts, for cycles
-
-    def thaw(self, value: Any, path: Path) -> Any:
-        """Return the object for a frozen value."""
         match value:
-            case Record():
-                return self._record(value, path)
-            case tuple() | frozenset() | Dict() | frozendict():
-                return self._collection(value, path)
+            case _ if type(value) in ATOMS:
+                return value
+            case Record(__layout__=(kind, names)) if kind is frozendict:
+                return frozendict(self._thaw(_parts(value)[0], path, made))
+            case Record(__layout__=(str(kind), names)):
+                parts = _parts(value)
+                parts.insert(names.index("type"), kind)
+                made.setdefault(path, {}).update(attributes(zip(names, parts, strict=True)))
+            case Record(__layout__=(kind, names)):
+                made[path] = object.__new__(kind) if layout(kind).base is object else None
+                own = attributes(zip(names, _parts(value), strict=True))
+                if recipe := own.pop("$reduced", None):
+                    made[path] = copy.copy(_Recipe(recipe))
+                _instance(kind, own, made[path])
+            case tuple():
+                items = made.setdefault(path, [])
+                items += [self._thaw(x, (*path, (at,)), made) for at, x in enumerate(value)]
+                return items if type(value) is List else getattr(value, "_make", tuple)(items)
+            case frozenset():
+                members = (self._thaw(each, (*path, MEMBER), {}) for each in value)
+                made[path] = (set if type(value) is Set else frozenset)(members)
+            case Dict() | frozendict():
+                made[path] = {}
+                for key, each in value.items():
+                    thawed = self._thaw(each, (*path, (key,)), made)
+                    made[path][self._thaw(key, (*path, MEMBER), {})] = thawed
             case Constant(name):
-                return self._constants[name]
+                return self._objects[name]
             case Alias(target):
-                return self._made[target]
-            case RelativeTime():
-                return value.instant()
+                return made[target]
             case Method(owner, function):
-                owner = self.thaw(owner, (*path, "__self__"))
+                owner = self._thaw(owner, (*path, "__self__"), made)
                 if isinstance(function, str):
                     return getattr(owner, function)
-                return MethodType(self.thaw(function, path), owner)
+                return MethodType(self._thaw(function, path, made), owner)
             case _ if layout(type(value)).is_frozen:
-                return _instance(type(value), self._attributes(attributes_of(value).items(), path))
+                return _instance(type(value), attributes(attributes_of(value).items()))
             case _:
                 return value
+        return made[path]
 
-    def _attributes(self, frozen: Iterable[tuple[str, Any]], path: Path) -> dict[str, Any]:
-        return {name: x if type(x) in ATOMS else self.thaw(x, (*path, name)) for name, x in frozen}
 
-    def _collection(self, value: Any, path: Path) -> Any:
-        kind, thaw = type(value), self.thaw
-        if isinstance(value, tuple):
-            made: Any = self._made.setdefault(path, []) if kind is List else []
-            made += [
-                x if type(x) in ATOMS else thaw(x, (*path, (index,)))
-                for index, x in enumerate(value)
-            ]
-            return made if kind is List else getattr(kind, "_make", tuple)(made)
-        if isinstance(value, frozenset):
-            members = [x if type(x) in ATOMS else thaw(x, (*path, MEMBER)) for x in value]
-            kinds = (ReorderedFrozenSet, ReorderedSet) if self._reorder else (frozenset, set)
-            made = self._made[path] = kinds[kind is Set](members)
-            return made
-        made = self._made[path] = ReorderedDict() if self._reorder and kind is not Dict else {}
-        for key, x in value.items():
-            thawed = key if type(key) in ATOMS else thaw(key, (*path, MEMBER))
-            made[thawed] = x if type(x) in ATOMS else thaw(x, (*path, (key,)))
-        return made
+class _Recipe(tuple[Any, ...]):
+    """The result of ``__reduce_ex__``, from which the module copy builds an object."""
 
-    def _record(self, record: Record, path: Path) -> Any:
-        (kind, names), parts = record.__layout__, _parts(record)
-        if kind is frozendict:
-            return frozendict(self.thaw(parts[0], path))
-        if isinstance(kind, str):
-            parts.insert(names.index("type"), kind)
-            message = self._made[path] = {}
-            message.update(self._attributes(zip(names, parts, strict=True), path))
-            return message
-        base, builtin, _, _ = layout(kind)
-        placeholder = [int] if base is partial else []  # partial() insists on a function
-        made = threading.Lock() if kind is LOCK else base.__new__(kind, *placeholder)
-        self._made[path] = made
-        own = self._attributes(zip(names, parts, strict=True), path)
-        if base is not object and builtin:
-            builtin.fill(made, *[own.pop(name) for name in names if name.startswith("$")])
-        return _instance(kind, own, made)
+    __slots__ = ()
+
+    def __reduce_ex__(self, _: object) -> tuple[Any, ...]:
+        return (*self,)

@@ -9,6 +9,7 @@ import dis
 import gc
 import itertools
 import logging
+import signal
 import socket
 import sys
 import threading
@@ -17,7 +18,6 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from enum import Enum
 from functools import partial
-from pathlib import Path
 from types import (
     BuiltinMethodType,
     CellType,
@@ -31,7 +31,19 @@ from typing import Any
 
 from frozendict import frozendict
 
-from paxiom.model_check.adapters.freezing import ATOMS, SCALARS, attributes_of, captured_by, layout
+from paxiom.model_check.adapters.contents import LOCK, RLOCK, attributes_of, captured_by, layout
+from paxiom.model_check.adapters.freezing import ATOMS, SCALARS
+from paxiom.model_check.adapters.running import (
+    SECOND_LOOP,
+    SOCKET,
+    SUBPROCESS,
+    callers,
+    is_exempt,
+    library_frame,
+    module_name,
+    now,
+    reject,
+)
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.dependencies import CLOCK, CONTAINERS, RANDOM, impurity_of
 from paxiom.model_check.semantics.purity.iteration_order import MEMOIZED
@@ -41,23 +53,33 @@ IMPURITIES = {
     CLOCK: "reads the real clock: give it paxiom.FakeClock in place of the module time",
     RANDOM: "draws a random number: replace that by a constant, or by Node.choose",
 }
-THREAD = "starts a thread: disable it, and do its work in fire()"
-SOCKET = "uses a socket: replace the transport by one that calls Node.send"
-FILE = "opens a file: replace the storage by one that calls Node.persist"
-EVENT_LOOP = (
-    "uses an asyncio event loop, which no event would run: replace it by a fake that runs its "
-    "tasks before the handler returns, and its timers in fire()"
-)
-EVENT_LOOP_METHODS = {"new_event_loop", "create_task", "_call_soon", "call_later", "call_at"}
+THREAD = "starts a real thread: subclass ThreadedNode, which simulates threading.Thread"
+FILE = 'opens a file: give Objects files="written", or use a storage that calls Node.persist'
+EVENT_LOOP = "uses an asyncio event loop, which no event would run: subclass AsyncNode"
+EVENT_LOOP_FUNCTIONS = {"get_event_loop", "create_task", "ensure_future"}
+# What a function does wrong, by a prefix of its module and qualified name.
+FORBIDDEN = {
+    "socket.socket.__init__": SOCKET,
+    "socket.getaddrinfo": SOCKET,
+    "subprocess.": SUBPROCESS,
+    "multiprocessing.process.BaseProcess.start": SUBPROCESS,
+    "multiprocessing.context.BaseContext.Pool": SUBPROCESS,
+    "concurrent.futures.process.": SUBPROCESS,
+    "asyncio.runners.": SECOND_LOOP,
+    "asyncio.base_events.BaseEventLoop.": SECOND_LOOP,
+    "asyncio.events.new_event_loop": SECOND_LOOP,
+}
+PROCESS_FUNCTIONS = "fork", "system", "posix_spawn", "posix_spawnp", "execv", "execve"
 # The names of the built-in functions that _impurity() can object to.
 SUSPECTS = frozenset(
     """time time_ns monotonic monotonic_ns perf_counter perf_counter_ns process_time clock_gettime
     localtime gmtime now utcnow today random getrandbits urandom getrandom start_new_thread
     start_joinable_thread open bind connect connect_ex send sendall sendto recv""".split()  # noqa: SIM905
-)
-EXEMPT = {"logging", "warnings", "traceback", "importlib", "_frozen_importlib"}
+).union(PROCESS_FUNCTIONS)
 METHOD_PARTS = "__func__", "__self__", "fget", "fset"
+STATE_IN_REPR = itertools.count, LOCK, RLOCK
 MISSING = object()
+MAX_SECONDS = 10  # of one run of one event
 MAX_RESULTS = 32  # of one memoized function that are watched; each slows down every event
 
 
@@ -69,7 +91,7 @@ class Snapshot:
         self.read: Callable[[], Any]
         if isinstance(owner, CellType):
             self.read = lambda: {"": owner.cell_contents}
-        elif isinstance(owner, itertools.count):
+        elif isinstance(owner, STATE_IN_REPR) and not is_namespace:
             self.read = owner.__repr__
         elif isinstance(owner, dict | type):
             self.read = (owner if isinstance(owner, dict) else vars(owner)).copy
@@ -110,13 +132,13 @@ class Isolation:
         builds_sets: Whether a function that ran in the last event builds sets.
     """
 
-    def __init__(self, ignored: Iterable[object]) -> None:
+    def __init__(self, ignored: Iterable[object], *, has_loop: bool) -> None:
+        self._has_loop = has_loop
         self.variables: dict[int, tuple[Any, str]] = {}
         self.builds_sets = False
         self._visited = {id(each): each for each in ignored}
         self._snapshots: list[Snapshot] = []
         self._codes: dict[int, tuple[CodeType, bool]] = {}  # by id(): whether each builds sets
-        self._problem: str | None = None
         # The first empty frozendict is saved in a module variable. Node.send and Node.persist
         # could create it during an event, and the node would get the blame.
         frozendict()
@@ -169,7 +191,8 @@ class Isolation:
             if key != "__class__" and cell != CellType():
                 self._snapshots.append(Snapshot(key, cell, is_namespace=True))
                 yield key, cell.cell_contents
-        yield from ((f"a default argument of {name}", each) for each in captured_by(function))
+        defaults = (each for each in captured_by(function) if type(each) is not CellType)
+        yield from ((f"a default argument of {name}", each) for each in defaults)
 
     def _watch_memoized(self, function: Any) -> Iterator[tuple[str, Any]]:
         """Watch the cached results, which all callers share, and arrange to watch later ones."""
@@ -188,7 +211,7 @@ class Isolation:
     def _watch_instance(self, value: Any, name: str) -> Iterator[tuple[str, Any]]:
         if not layout(type(value)).is_frozen:
             self.variables[id(value)] = value, name
-        if isinstance(value, (*CONTAINERS, itertools.count)):
+        if isinstance(value, (*CONTAINERS, *STATE_IN_REPR)):
             self._snapshots.append(Snapshot(name, value, is_namespace=False))
         is_own = module_of(value).startswith(("paxiom.", "typing"))
         if isinstance(value, (*CONTAINERS, threading.local)) and not is_own:
@@ -199,7 +222,7 @@ class Isolation:
         if isinstance(value, dict | list | set | deque):
             members = value.values() if isinstance(value, dict) else value
             yield from ((f"{name}[...]", each) for each in members)
-        elif layout(type(value)).builtin and not is_own:
+        elif layout(type(value)).read and not (is_own or isinstance(value, threading.Thread)):
             self._snapshots.append(Snapshot(name, value, is_namespace=True))
             yield from ((f"{name}.{key}", each) for key, each in attributes_of(value).items())
             yield name, type(value)
@@ -235,53 +258,52 @@ class Isolation:
         )
 
     @contextmanager
-    def _watching(self, frame: FrameType) -> Iterator[None]:
+    def _watching(self) -> Iterator[None]:
         try:
             yield
-        except Exception as error:  # it must not count as the node's own
-            self._problem = (
-                f"cannot watch the variables of {_caller(frame)} ({error!r}): list the object at "
-                "fault in caches="
-            )
-            raise AdapterError(self._problem) from error
+        except Exception as error:  # noqa: BLE001 - it must not count as the node's own
+            reject(f"has variables that cannot be watched ({error!r}): list the object in caches=")
 
     def _profile(self, frame: FrameType, event: str, function: Any) -> None:
         if event == "call":
             code = frame.f_code
             if (known := self._codes.get(id(code))) is None:
-                if _is_exempt(frame):
+                if is_exempt():
                     return
-                if _uses_event_loop(frame):
-                    self._problem = self._problem or f"{_caller(frame)} {EVENT_LOOP}"
-                    raise AdapterError(self._problem)
-                with self._watching(frame):
+                if problem := self._forbidden(frame):
+                    reject(problem)
+                with self._watching():
                     known = self._codes[id(code)] = code, self._watch_code(code, frame.f_globals)
             self.builds_sets |= known[1]
         elif event == "return":
             if self._memoized.get(id(frame.f_code)) and type(function) not in ATOMS:
                 self._memoized[id(frame.f_code)] -= 1
-                with self._watching(frame):
+                with self._watching():
                     self.watch(function, f"a cached result of {frame.f_code.co_qualname}")
         elif event == "c_call" and function.__name__ in SUSPECTS:
-            problem = _impurity(function)
-            if problem and not _is_exempt(frame):
-                self._problem = self._problem or f"{_caller(frame)} {problem}"
-                if problem is not FILE:  # a file may end up in an attribute, whose path says more
-                    raise AdapterError(self._problem)
+            is_ours = module_name(frame).startswith(__package__)
+            if (problem := _impurity(function)) and not (is_ours or is_exempt()):
+                reject(problem)
+
+    def _forbidden(self, frame: FrameType) -> str | None:
+        """Say what is wrong with calling the function of a frame, if anything."""
+        module, code = module_name(frame), frame.f_code
+        name = f"{module}.{code.co_qualname}"
+        problem = next((text for start, text in FORBIDDEN.items() if name.startswith(start)), None)
+        uses_loop = module.startswith("asyncio.") and (
+            problem or code.co_name in EVENT_LOOP_FUNCTIONS
+        )
+        return EVENT_LOOP if uses_loop and not self._has_loop else problem
 
     def profiled(self, function: Callable[..., Any], *arguments: object) -> Any:
         """Call a function under the profile function, unless a profiler is already running."""
         if sys.getprofile():
             return function(*arguments)
-        was_collecting = gc.isenabled()
-        gc.disable()  # a collection runs finalizers and callbacks that are not the node's code
         sys.setprofile(self._profile)
         try:
             return function(*arguments)
         finally:
             sys.setprofile(None)
-            if was_collecting:
-                gc.enable()
 
     @contextmanager
     def guarding(self, describe_event: Callable[[], str]) -> Iterator[None]:
@@ -291,17 +313,29 @@ class Isolation:
         """
         for each in self._snapshots:  # other code may have changed them since the last event
             each.saved = each.read()
-        self.builds_sets, self._problem = False, None
+        self.builds_sets = False
         try:
             yield
         finally:
             self._require_no_change(describe_event)
 
+    @contextmanager
+    def undoing(self) -> Iterator[None]:
+        """Undo any change that the block makes to a shared variable."""
+        outer = [(each, each.saved) for each in self._snapshots]
+        for each in self._snapshots:
+            each.saved = each.read()
+        try:
+            yield
+        finally:
+            for each in filter(_differs, self._snapshots):
+                each.undo()
+            for each, saved in outer:
+                each.saved = saved
+
     def check(self, describe_event: Callable[[], str]) -> None:
-        """Within :meth:`guarding`, after the profiled calls: raise AdapterError if one failed."""
+        """Within :meth:`guarding`, after a profiled call: raise AdapterError for any change."""
         self._require_no_change(describe_event)
-        if self._problem:
-            raise AdapterError(f"{describe_event()}: {self._problem}")
         if self._modules != len(sys.modules):
             self._modules = len(sys.modules)
             for code, namespace in [*self._importers.items()]:
@@ -343,6 +377,8 @@ def _differs(snapshot: Snapshot) -> bool:
 def _impurity(function: Any) -> str | None:
     if isinstance(function.__self__, socket.socket):
         return SOCKET
+    if function.__name__ in PROCESS_FUNCTIONS:
+        return SUBPROCESS if isinstance(function.__self__, ModuleType) else None
     if function.__name__.startswith("start_"):
         return THREAD
     if function.__name__ == "open":
@@ -350,27 +386,27 @@ def _impurity(function: Any) -> str | None:
     return IMPURITIES.get(impurity_of(function) or ("", ""))
 
 
-def _uses_event_loop(frame: FrameType) -> bool:
-    module = str(frame.f_globals.get("__name__"))
-    return frame.f_code.co_name in EVENT_LOOP_METHODS and module.startswith("asyncio.")
+@contextmanager
+def time_limit() -> Iterator[None]:
+    """Reject a node that runs for MAX_SECONDS. This needs the main thread, and POSIX signals."""
+    is_main = threading.get_native_id() == threading.main_thread().native_id
+    if not (is_main and hasattr(signal, "setitimer")):
+        yield
+        return
 
+    def expire(*_: object) -> None:
+        is_debugged = any(module_name(each) == "bdb" for each in callers())
+        if now.node and library_frame() and not is_debugged:
+            reject(
+                f"has not yielded for {MAX_SECONDS} s: let its loop await or sleep, and replace any "
+                "real lock, queue or call that it waits for"
+            )
 
-def _callers(frame: FrameType | None) -> Iterator[FrameType]:
-    """Yield the frames of a profiled call, innermost first."""
-    while frame and frame.f_code is not Isolation.profiled.__code__:
-        yield frame
-        frame = frame.f_back
-
-
-def _is_exempt(frame: FrameType) -> bool:
-    """Whether a call is part of logging or importing, which may read clocks and files."""
-    modules = (str(each.f_globals.get("__name__")) for each in _callers(frame))
-    return any(each.partition(".")[0] in EXEMPT for each in modules)
-
-
-def _caller(frame: FrameType) -> str:
-    """Describe the innermost caller outside the standard library."""
-    own = (each for each in _callers(frame) if not is_standard(str(each.f_globals.get("__name__"))))
-    frame = next(own, frame)
-    code = frame.f_code
-    return f"{code.co_qualname} ({Path(code.co_filename).name}, line {frame.f_lineno})"
+    handler = signal.signal(signal.SIGALRM, expire)
+    outer = signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS, 0.01)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        signal.signal(signal.SIGALRM, handler or signal.SIG_DFL)
+        signal.setitimer(signal.ITIMER_REAL, *outer)

@@ -2,27 +2,32 @@
 
 import os
 from collections import deque
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from hashlib import blake2b
-from itertools import islice
 from numbers import Real
 from typing import Any, ClassVar, TypeAlias
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Decide, Effect, Lead, Persist, Reply, Send, Step
 from paxiom.model_check.adapters.child import Child, HangError, quoted
-from paxiom.model_check.adapters.known_steps import KnownSteps
+from paxiom.model_check.adapters.replaying import (
+    MAX_RUNS,
+    Event,
+    Execution,
+    History,
+    Replaying,
+)
 from paxiom.model_check.adapters.wire import encode, exact, frozen, parse
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import Json
-from paxiom.model_check.semantics.adapter import Adapter, AdapterError, LiveEffect, LiveNode
+from paxiom.model_check.semantics.adapter import AdapterError, LiveEffect, LiveNode
+from paxiom.model_check.semantics.purity.calls import Raised
 from paxiom.model_check.semantics.values import HashedOnce
 
 VERSION = 1
 MANUAL = "See docs/reference/node-protocol.md"
-REPEAT_EVERY = 32  # to detect nondeterminism early, the first executions and a sample run twice
-MAX_CHOICES, MAX_ALTERNATIVES = 100, 10_000  # in one event
 MAX_RUNNING = 4  # programs that are kept between events; a sweep builds many adapters
 EXCERPT = 60  # characters on either side of a difference
 # For each handler, the type of its event and the keys of its arguments.
@@ -55,7 +60,7 @@ class ProcessState(HashedOnce):
 Result: TypeAlias = Step[ProcessState] | str | int
 
 
-class Processes(Adapter[ProcessState]):
+class Processes(Replaying[ProcessState]):
     """Runs nodes that are written in any language, as subprocesses that exchange lines of JSON.
 
     The program speaks the :doc:`node protocol </reference/node-protocol>`. It is started at the
@@ -80,7 +85,6 @@ class Processes(Adapter[ProcessState]):
 
     assumptions = ("nodes with equal dumps behave alike",)
     has_immutable_views = True
-    supports_symmetry = False
 
     def __init__(
         self,
@@ -98,37 +102,16 @@ class Processes(Adapter[ProcessState]):
         if not (isinstance(timeout, Real) and timeout > 0):
             raise ModelError(f"timeout must be a positive number of seconds, not {timeout!r}")
         self.command, self.nodes, self.timeout = tuple(map(os.fspath, words)), (*nodes,), timeout
-        self._program: _Program = _Program(self.command, self.nodes, timeout)
+        self.__setstate__({})
 
-    def start(self, node: NodeId) -> list[Step[ProcessState]]:
-        """Boot a node without a record."""
-        return self._steps("start", node)
-
-    def recover(self, node: NodeId, record: Hashable) -> list[Step[ProcessState]]:
-        """Boot a node with its last record."""
-        return self._steps("recover", node, record)
-
-    def receive(
-        self, state: ProcessState, source: NodeId, message: Hashable
-    ) -> list[Step[ProcessState]]:
-        """Deliver a message."""
-        return _unless_ignored(state, self._steps("receive", state, source, message))
-
-    def request(self, state: ProcessState, command: Hashable) -> list[Step[ProcessState]]:
-        """Submit a client's command."""
-        return _unless_ignored(state, self._steps("request", state, command))
-
-    def disconnected(self, state: ProcessState, peer: NodeId) -> list[Step[ProcessState]]:
-        """Report that the connection to ``peer`` was reset."""
-        return self._steps("disconnected", state, peer)
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        """Start without a running program."""
+        super().__setstate__(state)
+        self._program = _Program(self.command, self.nodes, self.timeout)
 
     def timers(self, state: ProcessState) -> tuple[str, ...]:
         """Return the timers of the node's last reply."""
         return state.timers
-
-    def fire(self, state: ProcessState, timer: Hashable) -> list[Step[ProcessState]]:
-        """Fire a timer."""
-        return self._steps("fire", state, timer)
 
     def view(self, state: ProcessState) -> Any:
         """Return the ``show`` of the node's last reply."""
@@ -138,52 +121,52 @@ class Processes(Adapter[ProcessState]):
         """Start a process that plays only ``node``."""
         return _LiveProcess(self._program, node)
 
-    def choices(
-        self, handler: str, arguments: tuple[Any, ...], step: Step[ProcessState] | None
-    ) -> Sequence[Hashable]:
-        """Return the ``choices`` of the event that gives ``step``, or else an error."""
-        found = [*self._program.alternatives(handler, arguments)]
-        wanted = (c for c, result in found if result == step or isinstance(result, str))
-        return next(wanted, found[0][0])
+    def _execute(self, history: History, event: Event) -> Execution:
+        line, result = self._program.run(history, event)
+        if self._is_sampled() and (again := self._program.run(history, event))[1] != result:
+            raise self._program.nondeterministic(history, _difference(line, again[0]))
+        if isinstance(result, int):
+            return event.choices, None, [(*event.choices, n) for n in range(min(result, MAX_RUNS))]
+        return event.choices, _outcome(result), []
 
-    def audit(self, budget: int) -> int:
-        """Repeat known events after other histories with the same dump; return their number."""
-        checks = 0
-        for history, state, event in islice(self._program.known.checks(), budget):
-            self._program.check(history, state, event)
-            checks += 1
-        return checks
+    def _mismatch(
+        self, history: History, state: ProcessState, event: Event, result: Any
+    ) -> AdapterError:
+        program, first = self._program, self._history(state)
+        original, repeated = program.run(first, event)
+        if _outcome(repeated) != self._known.results[state][event]:
+            return program.nondeterministic(first, "the reply differs from that during the search")
+        line, repeated = program.run(history, event)
+        if _outcome(repeated) != result or history == first:
+            return program.nondeterministic(history, "the reply varies")
+        return program.child.error(
+            "has state that its dump leaves out: after two histories with equal dumps, it replies "
+            "differently to the last event. Add the missing state to the dump",
+            _difference(original, line),
+            program.listed("first history", first),
+            program.listed("second history", history),
+        )
 
-    def _steps(self, handler: str, *arguments: Any) -> list[Step[ProcessState]]:
-        steps = []
-        for _, result in self._program.alternatives(handler, arguments):
-            if isinstance(result, str):
-                raise NodeError(result)
-            steps.append(result)
-        return steps
 
-
-def _unless_ignored(state: ProcessState, steps: list[Step[Any]]) -> list[Step[Any]]:
-    return steps if any(each.effects or each.state != state for each in steps) else []
+def _outcome(result: Result) -> Step[ProcessState] | Raised | None:
+    if isinstance(result, str):
+        return Raised(NodeError, NodeError(result))
+    return None if isinstance(result, int) else result
 
 
 class _Program:
-    """One process that plays every node in turn, and its results. An adapter's copies share it."""
+    """One process that plays every node in turn."""
 
     running: ClassVar[deque[Child]] = deque()
 
     def __init__(self, command: tuple[str, ...], nodes: tuple[NodeId, ...], timeout: float) -> None:
         self.command, self.nodes, self.timeout = command, nodes, timeout
-        self.known = KnownSteps[bytes]()
-        self.executions = 0
+        self._lines: dict[Event, bytes] = {}
         self._parsed: dict[tuple[bytes, bytes], Result] = {}  # by node, and the hash of the reply
         self._child: Child | None = None
         # The engine ignores errors when it tries a message that may never arrive. It must not
         # forget a mismatch that way, or wait for one timeout after another, so those are permanent.
         self._failure: AdapterError | None = None
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return _Program, (self.command, self.nodes, self.timeout)
 
     def spawn(self) -> Child:
         """Start the program, and check its version."""
@@ -204,10 +187,10 @@ class _Program:
                 self.running.popleft().close()
         return self._child
 
-    def event(self, handler: str, texts: Iterable[str], choices: Sequence[Hashable]) -> bytes:
-        """Return the line for a handler call, given the JSON of its arguments."""
-        kind, *keys = EVENTS[handler]
-        members = dict(zip(keys, texts, strict=True))
+    def line(self, event: Event) -> bytes:
+        """Return the line for an event, whose message or record may also be parsed JSON."""
+        (kind, *keys), choices = EVENTS[event.handler], event.choices
+        members = dict(zip(keys, map(_argument, event.arguments), strict=True))
         if kind == "init":
             members |= {"node_ids": encode(self.nodes), "disk": members.get("disk", "null")}
         if choices:
@@ -215,81 +198,38 @@ class _Program:
         rest = "".join(f',"{key}":{text}' for key, text in members.items())
         return f'{{"type":"{kind}"{rest}}}'.encode()
 
-    def alternatives(
-        self, handler: str, arguments: tuple[Any, ...]
-    ) -> Iterator[tuple[tuple[int, ...], Step[ProcessState] | str]]:
-        """Yield each complete list of choices for a handler call, with its result."""
-        state, *inputs = (None, *arguments) if EVENTS[handler][0] == "init" else arguments
-        texts, pending, count = [*map(_argument, inputs)], list[tuple[int, ...]]([()]), 1
-        while pending:
-            event = self.event(handler, texts, choices := pending.pop())
-            result: Any = self.known.results[state].get(event)
-            if result is None:
-                result = self._execute(state, event)
-            if not isinstance(result, int):
-                yield choices, result
-            elif len(choices) == MAX_CHOICES or (count := count + result - 1) > MAX_ALTERNATIVES:
-                raise self.child.error(
-                    f"asks for more than {MAX_CHOICES} choices or {MAX_ALTERNATIVES:,} "
-                    'alternatives in one event. Offer fewer, and read the answers from "choices"'
-                )
-            else:
-                pending += ((*choices, each) for each in reversed(range(result)))
+    def listed(self, title: str, history: History) -> str:
+        """Quote the lines of a history."""
+        return "\n    ".join([f"{title}:", *map(quoted, [*map(self.line, history)] or [b"none"])])
 
-    def _execute(self, state: ProcessState | None, event: bytes) -> Result:
-        history = self.known.histories[state]
-        self.executions += 1
-        line, result = self._run(history, event)
-        if self.executions < REPEAT_EVERY or self.executions % REPEAT_EVERY == 0:
-            again, repeated = self._run(history, event)
-            if repeated != result:
-                raise self._nondeterministic(history, _difference(line, again))
-        self.known.add(state, event, result)
-        return result
-
-    def check(self, history: Sequence[bytes], state: ProcessState, event: bytes) -> None:
-        """Raise AdapterError unless ``event`` has its known result after ``history``."""
-        line, result = self._run(history, event)
-        if result == (expected := self.known.results[state][event]):
-            return
-        first = self.known.histories[state]
-        original, repeated = self._run(first, event)
-        if repeated != expected:
-            raise self._nondeterministic(first, "the reply differs from that during the search")
-        if self._run(history, event)[1] != result or history == first:
-            raise self._nondeterministic(history, "the reply varies")
-        raise self.child.error(
-            "has state that its dump leaves out: after two histories with equal dumps, it replies "
-            "differently to the last event. Add the missing state to the dump",
-            _difference(original, line),
-            _listed("first history", first),
-            _listed("second history", history),
-        )
-
-    def _nondeterministic(self, history: Sequence[bytes], difference: str) -> AdapterError:
+    def nondeterministic(self, history: History, difference: str) -> AdapterError:
+        """Return the error for two different replies, which is permanent."""
         self._failure = self.child.error(
             "is not deterministic: the same events gave two different replies. Fake its clock and "
             "random numbers, sort what comes from hash maps, and reset everything at init",
             difference,
-            _listed("history", history),
+            self.listed("history", history),
         )
         return self._failure
 
-    def _run(self, history: Sequence[bytes], event: bytes) -> tuple[bytes, Result]:
+    def run(self, history: History, event: Event) -> tuple[bytes, Result]:
         """Replay a history, and return the reply to ``event``, both as a line and parsed."""
         if self._failure:
             raise self._failure
-        child, node = self.child, (*history, event)[0].partition(b',"node_id":')[2]
-        node = node.partition(b',"')[0]  # a JSON string has no unescaped quotation mark
-        quiet = (b'{"quiet":true,' + each[1:] for each in history)
+        child, node = self.child, encode((*history, event)[0].arguments[0]).encode()
+        known = self._lines
+        *lines, last = (
+            known.get(x) or known.setdefault(x, self.line(x)) for x in (*history, event)
+        )
+        quiet = (b'{"quiet":true,' + each[1:] for each in lines)
         try:
-            *replayed, line = child.exchange([*quiet, event])
+            *replayed, line = child.exchange([*quiet, last])
         except HangError as error:
             self._failure = error
             raise
         for each in replayed:
             if each.strip() != b"{}" and not isinstance(self.result(child, node, each), Step):
-                raise self._nondeterministic(history, f"a repeated event gave {quoted(each)}")
+                raise self.nondeterministic(history, f"a repeated event gave {quoted(each)}")
         return line, self.result(child, node, line)
 
     def result(self, child: Child, node: bytes, line: bytes) -> Result:
@@ -350,9 +290,7 @@ class _LiveProcess(LiveNode):
     def handle(
         self, handler: str, arguments: tuple[Any, ...], choices: Sequence[Hashable] = ()
     ) -> list[LiveEffect]:
-        (line,) = self._child.exchange(
-            [self._program.event(handler, map(_argument, arguments), choices)]
-        )
+        (line,) = self._child.exchange([self._program.line(Event(handler, arguments, (*choices,)))])
         result = self._program.result(self._child, self._node, line)
         if isinstance(result, str):
             raise NodeError(result)
@@ -369,8 +307,8 @@ class _LiveProcess(LiveNode):
     def timers(self) -> tuple[str, ...]:
         return self._state.timers
 
-    def view(self) -> Any:
-        return self._state.show
+    def viewing(self) -> AbstractContextManager[Any]:
+        return nullcontext(self._state.show)
 
     def difference(self, state: ProcessState) -> str | None:
         for name in ("show", "timers"):
@@ -412,7 +350,3 @@ def _difference(*lines: bytes) -> str:
         "..." * bool(start) + t[start:end] + "..." * (len(t) > end) for t in (first, second)
     )
     return "\n    ".join([f"the replies differ in {key}:", *excerpts])
-
-
-def _listed(title: str, history: Sequence[bytes]) -> str:
-    return "\n    ".join([f"{title}:", *map(quoted, history or [b"none"])])

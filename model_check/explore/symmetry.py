@@ -102,6 +102,8 @@ class Symmetry:
         sets = tuple(each for each in model.symmetry_sets if len(each) > 1)
         generators = tuple(Renaming(model.name, moves) for moves in _generators(sets))
         symmetry = cls(model, sets, generators)
+        for each in adapters(model) if model.symmetry else ():
+            each.use_symmetry(generators)
         for rename in generators:
             for node, peers in model.peers.items():
                 what = f"the nodes that {node} can reach under Network(partitioned=...)"
@@ -265,9 +267,6 @@ def _describe_handler(model: Model, node: NodeId, event: Event) -> str:
 
 def _problems(model: Model) -> Iterable[str]:
     """List the problems with the sets of labels of ``model``, most basic first."""
-    for each in adapters(model):
-        if model.symmetry and not each.supports_symmetry:
-            yield f"{type(each).__name__} cannot rename nodes or values: remove symmetry="
     seen_labels: set[tuple[type, str]] = set()
     nodes = {key(node) for node in model.nodes}
     declared: Any = model.symmetry_sets

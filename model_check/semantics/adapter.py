@@ -1,14 +1,14 @@
 """The interface of adapters: protocols whose handlers run code that was not written for paxiom.
 
-An adapter represents a node by an immutable *stored state*, from which it restores the node for
-each event. A search is therefore only as good as that representation, and both verdicts are checked
-against it. A counterexample is confirmed on live nodes, which are never stored or restored. Before
+An adapter represents a node by an immutable *stored state*, and takes nodes with equal stored states
+for the same. A search is therefore only as good as that representation, and both verdicts are checked
+against it. A counterexample is confirmed on live nodes, which follow exactly its events. Before
 a search reports HOLDS, the adapter audits its stored states for anything that they leave out.
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Hashable, Iterable, Sequence
-from contextlib import closing
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, NamedTuple
 
@@ -67,8 +67,8 @@ class LiveNode(ABC):
         """Return the timers that are set, as the adapter's ``timers`` would."""
 
     @abstractmethod
-    def view(self) -> Any:
-        """Return what :meth:`Adapter.view` would, but from the node itself."""
+    def viewing(self) -> AbstractContextManager[Any]:
+        """Yield what :meth:`Adapter.viewing` would, but from the node itself."""
 
     @abstractmethod
     def difference(self, state: Any) -> str | None:
@@ -93,12 +93,10 @@ class Adapter(Protocol[State, Hashable]):
             such as "nodes with equal dumps behave alike".
         has_immutable_views: Whether views are immutable values. A view is then the default
             observation, and steps that leave it unchanged can be reduced.
-        supports_symmetry: Whether the checker can rename the labels in a stored state.
     """
 
     assumptions: tuple[str, ...] = ()
     has_immutable_views: ClassVar[bool] = False
-    supports_symmetry: ClassVar[bool] = True
 
     @abstractmethod
     def view(self, state: State) -> Any:
@@ -106,6 +104,18 @@ class Adapter(Protocol[State, Hashable]):
 
         The caller may modify the result, so a mutable view must be a new object on every call.
         """
+
+    def viewing(self, state: State) -> AbstractContextManager[Any]:
+        """Yield a :meth:`view` that is used only within the block."""
+        return nullcontext(self.view(state))
+
+    def unsupported(self, model: Model) -> str:
+        """Say why the nodes cannot run in a model, with a remedy; "" if they can."""
+        return ""
+
+    def use_symmetry(self, generators: Sequence[Callable[[Any], Any]]) -> None:
+        """Prepare for states that these renamings make of known ones; or raise AdapterError."""
+        raise AdapterError(f"{type(self).__name__} cannot rename nodes or values: remove symmetry=")
 
     @abstractmethod
     def launch(self, node: NodeId) -> LiveNode:
@@ -174,8 +184,9 @@ class Viewed:
     state: Hashable
 
 
-def with_views(model: Model, values: tuple[Any, ...]) -> tuple[Any, ...]:
-    """Replace each :class:`Viewed` in ``values``, or in a tuple among them, by a new view."""
+@contextmanager
+def with_views(model: Model, values: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
+    """Yield ``values`` with a new view for each :class:`Viewed` in it, or in a tuple in it."""
 
     def view(value: Any) -> Any:
         if isinstance(value, tuple) and any(isinstance(each, Viewed) for each in value):
@@ -185,10 +196,11 @@ def with_views(model: Model, values: tuple[Any, ...]) -> tuple[Any, ...]:
         adapter = model.protocols[value.role]
         assert isinstance(adapter, Adapter)
         if not isinstance(value.state, LiveState):
-            return adapter.view(value.state)
-        with closing(adapter.launch(value.state.node)) as node:
-            for event in value.state.events:
-                node.handle(*event)
-            return node.view()
+            return stack.enter_context(adapter.viewing(value.state))
+        node = stack.enter_context(closing(adapter.launch(value.state.node)))
+        for event in value.state.events:
+            node.handle(*event)
+        return stack.enter_context(node.viewing())
 
-    return tuple(map(view, values))
+    with ExitStack() as stack:
+        yield tuple(map(view, values))

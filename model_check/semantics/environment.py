@@ -539,8 +539,8 @@ def boots(model: Model, node: NodeId) -> dict[LocalState, list[Outcome]]:
     cache: dict[NodeId, dict[LocalState, list[Outcome]]] = model._cache["boot"]
     if node in cache:
         return cache[node]
-    if isinstance(model.protocol_of(node), Adapter):
-        _require_supported(model, node)
+    if isinstance(adapter := model.protocol_of(node), Adapter):
+        _require_supported(model, adapter, model.role_of[node])
     found = dict[LocalState, list[Outcome]]()
     call = HandlerCall("start", model.protocol_of(node).start, (node,), may_ignore=True)
     for start in _run(model, node, LocalState(Status.DOWN, None, role=model.role_of[node]), call):
@@ -621,9 +621,11 @@ def adapted_observation(model: Model, local: LocalState) -> Hashable:
     return cache[viewed]
 
 
-def _require_supported(model: Model, node: NodeId) -> None:
-    """Raise ModelError if a model uses a feature that the adapter of ``node`` cannot support."""
-    kind, role = type(model.protocol_of(node)).__name__, model.role_of[node]
+def _require_supported(model: Model, adapter: Adapter[Any], role: int) -> None:
+    """Raise ModelError if a model uses a feature that the adapter of a role cannot support."""
+    if problem := adapter.unsupported(model):
+        raise ModelError(problem)
+    kind = type(adapter).__name__
     if model.rounds or (model.after_gst and model.after_gst.rounds):
         raise ModelError(
             f"{kind} does not support rounds=, which would have to renumber the rounds inside "

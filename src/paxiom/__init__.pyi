@@ -86,7 +86,9 @@ from .model_check.semantics.environment import Envelope as Envelope
 from .spec.properties.linearizability import linearizable as linearizable
 
 # Existing code
-from .model_check.adapters.objects import Node as Node, Objects as Objects
+from .model_check.adapters.node import Node as Node
+from .model_check.adapters.async_node import AsyncNode as AsyncNode, ThreadedNode as ThreadedNode
+from .model_check.adapters.objects import Objects as Objects
 from .model_check.adapters.clock import FakeClock as FakeClock
 from .model_check.adapters.processes import Processes as Processes
 

@@ -509,12 +509,10 @@ def _explanation(
     indexes, arguments, _ = _falsification(model, trace, prop)
     nodes = tuple(None if index is None else model.nodes[index] for index in indexes)
     names = () if prop.subject is Subject.HISTORY else (nodes,)
-    explanation = call_user_code(
-        lambda: f"explain of {prop.name!r}",
-        prop.explain,
-        *names,
-        *with_views(model, named(model, prop, arguments)),
-    )
+    with with_views(model, named(model, prop, arguments)) as values:
+        explanation = call_user_code(
+            lambda: f"explain of {prop.name!r}", prop.explain, *names, *values
+        )
     return explanation.description, to_json(explanation.parts)
 
 

@@ -1,7 +1,7 @@
 """Run-time checks of a model's contract: pure handlers, immutable values and well-formed steps."""
 
 from collections.abc import Callable, Collection, Generator, Hashable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from enum import Enum
@@ -77,7 +77,8 @@ def _unchanged(result: object) -> object:
     return result
 
 
-Views = Callable[[tuple[Any, ...]], tuple[Any, ...]]  # replaces stored states by their views
+# Replaces stored states by their views.
+Views = Callable[[tuple[Any, ...]], AbstractContextManager[tuple[Any, ...]]]
 
 
 class Invocation(NamedTuple):
@@ -90,9 +91,11 @@ class Invocation(NamedTuple):
 
     def __call__(self) -> Any:
         """Call the function, and return its result or, if it raises, a :class:`Raised`."""
-        arguments = self.views(self.arguments) if self.views else self.arguments
+        if self.views:
+            with self.views(self.arguments) as arguments:
+                return Invocation(self.function, arguments, self.convert)()
         try:
-            return self.convert(self.function(*arguments))
+            return self.convert(self.function(*self.arguments))
         except (ModelError, KeyboardInterrupt):
             raise
         except BaseException as error:  # noqa: BLE001 - the caller interprets it

@@ -34,9 +34,11 @@ from paxiom.model_check.semantics.purity.user_code import (
 from paxiom.model_check.semantics.values import field_names
 
 MAX_ROTATIONS = 16
+MAX_PERMUTED = 3  # for this size, rotations and their reversals give all permutations
 MAX_NOTHING_TO_ROTATE = 1 << 18
 # A cache, keyed by id(), of the values in which no set or mapping has more than one member.
 _nothing_to_rotate: dict[int, Any] = {}
+_originals: dict[int, tuple[CodeType, CodeType]] = {}  # by id() of a copy: its source, and the copy
 
 # Callables that iterate over an argument, and whose result may reveal the order.
 ITERATING_MODULES = {"itertools", "heapq", "statistics"}
@@ -62,6 +64,7 @@ ITERATING_FUNCTIONS |= {"fromkeys", "from_iterable"}
 SORTING_FUNCTIONS = {"min", "max", "sorted"}  # they break ties by iteration order
 MEMOIZED = type(cache(len))
 SETS = set, frozenset
+DICTS = dict, *(type(each) for each in ({}.keys(), {}.values(), {}.items()))
 
 
 class Rotation(threading.local):
@@ -75,6 +78,7 @@ class Rotation(threading.local):
     orders = 0  # the number of rotations needed to bring every member to the front once
     unseeded = False  # whether a random generator was created without a seed
     libraries = False  # whether the functions of installed libraries are copied too
+    dicts = False  # whether the caller has rotated the dicts in the arguments
 
 
 rotation = Rotation()
@@ -114,7 +118,8 @@ def _rotate(members: list[Any], offset: int) -> tuple[Any, ...]:
     return (*members[at:], *members[:at])
 
 
-def _rotate_argument(members: list[Any]) -> tuple[Any, ...]:
+def rotate_argument(members: list[Any]) -> tuple[Any, ...]:
+    """Number a collection in the arguments, and return its members in the current order."""
     is_selected = not rotation.mask or rotation.collections & rotation.mask
     rotation.collections += 1
     return _rotate(members, rotation.offset if is_selected else 0)
@@ -137,12 +142,12 @@ def rotated(value: Any) -> Any:
         return value
     if kind is frozenset:
         members = RotatedSet(value if is_unchanged else after)  # copying a set avoids rehashing
-        members.order = _rotate_argument(after)
+        members.order = rotate_argument(after)
         return members
     if is_mapping:
         rotation.orders = max(rotation.orders, len(after))
         with suppress(TypeError, ValueError):  # the constructor may not accept a dict
-            return mapping if (mapping := kind(dict(_rotate_argument(after)))) == value else value
+            return mapping if (mapping := kind(dict(rotate_argument(after)))) == value else value
         return value
     if not names:
         return kind._make(after) if hasattr(kind, "_make") else kind(after)
@@ -168,12 +173,16 @@ def _is_set(value: Any) -> bool:
 
 def _iterable(value: Any) -> Any:
     """Return the members of a set in the current order, and any other value as it is."""
+    if rotation.dicts and isinstance(value, DICTS) and len(value) > 1:
+        rotation.orders = max(rotation.orders, len(value))
     if not _is_set(value) or len(value) < 2 or not rotation.offset:  # noqa: PLR2004
         return value
     # One extra rotation is needed, because the real order may differ from every rotation of the
     # sorted members.
-    rotation.orders = max(rotation.orders, len(value) + 1)
-    return _rotate(sorted(value, key=hash), rotation.offset)
+    is_permuted = rotation.libraries and len(value) == MAX_PERMUTED
+    rotation.orders = max(rotation.orders, len(value) * (1 + is_permuted) + 1)
+    is_reversed = is_permuted and rotation.offset > len(value)
+    return _rotate(sorted(value, key=hash, reverse=is_reversed), rotation.offset)
 
 
 def rotating(function: Any) -> Any:
@@ -379,7 +388,18 @@ def _code_with_hooks(code: CodeType) -> CodeType | None:
     module.body[0].body[0].body = [ast.Expr(hooked) if isinstance(node, ast.Lambda) else hooked]
     lazy_annotations = __future__.annotations.compiler_flag
     compiled = compile(ast.fix_missing_locations(module), "<rotating>", "exec", lazy_annotations)
-    return next(each for each in nested_code(compiled) if each.co_name == code.co_name)
+    clone = next(each for each in nested_code(compiled) if each.co_name == code.co_name)
+    sources = [*nested_code(code)]
+    for each in nested_code(clone):
+        if source := next((x for x in sources if x.co_name == each.co_name), None):
+            sources.remove(source)
+            _originals[id(each)] = source, each
+    return clone
+
+
+def original(code: CodeType) -> CodeType:
+    """Return the code of which ``code`` is a copy with hooks, or else ``code`` itself."""
+    return _originals.get(id(code), (code,))[0]
 
 
 class _Hooks(ast.NodeTransformer):
@@ -389,7 +409,7 @@ class _Hooks(ast.NodeTransformer):
         if isinstance(node, ast.pattern | ast.arg):  # add no hooks to patterns or annotations
             return node
         match node := self.generic_visit(node):
-            case ast.For() | ast.comprehension():
+            case ast.For() | ast.comprehension(is_async=0):
                 node.iter = _call("__iterable__", node.iter)
             case (
                 ast.Starred(ctx=ast.Load())

@@ -14,7 +14,7 @@ from functools import cache, lru_cache
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
-Definition = ast.FunctionDef | ast.Lambda
+Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
 Path = tuple[str, ...]  # a dotted name, split at the dots: ("time", "monotonic")
 
 NO_ARGUMENTS = "()"  # the last element of a Path that denotes a call without arguments
@@ -102,7 +102,7 @@ def definition(code: CodeType) -> Definition | None:
     """Return the syntax tree of a function, or None if its source is not available."""
     last = max((line or 0, column or 0) for line, _, column, _ in code.co_positions())
     for node in reversed(definitions_in(code.co_filename)):
-        if isinstance(node, ast.FunctionDef):
+        if not isinstance(node, ast.Lambda):
             first = node.decorator_list[0] if node.decorator_list else node
             if (node.name, first.lineno) == (code.co_name, code.co_firstlineno):
                 return node
@@ -155,7 +155,7 @@ def reads_of(code: CodeType) -> Reads:
         names = {name for each in nested_code(code) for name in each.co_names}
         return Reads({(name,) for name in (*names, *code.co_freevars, *code.co_varnames)}, names)
     reader = _Reader(code)
-    for part in node.body if isinstance(node, ast.FunctionDef) else [node.body]:
+    for part in [node.body] if isinstance(node, ast.Lambda) else node.body:
         reader.visit(part)
     while used := reader.assigned.keys() & {path[0] for path in reader.reads.paths}:
         for value in reader.assigned.pop(min(used)):

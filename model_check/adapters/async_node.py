@@ -1,0 +1,314 @@
+"""Nodes whose code waits, in coroutines or in threads, on an event loop of their own."""
+# ruff: noqa: SLF001 - asyncio does not publish whether an exception was retrieved
+
+import asyncio
+import sys
+from collections.abc import Callable, Hashable, Iterator
+from contextlib import AbstractContextManager, contextmanager, suppress
+from contextvars import Context
+from functools import partial
+from inspect import isawaitable, iscoroutinefunction
+from itertools import count
+from types import FrameType
+from typing import Any, ClassVar
+
+from paxiom.impl.names import Label, NodeId
+from paxiom.model_check.adapters import frames, threads
+from paxiom.model_check.adapters.contents import RLOCK
+from paxiom.model_check.adapters.freezing import Alias, Seen, is_typed
+from paxiom.model_check.adapters.loop import HOUR, MAX_SCHEDULED, Loop
+from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run, SilentRun, require_done
+from paxiom.model_check.adapters.replaying import Event
+from paxiom.model_check.adapters.running import EPOCH, Rejected, fail, now
+from paxiom.model_check.adapters.threads import Fiber, wait_until
+from paxiom.model_check.model.environment import Delivery
+from paxiom.model_check.model.model import Model, kind_name
+from paxiom.model_check.semantics.adapter import AdapterError
+
+IDLE = (
+    "Most events ran until the node was idle; preempt = True also lets messages and timers come "
+    "in between."
+)
+DURATIONS = "Time passed only up to the next timer or, without one, for an hour."
+
+
+class LiveLoop(LiveObject):
+    """A live node with an event loop. Each handler starts a task or a thread."""
+
+    horizon = HOUR
+
+    def __init__(self, harness: Harness, seconds: float = EPOCH) -> None:
+        super().__init__(harness, seconds)
+        self.loop, self.is_threaded = Loop(), False
+
+    @staticmethod
+    def unsupported(kind: type, model: Model) -> str:
+        """Reject a model in which a reply could be taken for that of another call."""
+        network = model.network
+        if getattr(kind, "serve", None) is _LoopNode.serve:
+            return ""
+        if network.delivery is Delivery.DUPLICATING or not network.senders:
+            return (
+                f"{kind.__name__} serves calls, which have one reply from a known peer: use a "
+                "network that keeps senders and does not duplicate, or use send() and receive()"
+            )
+        if model.faults.disk_losses and network.resets is None:
+            return (
+                f"{kind.__name__} serves calls, and after a disk loss an old reply would look new: "
+                "let a crash break connections, with Network(delivery=Delivery.FIFO, resets=0)"
+            )
+        return ""
+
+    @classmethod
+    def simulation(cls) -> AbstractContextManager[object]:
+        """Replace threads, locks and the clock."""
+        return threads.PATCHES.applied()
+
+    @contextmanager
+    def active(self) -> Iterator[None]:
+        """Also make the node's loop the running one."""
+        with super().active(), self.loop.running():
+            yield
+
+    def run(self, event: Event, thawed: Event, run: Run) -> Any:
+        """Handle an event in an empty context, since tasks would copy the checker's variables."""
+        return Context().run(super().run, event, thawed, run)
+
+    def boot(self, name: NodeId) -> None:
+        """Construct the node, and start ``main``."""
+        super().boot(name)
+        self.is_threaded, self.loop.preempts = (
+            isinstance(self.node, ThreadedNode),
+            self.node.preempt,
+        )
+        self.dispatch("main", (self.copied(self.disk.record),))
+
+    def enabled(self) -> frozenset[Hashable]:
+        """Return the timers of the harness, and those of the loop."""
+        own = super().enabled()
+        for name in own & self.loop.enabled().keys():
+            fail(AdapterError(f"timers() returns {name!r}, which also names a timer of the loop"))
+        return own.union(self.loop.enabled())
+
+    def dispatch(self, handler: str, arguments: tuple[Any, ...]) -> None:
+        """Give the event to the loop or to a handler, and run the loop."""
+        loop, body = self.loop, arguments[-1] if handler == "receive" else None
+        if handler == "fire" and (action := loop.enabled().get(arguments[0])):
+            action()
+        elif is_typed(body) and "$call" in body:
+            serve = _serve_blocking if self._is_threaded(self.node.serve) else _serve
+            call, message = body.pop("$call"), body.get("$message", body)
+            self._start(self.node.serve, partial(serve, self.node, arguments[0], message, call))
+        elif is_typed(body) and "$to" in body:
+            boots, number = body["$to"]
+            reply = (
+                loop.calls.pop((arguments[0], number), None) if boots == self.disk.boots else None
+            )
+            if reply and not reply.done():
+                reply.set_result(body["$result"])
+        else:
+            for (peer, _), reply in loop.calls.items() if handler == "disconnected" else ():
+                if peer == arguments[0] and not reply.done():
+                    reply.set_exception(ConnectionResetError(f"the connection to {peer} broke"))
+            function = getattr(self.node, handler)
+            self._start(function, partial(self.current.wrap(function), *arguments))
+        loop.run(self.current)
+        if not loop.preempts and (loop.iterations > 1 or loop.started_threads):
+            self.inexact.add(IDLE)
+        self._raise_unretrieved()
+
+    def _is_threaded(self, handler: object) -> bool:
+        return self.is_threaded and not iscoroutinefunction(handler)
+
+    def _start(self, handler: object, body: Callable[[], Any]) -> None:
+        if self._is_threaded(handler):
+            Fiber(partial(_handle_blocking, handler, body), handler)
+        elif isawaitable(result := body()):
+            asyncio.ensure_future(result)  # noqa: RUF006 - the loop keeps it
+        else:
+            require_done(handler, result)
+
+    def _raise_unretrieved(self) -> None:
+        """Raise the exception of a task, unless a waiting one holds it and may yet retrieve it."""
+        tasks = self.loop.tasks = [x for x in self.loop.tasks if x._log_traceback or not x.done()]
+        if failed := [each for each in tasks if each.done()]:
+            self.frozen(seen := Seen())
+            for each in failed:
+                if id(each) not in seen.awaited:
+                    raise each.exception()
+
+    def surroundings(self) -> dict[str, object]:
+        """Add the loop, and the disk, which the first call persists again."""
+        return {**super().surroundings(), "$disk": self.disk, "$loop": self.loop}
+
+    def frozen(self, seen: Seen | None = None) -> Any:
+        """Also note that not all durations are tried, and reject a real lock that is held."""
+        state = super().frozen(seen := Seen() if seen is None else seen)
+        self.inexact.update([DURATIONS] * seen.has_times)
+        for path, each in seen.values():
+            if type(each) is RLOCK and each._is_owned():
+                raise AdapterError(
+                    f"{Alias(path)} is a real lock, which does not keep simulated threads apart: "
+                    "create it with threading.RLock() when the node runs"
+                )
+        return state
+
+    def close(self) -> None:
+        """End all tasks and threads, which would otherwise unwind during a later event.
+
+        Their cleanup cannot be skipped. But what it sends, persists, writes or changes is
+        discarded, and it is stopped if it tries real I/O.
+        """
+        loop, isolation = self.loop, self.harness.isolation
+        loop.is_closing, self.current = True, SilentRun(self.harness.freezer, ())
+        if loop.tasks or loop.threads:
+            with self.active(), isolation.undoing():
+                for _, each in zip(range(MAX_SCHEDULED), _unfinished(loop), strict=False):
+                    with suppress(Exception, Rejected):
+                        isolation.profiled(*each)
+                now.error = None
+        super().close()
+
+
+def _unfinished(loop: Loop) -> Iterator[tuple[Any, ...]]:
+    """Yield calls that end all tasks and threads, including any that their cleanup starts."""
+    while loop.tasks or loop.threads:
+        if loop.threads:
+            thread = loop.threads[0]
+            yield (end := partial(thread.resume, throws=True),)
+            while not thread.greenlet.dead:
+                yield _insist, end, [*frames.stack(thread.greenlet.gr_frame)]
+        elif (task := loop.tasks.pop()).done():
+            task._log_traceback = False
+        elif isinstance(task, asyncio.Task):
+            coroutine: Any = task.get_coro()
+            yield (coroutine.close,)
+            while frame := frames.frame_of(coroutine):
+                yield _insist, coroutine.close, [frame]
+
+
+def _insist(throw: Callable[[], object], stack: list[FrameType]) -> None:
+    """Throw again into code that has caught the exception, and raise from its ``except`` too."""
+
+    def trace(_frame: FrameType, event: str, _argument: object) -> Any:
+        if event == "line":
+            raise Rejected
+        return trace
+
+    previous = sys.gettrace()
+    for each in stack:
+        each.f_trace = trace
+    sys.settrace(lambda *_: None)
+    try:
+        throw()
+    finally:
+        sys.settrace(previous)
+
+
+def _handle_blocking(handler: object, body: Callable[[], object]) -> None:
+    require_done(handler, body())
+
+
+async def _serve(node: Any, source: NodeId, message: object, call: object) -> None:
+    result = now.node.current.wrap(node.serve)(source, message)
+    result = await result if isawaitable(result) else result
+    node.send(source, {"type": "reply", "$result": result, "$to": call})
+
+
+def _serve_blocking(node: Any, source: NodeId, message: object, call: object) -> None:
+    result = node.serve(source, message)
+    node.send(source, {"type": "reply", "$result": result, "$to": call})
+
+
+def _send_call(peer: NodeId, message: Any) -> asyncio.Future[Any]:
+    """Send a call, and return the future of its reply.
+
+    A call takes the lowest free number, so that states repeat, and the number of the incarnation,
+    so that no reply crosses a crash.
+    """
+    live, loop = now.node, now.node.loop
+    if not loop.has_called:
+        loop.has_called = True
+        live.save(boots=live.disk.boots + 1)
+    if not is_typed(message):
+        name = type(message).__name__ if isinstance(message, Label) else kind_name(message)
+        message = {"type": name, "$message": message}
+    number = next(n for n in count() if (str(peer), n) not in loop.calls)
+    Node.send(peer, {**message, "$call": (live.disk.boots, number)})
+    reply: asyncio.Future[Any] = loop.calls.setdefault((peer, number), loop.create_future())
+    return reply
+
+
+class _LoopNode(Node):
+    __live__ = LiveLoop
+    preempt: ClassVar[bool] = False
+
+    def main(self, disk: Any) -> Any:
+        """Start the library, at the first boot and after each crash. This need not return."""
+
+    def serve(self, source: NodeId, message: Any) -> Any:
+        """Handle a peer's ``call``, and return its result."""
+        name = type(self).__name__
+        fail(AdapterError(f"{name} gets calls, so it must define serve(source, message)"))
+
+
+class AsyncNode(_LoopNode):
+    """A :class:`Node` with its own event loop and virtual time, for code that uses asyncio.
+
+    ``main``, ``serve`` and the handlers of Node may be coroutines, each of which becomes a task.
+    The loop's timers need no handler. Each is named after the function that sets it, and the timer
+    "time passes" only advances the clock. An exception that no task retrieves is a violation.
+
+    Attributes:
+        preempt: Whether an event runs one iteration of the loop, so that other events can come in
+            between. By default it runs until the node is idle, or a task calls ``sleep(0)``.
+
+    Example:
+        >>> from paxiom import AsyncNode, Model, Objects, Run, node_ids
+        >>> class Doubler(AsyncNode):
+        ...     async def main(self, disk):
+        ...         self.answer = await self.call(self.name, 21)
+        ...     async def serve(self, source, message):
+        ...         return 2 * message
+        >>> run = Run(Model(protocol=Objects(Doubler, node_ids(1)), properties=()))
+        >>> run.deliver("n1", "n1")
+        >>> run.deliver("n1", "n1", "reply")
+        >>> run.nodes["n1"].answer
+        42
+
+    """
+
+    @staticmethod
+    async def call(peer: NodeId, message: object, timeout: float | None = None) -> Any:  # noqa: ASYNC109
+        """Return a copy of what the ``serve`` of a peer returns for a copy of ``message``.
+
+        Raises:
+            TimeoutError: If there is no reply within ``timeout`` seconds.
+            ConnectionResetError: If the network has connections, and this one breaks.
+        """
+        if timeout is None:
+            return await _send_call(peer, message)
+        async with asyncio.timeout(timeout):
+            return await _send_call(peer, message)
+
+
+class ThreadedNode(_LoopNode):
+    """Like :class:`AsyncNode`, but for code that starts threads and blocks. It needs greenlet.
+
+    ``main``, ``serve`` and the handlers of Node each run in a new thread. ``threading``, ``queue``,
+    ``ThreadPoolExecutor`` and ``time`` are simulated, and a thread runs until it blocks.
+
+    Attributes:
+        preempt: Whether an event runs only one thread, so that all orders are tried. By default it
+            runs all that are ready, in order, but for one that may jump the queue.
+    """
+
+    @staticmethod
+    def call(peer: NodeId, message: object, timeout: float | None = None) -> Any:
+        """Block until the reply is here; see :meth:`AsyncNode.call`."""
+        reply, waiters = _send_call(peer, message), list[Fiber]()
+        reply.add_done_callback(partial(threads.wake_all, waiters), context=Context())
+        if not wait_until(reply.done, waiters, timeout):
+            reply.cancel()
+            raise TimeoutError
+        return reply.result()

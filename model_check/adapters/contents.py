@@ -1,0 +1,159 @@
+"""Where an object keeps its state: in attributes, and in the built-in class that it extends."""
+
+import asyncio
+import concurrent.futures
+import gc
+import io
+import itertools
+import threading
+import warnings
+import weakref
+from collections import OrderedDict, defaultdict, deque
+from collections.abc import Callable
+from contextlib import suppress
+from contextvars import Context
+from functools import cache, partial
+from types import CellType, FunctionType, MemberDescriptorType, SimpleNamespace
+from typing import Any, NamedTuple
+
+from paxiom.model_check.adapters import frames
+from paxiom.model_check.semantics.purity.iteration_order import HOOKS
+
+Reader = Callable[[Any], dict[str, Any] | None]  # None if it cannot read this object
+
+IMMUTABLE_TYPE = 1 << 8  # the flag of classes that are implemented in C
+LOCK, RLOCK = type(threading.Lock()), type(threading.RLock())
+# The built-in classes whose only state is what they refer to.
+WRAPPERS = """FutureIter TaskStepMethWrapper coroutine_wrapper async_generator_asend mappingproxy
+    async_generator_athrow method-wrapper dict_keys dict_values dict_items""".split()  # noqa: SIM905
+
+
+class Machinery:
+    """A part of the event loop or of a simulated thread. Traces do not show its contents."""
+
+    def parts(self) -> dict[str, Any]:
+        """Return its state. Its attributes are not read."""
+        raise NotImplementedError
+
+    def place(self) -> str:
+        """Say where it waits, if it runs code."""
+        return ""
+
+
+def captured_by(function: FunctionType) -> list[Any]:
+    """Return the cells of a function's closure, and its default arguments."""
+    cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
+    defaults = *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()
+    return [*(cell for name, cell in cells if name not in HOOKS), *defaults]
+
+
+def reduced(value: Any) -> dict[str, Any] | None:
+    """Read an object as pickle would, such as an iterator or a protobuf message."""
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            recipe = value.__reduce_ex__(4)
+    except TypeError:
+        return None
+    except RuntimeError:  # an iterator whose collection has changed; it will raise this itself
+        return {}
+    if isinstance(recipe, str):
+        return {"$name": recipe}
+    return {"$reduced": (*recipe[:3], *(None if x is None else [*x] for x in recipe[3:5]))}
+
+
+def _future(future: Any) -> dict[str, Any]:
+    names = "_state", "_result", "_exception", "_log_traceback", "_callbacks"
+    found = {name: getattr(future, name) for name in names}
+    if isinstance(future, asyncio.Task) and not future.done():
+        found |= {name: getattr(future, name) for name in ("_coro", "_fut_waiter", "_must_cancel")}
+        found |= {"$cancelling": future.cancelling(), "$name": future.get_name()}
+    return found
+
+
+def _file(file: Any) -> dict[str, Any]:
+    raw = getattr(getattr(file, "buffer", file), "raw", file)
+    return {} if file.closed else {"$name": raw.name, "$mode": raw.mode, "$offset": raw.tell()}
+
+
+READERS: dict[Any, Reader] = {
+    object: lambda _: {},
+    SimpleNamespace: lambda _: {},
+    list: lambda it: {"$items": list.copy(it)},
+    set: lambda it: {"$items": set(it)},
+    dict: lambda it: {"$items": dict(dict.items(it))},
+    bytearray: lambda it: {"$items": bytes(it)},
+    deque: lambda it: {"$items": [*it], "$maxlen": it.maxlen},
+    OrderedDict: lambda it: {"$items": [*OrderedDict.items(it)]},
+    defaultdict: lambda it: {"$factory": it.default_factory, "$items": dict(dict.items(it))},
+    partial: lambda it: {"$func": it.func, "$args": it.args, "$keywords": it.keywords},
+    BaseException: lambda it: {"$args": it.args},
+    LOCK: lambda it: {"$locked": it.locked()},
+    RLOCK: lambda it: {"$count": int(repr(it).partition("count=")[2].split()[0])},
+    itertools.count: lambda it: {"$next": repr(it)},
+    weakref.ref: lambda it: {"$referent": it()},
+    CellType: lambda it: {"$contents": tuple(gc.get_referents(it))},
+    FunctionType: lambda it: {"$code": it.__code__, "$captured": (*captured_by(it),)},
+    Context: lambda it: {"$items": (*sorted(((k.name, x) for k, x in it.items()), key=_first),)},
+    asyncio.Future: _future,
+    asyncio.Task: _future,
+    **dict.fromkeys(frames.ROUTINES, frames.routine_parts),
+    **dict.fromkeys((io.FileIO, io.BufferedReader, io.BufferedWriter, io.BufferedRandom), _file),
+    io.TextIOWrapper: _file,
+}
+MACHINERY = Machinery, asyncio.Future, asyncio.Handle, concurrent.futures.Future, *frames.ROUTINES
+# The attributes that cannot affect a node. A lock or queue of asyncio notes its loop at first use.
+OMITTED = {
+    asyncio.mixins._LoopBoundMixin: {"_loop"},  # noqa: SLF001
+    asyncio.Handle: {"_loop", "_source_traceback", "_repr", "_scheduled", "_when"},
+    threading.Thread: {"_name", "_stderr", "_invoke_excepthook", "_handle", "_os_thread_handle"},
+}
+
+
+def _first(pair: tuple[str, object]) -> str:
+    return pair[0]
+
+
+class Layout(NamedTuple):
+    """Where the instances of a class keep their state."""
+
+    base: Any  # the nearest base class that is implemented in C
+    read: Reader | None  # None if ``base`` is unknown
+    slots: tuple[str, ...]
+    omitted: set[str]
+    is_frozen: bool  # whether it is a frozen dataclass
+    is_machinery: bool
+
+
+def _layout(kind: type) -> Layout:
+    own = list[type]()
+    for each in kind.__mro__:
+        if each.__flags__ & IMMUTABLE_TYPE or type(vars(each).get("__new__")) is type(len):
+            break
+        own.append(each)
+    base = kind.__mro__[len(own)]
+    own += [each for each in kind.__mro__[len(own) :] if "__slots__" in vars(each)]
+    slots = (n for each in own for n, x in vars(each).items() if type(x) is MemberDescriptorType)
+    read = READERS.get(BaseException if issubclass(base, BaseException) else base)
+    if issubclass(kind, Machinery):
+        read = kind.parts
+    elif base.__name__ in WRAPPERS:
+        read = lambda it: {"$referents": tuple(gc.get_referents(it))}  # noqa: E731
+    omitted = {name for each in kind.__mro__ for name in OMITTED.get(each, ())}
+    parameters = getattr(kind, "__dataclass_params__", None)
+    is_frozen = bool(parameters and parameters.frozen and parameters.eq and base is object)
+    return Layout(base, read, (*slots,), omitted, is_frozen, issubclass(kind, MACHINERY))
+
+
+layout: Callable[[type], Layout] = cache(_layout)
+
+
+def attributes_of(value: object) -> dict[str, Any]:
+    """Return the attributes in the ``__dict__`` and the slots of an instance."""
+    kind: type = type(value)
+    if isinstance(value, Machinery):
+        return {}
+    found = dict(getattr(value, "__dict__", ())) if kind.__dictoffset__ else {}
+    for name in layout(kind).slots:
+        with suppress(AttributeError):  # the slot is empty
+            found[name] = object.__getattribute__(value, name)
+    return found

@@ -1,0 +1,55 @@
+"""Say how two results of an event differ, in the names of the node's attributes."""
+
+from collections.abc import Iterable
+from dataclasses import fields, is_dataclass
+from typing import Any
+
+from paxiom.impl.protocol import Step
+from paxiom.model_check.model.json_values import changes, short, to_json
+from paxiom.model_check.semantics.purity.calls import Raised, describe_error
+
+
+def difference(actual: Any, expected: Any) -> str | None:
+    """Describe how two results of an event differ, if they do."""
+    if actual == expected:
+        return None
+    if isinstance(actual, Raised) or isinstance(expected, Raised):
+        first, second = (
+            f"raises {describe_error(each.error)}" if isinstance(each, Raised) else "returns"
+            for each in (actual, expected)
+        )
+        return f"it {first}, but in the search it {second}"
+    root, new, old = "timers()", actual, expected
+    if isinstance(actual, Step) and actual.state != expected.state:
+        root, new, old = "", actual.state, expected.state
+    elif isinstance(actual, Step):
+        root, new, old = "effects", actual.effects, expected.effects
+    for change in changes(to_json(old), to_json(new), root):
+        path = change["path"] or "the node"
+        if "added" in change:
+            extra, missing = short(change["added"]), short(change["removed"])
+            return f"{path} has {extra} where the search has {missing}"
+        after, before = (short(change.get(side, "absent")) for side in ("after", "before"))
+        return f"{path} is {after}, but the search has {before}"
+    path = _innermost_difference(new, old, root) or "the node"
+    if path.startswith("waiting"):
+        return "a timer, or a variable of a suspended task or thread, differs"
+    return f"the order of a dict, or the class of a collection, differs at {path}"
+
+
+def _innermost_difference(new: Any, old: Any, path: str) -> str:
+    """Locate a difference between two frozen values that their JSON forms do not show."""
+    parts: Iterable[tuple[str, Any, Any]] = ()
+    if type(new) is not type(old):
+        return path
+    if is_dataclass(new):
+        names = (each.name for each in fields(new))
+        parts = ((f".{name}", getattr(new, name), getattr(old, name)) for name in names)
+    elif isinstance(new, dict) and [*new] == [*old]:
+        parts = ((f"[{short(to_json(key))}]", new[key], old[key]) for key in new)
+    elif isinstance(new, tuple):
+        parts = ((f"[{n}]", *pair) for n, pair in enumerate(zip(new, old, strict=False)))
+    for step, one, other in parts:
+        if one != other:
+            return _innermost_difference(one, other, (path + step).lstrip("."))
+    return path

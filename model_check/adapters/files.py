@@ -1,0 +1,156 @@
+"""A real directory for each live node, whose files are stored as part of the node's record.
+
+While a node runs, its directory is the working directory, and has the same path for all nodes.
+"""
+
+import builtins
+import io
+import os
+import shutil
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, chdir, contextmanager, nullcontext, suppress
+from functools import partial
+from pathlib import Path
+from typing import IO, Any, ClassVar, Literal
+
+from paxiom.model_check.adapters.patching import Patches
+from paxiom.model_check.adapters.running import is_exempt, now, reject
+
+Durability = Literal["written", "synced"]
+Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; None for a directory
+
+ASSUMPTIONS: dict[Durability, str] = {
+    "written": "a crash keeps all writes to files, also those that were not synced",
+    "synced": "a crash keeps the names of files, but loses all writes that were not synced",
+}
+
+
+class Directory:
+    """The files of one live node. ``on_change`` is called wherever a crash may interrupt a write."""
+
+    _mounted: ClassVar["Directory | None"] = None
+
+    def __init__(self, durability: Durability, on_change: Callable[[], None]) -> None:
+        self.on_change, self.opened = on_change, list[IO[Any]]()
+        self._keeps_unsynced, self._synced = durability == "written", dict[int, bytes]()  # by inode
+        self._home = Path(tempfile.mkdtemp(prefix="paxiom-")).resolve()
+        self.path = self._home.with_name(f"paxiom-{os.getpid()}-disk")
+
+    @contextmanager
+    def mounted(self) -> Iterator[None]:
+        """Move the directory to ``path``, in place of any other, and work there within a block."""
+        with PATCHES.applied():
+            outer, Directory._mounted = Directory._mounted, self
+            aside = _moved(self.path, outer._home) if outer else nullcontext()  # noqa: SLF001
+            try:
+                with aside, _moved(self._home, self.path), chdir(self.path):
+                    yield
+            finally:
+                Directory._mounted = outer
+
+    def _entries(self) -> list[tuple[str, Path]]:
+        return sorted((x.relative_to(self.path).as_posix(), x) for x in self.path.rglob("*"))
+
+    def read(self) -> Files:
+        """Return the files as the node sees them."""
+        return {name: None if x.is_dir() else _text(_bytes(x)) for name, x in self._entries()}
+
+    def durable(self) -> Files:
+        """Return the files as a crash would leave them."""
+        if self._keeps_unsynced:
+            return self.read()
+        inodes = {name: None if x.is_dir() else x.stat().st_ino for name, x in self._entries()}
+        self._synced = {x: data for x, data in self._synced.items() if x in inodes.values()}
+        return {name: x and _text(self._synced.get(x, b"")) for name, x in inodes.items()}
+
+    def restore(self, files: Files) -> None:
+        """Fill the new directory."""
+        for name, content in files.items():
+            if content is None:
+                _MKDIR(self.path / name)
+                continue
+            with io.FileIO(self.path / name, "w") as file:
+                file.write(data := content.encode() if isinstance(content, str) else content)
+                self._synced[os.fstat(file.fileno()).st_ino] = data
+
+    def sync(self, file: Any) -> None:
+        """Note the contents of a file, given its descriptor. The real disk is spared."""
+        inode = os.fstat(file if isinstance(file, int) else file.fileno()).st_ino
+        for _, each in self._entries():
+            if each.is_file() and each.stat().st_ino == inode:
+                self._synced[inode] = _bytes(each)
+        self.on_change()
+
+    def delete(self) -> None:
+        """Delete the directory, and close the files that the node has left open."""
+        for each in self.opened:
+            with suppress(OSError, ValueError):
+                each.close()
+        outer, now.node = now.node, None  # another node may be in view
+        shutil.rmtree(self._home, ignore_errors=True)
+        now.node = outer
+
+
+@contextmanager
+def _moved(source: Path, target: Path) -> Iterator[None]:
+    _RENAME(source, target)
+    try:
+        yield
+    finally:
+        _RENAME(target, source)
+
+
+def _bytes(path: Path) -> bytes:
+    with io.FileIO(path) as file:
+        return file.readall()
+
+
+def _text(data: bytes) -> str | bytes:
+    with suppress(UnicodeDecodeError):
+        return data.decode()
+    return data
+
+
+def _confined(real: Callable[..., Any], paths: int, /, *arguments: Any, **keywords: Any) -> Any:
+    """Call a function whose first arguments are paths, between two points where a crash may come."""
+    directory = now.node.directory
+    if directory is None or is_exempt():
+        return real(*arguments, **keywords)
+    given = (*arguments, *(keywords[x] for x in ("file", "path", "src", "dst") if x in keywords))
+    for each in given[:paths]:
+        if not isinstance(each, int) and not Path(os.fsdecode(each)).resolve().is_relative_to(
+            directory.path
+        ):
+            reject(
+                f"uses {os.fspath(each)!r}, outside the node's directory: give it a relative path"
+            )
+    directory.on_change()
+    result = real(*arguments, **keywords)
+    directory.opened += [result] if isinstance(result, io.IOBase) else []
+    directory.on_change()
+    return result
+
+
+def _sync(file: Any) -> None:
+    if now.node.directory:
+        now.node.directory.sync(file)
+
+
+def simulation(files: Durability | None) -> AbstractContextManager[object]:
+    """Watch the functions that change files within a block, if nodes have any."""
+    return PATCHES.applied() if files else nullcontext()
+
+
+_MKDIR, _RENAME = os.mkdir, os.rename
+PATCHES = Patches()
+for _module, _names, _paths in (
+    (builtins, "open", 1),
+    (io, "open", 1),
+    (os, "open mkdir rmdir remove unlink truncate ftruncate write", 1),
+    (os, "rename replace", 2),
+):
+    PATCHES.fake(
+        _module, **{x: partial(_confined, getattr(_module, x), _paths) for x in _names.split()}
+    )
+PATCHES.fake(os, **{name: _sync for name in ("fsync", "fdatasync") if hasattr(os, name)})

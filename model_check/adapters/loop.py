@@ -1,0 +1,237 @@
+"""An event loop with virtual time, on which the tasks and futures of asyncio run unchanged.
+
+Callbacks run in the order in which they became ready, and timers in the order of their deadlines,
+so every behaviour is one of a real loop. The checker decides when messages arrive among them.
+"""
+# ruff: noqa: SLF001, D102 - a loop uses the private interface of asyncio, and implements the public
+
+import asyncio
+import math
+import sys
+from bisect import insort
+from collections import Counter, deque
+from collections.abc import Callable, Hashable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from functools import partial
+from typing import Any, NoReturn
+
+from paxiom.model_check.adapters.clock import DIGITS, TIME_PASSES, Deadline, FakeClock
+from paxiom.model_check.adapters.contents import Machinery
+from paxiom.model_check.adapters.running import (
+    SECOND_LOOP,
+    SOCKET,
+    SUBPROCESS,
+    Rejected,
+    library_frame,
+    now,
+    reject,
+)
+
+MAX_SCHEDULED = 10_000  # callbacks and threads in one event
+HOUR = 3_600  # seconds that pass at once while no timer is set
+RESUME = "resume"  # the timer that continues with the callbacks that are ready
+
+
+class Task(asyncio.Task[Any]):
+    """A task whose place in a set does not depend on its address."""
+
+    def __hash__(self) -> int:
+        return 0
+
+
+class Future(asyncio.Future[Any]):
+    """The same for a future."""
+
+    __hash__ = Task.__hash__  # type: ignore[assignment]
+
+
+class Loop(Machinery, asyncio.AbstractEventLoop):
+    """The loop of one node.
+
+    Attributes:
+        ready: The callbacks of the next iteration.
+        timers: The names and handles of the timers, earliest first.
+        runnable: The threads that run in this event, and ``paused`` those that await their own.
+        calls: The future of each unanswered call, by peer and number.
+        tasks: The tasks and jobs that are not done, or whose exception has not been retrieved.
+        threads: All threads that have not ended.
+        preempts: Whether an event runs only one iteration, or one thread.
+        iterations: The number of iterations in this event.
+    """
+
+    def __init__(self) -> None:
+        self.ready, self.timers = deque[asyncio.Handle](), list[tuple[str, asyncio.TimerHandle]]()
+        self.runnable, self.paused, self.threads = list[Any](), list[Any](), list[Any]()
+        self.calls, self.tasks = dict[tuple[str, int], asyncio.Future[Any]](), list[Any]()
+        self.preempts = self.has_called = self.is_closing = False
+        self.iterations = self.started_threads = self._scheduled = 0
+        self._has_yielded = False
+        self._failures = list[BaseException]()
+
+    def parts(self) -> dict[str, Any]:
+        """Return what can wake a task or thread. One that none of it refers to never runs again."""
+        calls = sorted(self.calls.items(), key=lambda each: (str(each[0][0]), each[0][1]))
+        timers = [(name, handle.when(), handle) for name, handle in self.timers]
+        ready = *self.ready, *self.runnable, *self.paused
+        return {"ready": ready, "timers": (*timers,), "calls": (*calls,), "has": self.has_called}
+
+    # What the checker sees.
+
+    def enabled(self) -> dict[Hashable, Callable[[], object]]:
+        """Return the events that can come next, as timers with what each does."""
+        found = dict[Hashable, Callable[[], object]]()
+        if self.timers:
+            found[self.timers[0][0]] = self._expire
+        if not self.timers or self.timers[0][1].when() > now.seconds:
+            found[TIME_PASSES] = self._pass_time
+        if self.ready:
+            found[RESUME, 0] = bool
+        counts = Counter[str]()
+        for thread in self.paused:
+            counts[thread.name] += 1
+            found[thread.name, counts[thread.name]] = partial(self._unpause, thread)
+        return found
+
+    def _pass_time(self) -> None:
+        until = self.timers[0][1].when() if self.timers else now.seconds + HOUR
+        now.seconds = max(now.seconds, round(float(until), DIGITS))
+
+    def _expire(self) -> None:
+        self._pass_time()
+        self.ready.append(self.timers.pop(0)[1])
+
+    def _unpause(self, thread: Any) -> None:
+        self.paused.remove(thread)
+        self.runnable.append(thread)
+
+    def run(self, run: Any) -> None:
+        """Run until nothing is ready, or until a task yields with ``sleep(0)``."""
+        self.iterations, self._has_yielded, may_deviate = 0, False, True
+        while self.ready or self.runnable:
+            self.iterations += bool(self.ready)
+            for _ in range(len(self.ready)):
+                handle: Any = self.ready.popleft()
+                if not handle._cancelled:
+                    handle._context.run(run.wrap(handle._callback), *handle._args)
+                self._raise_failure()
+            while self.runnable:  # in order, but for one choice in each event: delay bounding
+                count = len(self.runnable)
+                index = run.choose(range(count)) if may_deviate and count > 1 else 0
+                may_deviate &= index == 0
+                self.runnable.pop(index).resume()
+                self._raise_failure()
+            if self.preempts or self._has_yielded:
+                break
+        self._scheduled = 0
+
+    def _raise_failure(self) -> None:
+        if now.error:
+            raise Rejected
+        if self._failures:
+            raise self._failures[0]
+
+    def count(self) -> None:
+        """Note that something was scheduled; reject an event that never ends."""
+        self._scheduled += 1
+        if self._scheduled > MAX_SCHEDULED and (
+            library_frame() or self._scheduled > 2 * MAX_SCHEDULED
+        ):
+            reject(
+                f"keeps the node busy: it is not idle after {MAX_SCHEDULED:,} callbacks and thread "
+                "switches. Let it sleep, or set preempt = True"
+            )
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        """Be the running loop within a block, in place of any other, such as a notebook's."""
+        outer, hooks = asyncio._get_running_loop(), sys.get_asyncgen_hooks()
+        task: Any = outer and asyncio.current_task()
+        if outer and task:
+            asyncio._leave_task(outer, task)
+        asyncio._set_running_loop(self)
+        sys.set_asyncgen_hooks(None, self._finalize)
+        try:
+            yield
+        finally:
+            sys.set_asyncgen_hooks(*hooks)
+            asyncio._set_running_loop(outer)
+            if outer and task:
+                asyncio._enter_task(outer, task)
+
+    def _finalize(self, generator: Any) -> None:
+        if not self.is_closing:
+            self.create_task(generator.aclose())
+
+    # What asyncio sees.
+
+    def time(self) -> float:
+        return FakeClock.monotonic()
+
+    def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:
+        self.count()
+        if (task := getattr(callback, "__self__", None)) and isinstance(task, asyncio.Task):
+            self._has_yielded |= not args and task is asyncio.current_task(self)
+        self.ready.append(handle := asyncio.Handle(callback, args, self, context))
+        return handle
+
+    call_soon_threadsafe = call_soon
+
+    def call_later(
+        self, delay: float, callback: Any, *args: Any, context: Any = None
+    ) -> asyncio.TimerHandle:
+        return self.call_at(self.time() + delay, callback, *args, context=context)
+
+    def call_at(
+        self, when: float, callback: Any, *args: Any, context: Any = None
+    ) -> asyncio.TimerHandle:
+        """Set a timer, which is named after the function of the library that is running."""
+        handle = asyncio.TimerHandle(Deadline(round(when, DIGITS)), callback, args, self, context)
+        frame = library_frame()
+        name = frame.f_code.co_name if frame else getattr(now.thread, "name", "sleep")
+        if when < math.inf:
+            insort(self.timers, (name.strip("_<>"), handle), key=lambda each: each[1].when())
+        return handle
+
+    def _timer_handle_cancelled(self, handle: asyncio.TimerHandle) -> None:
+        self.timers = [each for each in self.timers if each[1] is not handle]
+
+    def create_future(self) -> asyncio.Future[Any]:
+        return Future(loop=self)
+
+    def create_task(self, coro: Any, *, name: str | None = None, **options: Any) -> Task:
+        self.tasks.append(task := Task(coro, loop=self, name=name or "Task", **options))
+        task._log_destroy_pending = False  # type: ignore[attr-defined]
+        return task
+
+    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:
+        return asyncio.wrap_future(
+            (executor or ThreadPoolExecutor()).submit(func, *args), loop=self
+        )
+
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        """Note the exception of a future that was dropped before anybody had retrieved it."""
+        if "exception" in context:
+            self._failures.append(context["exception"])
+
+    def get_debug(self) -> bool:
+        return False
+
+    def is_running(self) -> bool:
+        return True
+
+    def is_closed(self) -> bool:
+        return False
+
+
+def _refuse(name: str, *_: object, **__: object) -> NoReturn:
+    if name.startswith(("run_", "stop", "close", "shutdown")):
+        reject(SECOND_LOOP)
+    reject(SUBPROCESS if name.startswith("subprocess") else f"calls loop.{name}(), and so {SOCKET}")
+
+
+for _name in vars(asyncio.AbstractEventLoop).keys() - vars(Loop).keys():
+    if _name.startswith("set_") or _name.endswith(("_handler", "task_factory")):
+        setattr(Loop, _name, lambda *_: None)  # there are no signals, and exceptions are violations
+    elif not _name.startswith("_"):
+        setattr(Loop, _name, staticmethod(partial(_refuse, _name)))

@@ -1,0 +1,430 @@
+"""A mutable node, and the live object that gives it one event after another."""
+
+import gc
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
+from copy import deepcopy
+from dataclasses import dataclass, replace
+from itertools import islice
+from typing import Any, ClassVar, NamedTuple, TypeVar
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Effect, Persist, Send, Step
+from paxiom.model_check.adapters import frames
+from paxiom.model_check.adapters.clock import DIGITS
+from paxiom.model_check.adapters.differences import difference
+from paxiom.model_check.adapters.files import Directory, Durability, Files
+from paxiom.model_check.adapters.freezing import Freezer, Opaque, Seen
+from paxiom.model_check.adapters.isolation import Isolation
+from paxiom.model_check.adapters.replaying import BOOTS, MAX_CHOICES, MAX_RUNS, Choices, Event
+from paxiom.model_check.adapters.running import EPOCH, fail, now, reject
+from paxiom.model_check.model.json_values import sort_key, to_json
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.adapter import AdapterError, LiveEffect, LiveNode
+from paxiom.model_check.semantics.environment import checked_timers
+
+FRAMES = (
+    "Some states hold suspended coroutines, generators or threads. Telling these apart depends on "
+    "CPython's internals, and can go wrong."
+)
+UNREADABLE = (
+    "The frames of this version of Python cannot be read, so no states with suspended code are "
+    "merged. For a search, use CPython {}.{} or older."
+).format(*frames.NEWEST)
+
+Option = TypeVar("Option")
+
+
+class Harness(NamedTuple):
+    """What the nodes of one :class:`~paxiom.Objects` share."""
+
+    node_class: Callable[..., Any]
+    nodes: tuple[NodeId, ...]
+    horizon: float
+    files: Durability | None
+    freezer: Freezer
+    isolation: Isolation
+
+
+@dataclass(frozen=True, slots=True)
+class Disk:
+    """A node's record, if more than that must survive a crash.
+
+    ``boots`` counts the incarnations that have made calls.
+    """
+
+    record: object = None
+    files: Files | None = None
+    boots: int = 0
+
+
+class Run:
+    """One execution of an event: it collects the effects, and answers the calls of ``choose``.
+
+    Attributes:
+        wrap: Applied to each function of the node before it is called.
+        untried: The choices of further runs; each differs from this run in its last choice.
+    """
+
+    def __init__(self, freezer: Freezer, choices: Iterable[Hashable], wrap: Any = None) -> None:
+        self.freezer, self.choices, self.wrap = freezer, [*choices], wrap or (lambda same: same)
+        self.effects: list[Effect] = []
+        self.untried: list[Choices] = []
+        self._used = 0
+
+    def freeze(self, value: object, root: str) -> Any:
+        """Freeze a value that leaves the node."""
+        try:
+            return self.freezer.freeze(value, root)
+        except AdapterError as error:
+            fail(error)
+
+    def emit(self, effect: Effect) -> None:
+        """Record an effect, with its message or record frozen."""
+        if isinstance(effect, Send):
+            effect = Send(effect.to, self.freeze(effect.message, "message"))
+        elif isinstance(effect, Persist):
+            effect = Persist(self.freeze(effect.record, "record"))
+        self.effects.append(effect)
+
+    def choose(self, options: Iterable[Option]) -> Option:
+        """Return the next choice. Choices are identified by value, as options may be unordered."""
+        offered, repeats = dict[Hashable, Option](), dict[Hashable, int]()
+        is_iterable = isinstance(options, Iterable) or hasattr(options, "__getitem__")
+        for each in islice(options if is_iterable else (), MAX_RUNS + 1):
+            frozen = self.freeze(each, "self")
+            repeats[frozen] = repeats.get(frozen, 0) + 1
+            offered[frozen, repeats[frozen]] = each
+        if self._used == len(self.choices) < MAX_CHOICES and offered:
+            first, *others = sorted(offered, key=lambda each: sort_key(to_json(each)))
+            self.untried += [(*self.choices, each) for each in others]
+            self.choices.append(first)
+        if self._used == len(self.choices) or self.choices[self._used] not in offered:
+            reject(
+                "calls choose(), which needs at least one option, the same options whenever an "
+                f"event is repeated, and at most {MAX_CHOICES} calls in one event"
+            )
+        self._used += 1
+        return offered[self.choices[self._used - 1]]
+
+
+class SilentRun(Run):
+    """A run whose effects are of no interest."""
+
+    def emit(self, effect: Effect) -> None:
+        """Discard an effect."""
+
+
+class CopyingRun(Run):
+    """A run that also keeps real copies of messages and records, for other live nodes."""
+
+    def __init__(self, freezer: Freezer, choices: Iterable[Hashable]) -> None:
+        super().__init__(freezer, choices)
+        self.payloads: list[object] = []  # one for each effect
+
+    def copy(self, payload: object) -> object:
+        """Copy a message or record, without freezing it."""
+        try:
+            return deepcopy(payload, self.freezer.constants())
+        except TypeError as error:
+            fail(AdapterError(f"cannot copy {payload!r} ({error}): send only plain data"))
+
+    def emit(self, effect: Effect) -> None:
+        """Record an effect and its payload."""
+        super().emit(effect)
+        record = effect.record if isinstance(effect, Persist) else None
+        self.payloads.append(self.copy(effect.message if isinstance(effect, Send) else record))
+
+
+class LiveObject(LiveNode):
+    """An instance of a node that handles one event after another. It is frozen only to be compared.
+
+    Attributes:
+        seconds: Its time, while it is not active.
+        events: What it has handled, with frozen messages and records.
+        inexact: The reasons why its frozen forms, or its events, have left something out.
+    """
+
+    horizon: ClassVar[float] = float("inf")  # the default
+
+    def __init__(self, harness: Harness, seconds: float = EPOCH) -> None:
+        self.harness, self.seconds = harness, seconds
+        self.node: Any = None
+        self.current: Run = SilentRun(harness.freezer, ())
+        self.events: list[Event] = []
+        self.inexact: set[str] = set()
+        self.disk = Disk()
+        self.directory = Directory(harness.files, self.save_files) if harness.files else None
+
+    @staticmethod
+    def unsupported(kind: type, model: Model) -> str:  # noqa: ARG004 - for subclasses
+        """Say why nodes of a class cannot run in a model, if they cannot."""
+        return ""
+
+    @classmethod
+    def simulation(cls) -> AbstractContextManager[object]:
+        """Replace what these nodes must not get from the standard library, within a block."""
+        return nullcontext()
+
+    @contextmanager
+    def active(self) -> Iterator[None]:
+        """Make this the running node within a block; at its end, raise what it did wrong."""
+        outer, was_collecting = (now.node, now.seconds, now.error), gc.isenabled()
+        with self.simulation(), self.directory.mounted() if self.directory else nullcontext():
+            try:
+                gc.disable()  # a collection would run finalizers that are not the node's code
+                now.node, now.seconds, now.error = self, self.seconds, None
+                yield
+            except KeyboardInterrupt:
+                now.error = None
+                raise
+            finally:
+                self.seconds, error = now.seconds, now.error
+                now.node, now.seconds, now.error = outer
+                if was_collecting:
+                    gc.enable()
+                if error:
+                    raise error from None
+
+    def replay(self, history: Iterable[Event]) -> None:
+        """While active: handle events whose effects are known."""
+        freezer = self.harness.freezer
+        for event in history:
+            self.run(event, event.map_payload(freezer.thaw), SilentRun(freezer, event.choices))
+
+    def run(self, event: Event, thawed: Event, run: Run) -> Any:
+        """While active: handle an event, which is ``thawed`` with a real message or record.
+
+        For the event "timers", return the timers.
+        """
+        self.current = run
+        if event.handler == "timers":
+            return self.enabled()
+        if event.handler in BOOTS:
+            name, record = (*thawed.arguments, None)[:2]
+            self.disk = record if isinstance(record, Disk) else Disk(record)
+            if self.directory:
+                self.directory.restore(self.disk.files or {})
+            self.boot(name)
+        else:
+            self.dispatch(event.handler, thawed.arguments)
+        self.save_files()
+        self.events.append(event._replace(choices=(*run.choices,)))
+        return None
+
+    def boot(self, name: NodeId) -> None:
+        """Construct the node."""
+        construct = self.current.wrap(self.harness.node_class)
+        self.node = node = construct(name, self.harness.nodes, self.copied(self.disk.record))
+        if not isinstance(node, Node):
+            fail(AdapterError(f"{type(node).__name__} must be a subclass of paxiom.Node"))
+        if node.__live__ is not type(self):
+            remedy = "give Objects the class itself, or a functools.partial of it"
+            fail(AdapterError(f"{type(node).__name__} needs an event loop: {remedy}"))
+
+    def dispatch(self, handler: str, arguments: tuple[Any, ...]) -> None:
+        """Call a handler of the node."""
+        function = getattr(self.node, handler)
+        require_done(function, self.current.wrap(function)(*arguments))
+
+    def enabled(self) -> frozenset[Hashable]:
+        """Return the timers of the node."""
+        wrap = self.current.wrap
+        return frozenset(wrap(checked_timers)(wrap(self.node.timers)()))
+
+    def copied(self, record: object) -> Any:
+        """Return a copy of a record, as the node would read it after a crash."""
+        return self.harness.freezer.thaw(self.current.freeze(record, "record"), "record")
+
+    def emit(self, effect: Effect) -> None:
+        """Record an effect, after the writes to files that precede it."""
+        self.save_files()
+        if isinstance(effect, Persist):
+            self.save(record=self.copied(effect.record))
+        else:
+            self.current.emit(effect)
+
+    def save(self, **changes: Any) -> None:
+        """Change some fields of the disk, and persist it."""
+        self.disk = disk = replace(self.disk, **changes)
+        self.current.emit(Persist(disk if disk.files or disk.boots else disk.record))
+
+    def save_files(self) -> None:
+        """Persist the files that would survive a crash, if they have changed."""
+        if self.directory and (files := self.directory.durable() or None) != self.disk.files:
+            self.save(files=files)
+
+    def surroundings(self) -> dict[str, object]:
+        """Return what belongs to the node's state, but is not in its attributes.
+
+        Traces do not show the parts whose names begin with "$".
+        """
+        return {"files": self.directory.read(), "$disk": self.disk} if self.directory else {}
+
+    def frozen(self, seen: Seen | None = None) -> Any:
+        """While active: return the stored state that represents the node."""
+        horizon = self.harness.horizon
+        seen = Seen() if seen is None else seen
+        seen.horizon, seen.surroundings = horizon, self.surroundings()
+        state = self.harness.freezer.freeze(self.node, "self", seen)
+        if seen.has_clamped:
+            self.inexact.add(
+                f"Stored times were clamped to horizon={horizon:g}, which can hide a longer "
+                "timeout. Raise horizon=, or remove it and bound the timers with timer_budgets=."
+            )
+        self.inexact |= seen.inexact
+        if seen.has_frames and not frames.are_readable():
+            self.inexact.add(UNREADABLE)
+            return replace(state, waiting=Opaque((*state.waiting, *self.events)))
+        self.inexact.update([FRAMES] * seen.has_frames)
+        return state
+
+    def handle(
+        self, handler: str, arguments: tuple[Any, ...], choices: Sequence[Hashable] = ()
+    ) -> Sequence[LiveEffect]:
+        """Call a method of the node, with a copy of the message or record."""
+        run, event = CopyingRun(self.harness.freezer, choices), Event(handler, arguments)
+        with self.active():
+            copy = event.map_payload(lambda payload, _: run.copy(payload))
+            self.run(event.map_payload(run.freeze), copy, run)
+        return [*map(LiveEffect, run.effects, run.payloads)]
+
+    def timers(self) -> Iterable[Hashable]:
+        """Return the node's timers."""
+        with self.active():
+            return self.enabled()
+
+    @contextmanager
+    def viewing(self) -> Iterator[Any]:
+        """Yield the node itself or, if its time has passed, a twin that booted so much earlier.
+
+        Several nodes may be viewed together, and the clock then shows EPOCH to all of them.
+        """
+        if self.seconds == EPOCH:
+            with self.active():
+                yield self.node
+            return
+        twin = type(self)(self.harness, round(2 * EPOCH - self.seconds, DIGITS))
+        with closing(twin), twin.active():
+            twin.replay(self.events)
+            yield twin.node
+
+    def difference(self, state: Any) -> str | None:
+        """Name the first attribute that differs from the stored state."""
+        with self.active():
+            return difference(Step(self.frozen()), Step(state))
+
+    def close(self) -> None:
+        """Delete the node's directory."""
+        if self.directory:
+            self.directory.delete()
+
+
+def require_done(handler: Any, result: object) -> None:
+    """Reject the result of a handler if it stands for work that nothing would do."""
+    if isinstance(result, Step | Iterator) or hasattr(result, "__await__"):
+        getattr(result, "close", bool)()
+        fail(
+            AdapterError(
+                f"{handler.__qualname__} returns a {type(result).__name__}, which would be ignored: "
+                "write a plain method that changes the node and calls self.send or, for a "
+                "coroutine, subclass AsyncNode"
+            )
+        )
+
+
+def running() -> LiveObject:
+    """Return the node that is handling an event; raise AdapterError if there is none."""
+    live: LiveObject | None = now.node
+    if live is None:
+        raise AdapterError(
+            "a Node can send, persist, emit and choose only while it handles an event"
+        )
+    return live
+
+
+class Node:
+    """The base class of mutable nodes. :class:`Objects` turns a subclass into a protocol.
+
+    Its attributes may hold ordinary Python objects, such as an instance of a library. Override the
+    handlers that you need. The four static methods act for the node that is handling an event, so
+    a library's transport or storage can call ``Node.send`` or ``Node.persist`` directly.
+
+    Args:
+        name: The name of this node.
+        nodes: The names of all nodes.
+        disk: A copy of the last record that was persisted, or None. After a crash, the node is
+            constructed again.
+
+    Example:
+        >>> from paxiom import Node, Objects, node_ids
+        >>> class Greeter(Node):
+        ...     def __init__(self, name, nodes, disk):
+        ...         self.heard = []
+        ...         self.send(nodes[0], self.choose(["hello", "hi"]))
+        ...     def receive(self, source, message):
+        ...         self.heard.append(message)
+        >>> greeters = Objects(Greeter, node_ids(2))
+        >>> [step.effects for step in greeters.start(greeters.nodes[1])]
+        [(Send(to=n1, message='hello'),), (Send(to=n1, message='hi'),)]
+
+    """
+
+    __live__: ClassVar[type[LiveObject]] = LiveObject
+
+    def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
+        """Store ``name`` and ``nodes`` as attributes. A subclass need not call this."""
+        self.name, self.nodes = name, nodes
+
+    def receive(self, source: NodeId, message: Any) -> Any:
+        """Handle a copy of a message. By default, ignore it."""
+
+    def timers(self) -> Iterable[Hashable] | None:
+        """Return the timers that are set, without changing the node. Each may fire at any time."""
+        return ()
+
+    def fire(self, timer: Any) -> Any:
+        """Handle the expiry of one of :meth:`timers`."""
+        fail(AdapterError(f"{type(self).__name__} has timers, so it must define fire(timer)"))
+
+    def request(self, command: Any) -> Any:
+        """Handle a client's command."""
+        name = type(self).__name__
+        fail(AdapterError(f"{name} gets requests, so it must define request(command)"))
+
+    def disconnected(self, peer: NodeId) -> Any:
+        """Handle a reset of the connection to ``peer``. By default, ignore it."""
+
+    @staticmethod
+    def send(to: NodeId, message: object) -> None:
+        """Send a copy of ``message``. Traces name a dict after its "type", if it has one."""
+        if not isinstance(to, str):
+            reject(
+                f"calls send(), which needs one of the names {running().harness.nodes}, not {to!r}"
+            )
+        running().emit(Send(to, message))
+
+    @staticmethod
+    def persist(record: object) -> None:
+        """Replace the node's record on stable storage by a copy of ``record``, atomically."""
+        running().emit(Persist(record))
+
+    @staticmethod
+    def emit(effect: Effect) -> None:
+        """Report an immutable effect, such as :class:`~paxiom.Decide`, to the monitor."""
+        if not isinstance(effect, Effect) or not _is_hashable(effect):
+            reject(f"calls emit(), which needs an immutable Effect, not {effect!r}")
+        running().emit(effect)
+
+    @staticmethod
+    def choose(options: Iterable[Option]) -> Option:
+        """Return one of ``options``. The checker runs the event again for each of the others."""
+        return running().current.choose(options)
+
+
+def _is_hashable(value: object) -> bool:
+    try:
+        hash(value)
+    except TypeError:
+        return False
+    return True

@@ -1,0 +1,88 @@
+"""What code inside a node can reach: the node that is running, and a way to reject what it does."""
+
+import sys
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+from types import FrameType
+from typing import Any, NoReturn
+
+from paxiom.model_check.semantics.adapter import AdapterError
+from paxiom.model_check.semantics.purity.user_code import is_standard
+
+EPOCH = 1_000_000.0  # far from 0, which code commonly uses to mean "long ago"
+EXEMPT = {"logging", "warnings", "traceback", "importlib", "_frozen_importlib"}
+SOCKET = "uses a real socket: replace the transport by one that calls Node.send, or self.call"
+SUBPROCESS = "starts a process: replace that by a plain call, or by a ThreadPoolExecutor"
+SECOND_LOOP = (
+    "starts or stops an event loop, but the node's own is always running: await the coroutine "
+    "that it would run"
+)
+ENTRIES = {"LiveObject.run", "Isolation.profiled"}  # their callers are not part of an event
+
+
+class Now(threading.local):
+    """The state of the simulation in one real thread.
+
+    Attributes:
+        node: The LiveObject that is running, if any.
+        thread: Its simulated thread that is running, if any.
+        seconds: Its time.
+        error: The first thing that it did wrong. The node may have caught the exception.
+    """
+
+    node: Any = None
+    thread: Any = None
+    seconds = EPOCH
+    error: AdapterError | None = None
+
+
+now = Now()
+
+
+class Rejected(BaseException):
+    """Unwinds the code of a node, past its ``except Exception``. The reason is ``now.error``."""
+
+
+def fail(error: AdapterError) -> NoReturn:
+    """End the running event with an error that is not the node's own, and so no violation."""
+    if now.node is None:
+        raise error
+    now.error = now.error or error
+    raise Rejected
+
+
+def reject(problem: str) -> NoReturn:
+    """Call :func:`fail` with the place in the library that is running, followed by ``problem``."""
+    fail(AdapterError(f"{culprit()} {problem}"))
+
+
+def module_name(frame: FrameType) -> str:
+    """Return the name of the module whose code a frame runs."""
+    return str(frame.f_globals.get("__name__"))
+
+
+def callers() -> Iterator[FrameType]:
+    """Yield the frames of an event, or of a simulated thread, innermost first."""
+    frame: FrameType | None = sys._getframe()  # noqa: SLF001 - documented
+    while frame and frame.f_code.co_qualname not in ENTRIES:
+        yield frame
+        frame = frame.f_back
+
+
+def library_frame() -> FrameType | None:
+    """Return the innermost caller outside paxiom and the standard library."""
+    return next((each for each in callers() if not is_standard(module_name(each))), None)
+
+
+def culprit() -> str:
+    """Name the function, file and line of :func:`library_frame`."""
+    if (frame := library_frame()) is None:
+        return "a task or callback"
+    code = frame.f_code
+    return f"{code.co_qualname} ({Path(code.co_filename).name}, line {frame.f_lineno})"
+
+
+def is_exempt() -> bool:
+    """Whether the running code is part of logging or importing, which may use clocks and files."""
+    return any(module_name(each).partition(".")[0] in EXEMPT for each in callers())

@@ -1,0 +1,279 @@
+"""Simulated threads: greenlets on a node's loop, which switch only where they block.
+
+Only threads, pools, locks and the clock are replaced. The conditions, events, semaphores, barriers,
+timers, queues and futures of the standard library are built on those, and run unchanged.
+"""
+# ruff: noqa: SLF001 - it replaces methods of the standard library
+
+import concurrent.futures
+import math
+import queue
+import sys
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from typing import Any, Self
+
+from paxiom.model_check.adapters import frames
+from paxiom.model_check.adapters.clock import FakeClock
+from paxiom.model_check.adapters.contents import Machinery
+from paxiom.model_check.adapters.patching import Patches
+from paxiom.model_check.adapters.running import fail, module_name, now, reject
+from paxiom.model_check.semantics.adapter import AdapterError
+from paxiom.model_check.semantics.purity.user_code import is_standard
+
+LOOP_IDENT = 1  # what get_ident() returns outside the simulated threads
+RACES = (
+    "Threads were switched only where they block, so races between two such points were not "
+    "explored."
+)
+
+
+class Fiber(int, Machinery):
+    """A simulated thread. It is its own identifier, so that stored states do not hold the number.
+
+    Attributes:
+        name: The name of its function, and so of its timer while it is paused.
+        thread: What ``threading.current_thread()`` returns, once that is known.
+    """
+
+    def __new__(cls, *_: object, **__: object) -> Self:
+        now.node.loop.started_threads += 1
+        return super().__new__(cls, LOOP_IDENT + now.node.loop.started_threads)
+
+    def __init__(
+        self, body: Callable[[], object], function: object, *, pauses: bool = False
+    ) -> None:
+        """Run ``body``, which calls ``function``: in this event or, if it ``pauses``, in its own."""
+        try:
+            from greenlet import greenlet  # noqa: PLC0415 - an extra
+        except ModuleNotFoundError:
+            fail(AdapterError(f"threads need greenlet: {sys.executable} -m pip install greenlet"))
+        while isinstance(function, partial):  # to_thread() runs its function in a context
+            is_context = getattr(function.func, "__qualname__", "") == "Context.run"
+            function = function.args[0] if is_context else function.func
+        self.name = getattr(function, "__name__", "thread").strip("_<>")
+        self.thread: threading.Thread | None = None
+        self.greenlet, self._body, self._joining = greenlet(body), body, list[Fiber]()
+        self._loop, self._is_blocked = now.node.loop, True
+        self._loop.threads.append(self)
+        self.wake(pauses=pauses)
+
+    def parts(self) -> dict[str, Any]:
+        """Return its stack or, before it starts, its function."""
+        if self.greenlet.dead:
+            return {}
+        stack = (*frames.stack_parts(self.greenlet.gr_frame),) or self._body
+        context = self.greenlet.gr_context or None
+        return {"$position": stack, "context": context, "joining": (*self._joining,)}
+
+    def place(self) -> str:
+        """Name its innermost function in the library."""
+        own = (x for x in frames.stack(self.greenlet.gr_frame) if not is_standard(module_name(x)))
+        return next(map(frames.place, own), "" if self.greenlet.dead else self.name)
+
+    def wake(self, *, pauses: bool = False) -> None:
+        """Make it ready to run, if it is blocked."""
+        if self._is_blocked:
+            self._is_blocked, loop = False, self._loop
+            loop.count()
+            (loop.paused if pauses or loop.preempts else loop.runnable).append(self)
+
+    def resume(self, *, throws: bool = False) -> None:
+        """Run it until it blocks or ends, perhaps from an exception. Its exceptions propagate."""
+        now.node.inexact.add(RACES)
+        self.greenlet.parent = self.greenlet.getcurrent()
+        try:
+            now.thread = self
+            self.greenlet.throw() if throws else self.greenlet.switch()
+        finally:
+            now.thread = None
+            if self.greenlet.dead:
+                self._loop.threads.remove(self)
+                wake_all(self._joining)
+
+    def block(self, waiters: list["Fiber"], deadline: float | None) -> None:
+        """Wait among ``waiters`` until it is woken, at the latest at ``deadline``."""
+        timer = deadline is not None and self._loop.call_at(deadline, self.wake)
+        self._is_blocked = True
+        waiters.append(self)
+        self.greenlet.parent.switch()
+        waiters.remove(self)
+        if timer:
+            timer.cancel()
+
+    def join(self, timeout: float | None) -> None:
+        """Block the running thread until this one has ended."""
+        wait_until(lambda: self.greenlet.dead, self._joining, timeout)
+
+
+def wake_all(waiters: list[Fiber], *_: object) -> None:
+    """Make blocked threads ready to run."""
+    for each in waiters:
+        each.wake()
+
+
+def wait_until(is_over: Callable[[], bool], waiters: list[Fiber], timeout: float | None) -> bool:
+    """Block the running thread until a condition holds, or for ``timeout`` seconds; return which."""
+    deadline = None if timeout is None else FakeClock.monotonic() + timeout
+    while not is_over():
+        if deadline is not None and deadline <= now.seconds:
+            return False
+        if now.thread is None:
+            reject(
+                "would block, but not in a simulated thread: await asyncio.to_thread(...) or, in a "
+                "ThreadedNode, do this in main(). observe and properties must not take a lock"
+            )
+        now.thread.block(waiters, deadline)
+    return True
+
+
+class Lock:
+    """A ``threading.Lock``."""
+
+    def __init__(self) -> None:
+        self.is_free, self.waiters = True, list[Fiber]()
+
+    def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:  # noqa: FBT001, FBT002
+        """Take the lock; return False if it is held for too long."""
+        if not self.is_free:
+            seconds = (None if timeout < 0 else timeout) if blocking else 0
+            if not wait_until(partial(getattr, self, "is_free"), self.waiters, seconds):
+                return False
+        self.is_free = False
+        return True
+
+    def release(self, *_: object) -> None:
+        """Free the lock; raise RuntimeError if it is free."""
+        if self.is_free:
+            raise RuntimeError("release of a lock that is not held")
+        self.is_free = True
+        wake_all(self.waiters)
+
+    def locked(self) -> bool:
+        """Whether the lock is held."""
+        return not self.is_free
+
+    __enter__, __exit__ = acquire, release
+
+
+# --- the methods of threading.Thread -------------------------------------------------------------
+
+
+def _start(self: Any) -> None:
+    if self._started.is_set():
+        raise RuntimeError("a thread can be started only once")
+    function = getattr(self, "function", None) or self._target or self.run  # a Timer has the first
+    self._ident = Fiber(partial(_run, self), function)
+    self._ident.thread, self._started._flag = self, True
+
+
+def _run(thread: threading.Thread) -> None:
+    with suppress(SystemExit):
+        thread.run()
+
+
+def _join(self: Any, timeout: float | None = None) -> None:
+    if self._ident in (None, now.thread):
+        raise RuntimeError("a thread can be joined only by another one, after its start")
+    self._ident.join(timeout)
+
+
+def _is_alive(self: Any) -> bool:
+    return isinstance(self._ident, Fiber) and not self._ident.greenlet.dead
+
+
+def _current_thread() -> threading.Thread:
+    if (fiber := now.thread) is None:
+        return threading.main_thread()
+    if fiber.thread is None:
+        fiber.thread = threading.main_thread()  # the constructor asks for it
+        fiber.thread = threading.Thread()
+    thread: threading.Thread = fiber.thread
+    return thread
+
+
+# --- the methods of ThreadPoolExecutor -----------------------------------------------------------
+
+
+class Job(concurrent.futures.Future[Any]):
+    """The future of a pool. Like a task, it knows whether its exception has been retrieved."""
+
+    _log_traceback = False
+
+    def __hash__(self) -> int:
+        return 0
+
+    def result(self, timeout: float | None = None) -> Any:
+        """Wait for the result."""
+        self.exception(timeout)
+        return super().result()
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        """Wait for the exception, and so retrieve it."""
+        error = super().exception(timeout)
+        self._log_traceback = False
+        return error
+
+
+def _init_pool(
+    self: Any,
+    max_workers: float | None = None,
+    thread_name_prefix: str = "",  # noqa: ARG001 - the signature is given
+    initializer: object = None,
+    initargs: object = (),  # noqa: ARG001
+) -> None:
+    if initializer:
+        reject("gives a pool an initializer, which is not simulated: call it in the harness")
+    self._max_workers, self._jobs, self._shutdown = max_workers or math.inf, [], False
+
+
+def _submit(self: Any, function: Any, /, *arguments: Any, **keywords: Any) -> Job:
+    if not hasattr(self, "_jobs"):
+        reject("uses a pool that all nodes share: create one for each node")
+    if self._shutdown:
+        raise RuntimeError("a pool takes no jobs after its shutdown")
+    self._jobs.append(entry := (Job(), partial(function, *arguments, **keywords)))
+    now.node.loop.tasks.append(entry[0])
+    if len(self._jobs) <= self._max_workers:
+        _start_job(self, entry)
+    return entry[0]
+
+
+def _start_job(pool: Any, entry: tuple[Job, Any]) -> None:
+    """Start a worker. Beside an event loop it is an event of its own, and so may be slow."""
+    Fiber(partial(_work, pool, entry), entry[1], pauses=not now.node.is_threaded)
+
+
+def _work(pool: Any, entry: tuple[Job, Any]) -> None:
+    job, function = entry
+    finish: Callable[[], object] = bool
+    if job.set_running_or_notify_cancel():
+        try:
+            finish = partial(job.set_result, function())
+        except Exception as error:  # noqa: BLE001 - it belongs to the future
+            finish, job._log_traceback = partial(job.set_exception, error), True
+    pool._jobs.remove(entry)
+    if len(pool._jobs) >= pool._max_workers:
+        _start_job(pool, pool._jobs[pool._max_workers - 1])
+    finish()
+
+
+def _shutdown(self: Any, wait: bool = True, *, cancel_futures: bool = False) -> None:  # noqa: FBT001, FBT002
+    self._shutdown, jobs = True, [job for job, _ in self._jobs]
+    concurrent.futures.wait([x for x in jobs if not (cancel_futures and x.cancel()) and wait])
+
+
+PATCHES = Patches()
+PATCHES.fake(time, sleep=FakeClock.sleep)
+PATCHES.fake(time, **dict.fromkeys(("time", "monotonic", "perf_counter"), FakeClock.monotonic))
+PATCHES.fake(threading, Lock=Lock, _allocate_lock=Lock, current_thread=_current_thread)
+PATCHES.fake(threading, get_ident=lambda: now.thread or LOOP_IDENT, _newname=lambda _: "Thread")
+PATCHES.fake(threading.Thread, start=_start, join=_join, is_alive=_is_alive, __hash__=lambda _: 0)
+PATCHES.fake(
+    concurrent.futures.ThreadPoolExecutor, __init__=_init_pool, submit=_submit, shutdown=_shutdown
+)
+PATCHES.replace(threading, "_CRLock", None)  # RLock() then builds on a plain lock
+PATCHES.replace(queue, "SimpleQueue", queue._PySimpleQueue)  # type: ignore[attr-defined]
