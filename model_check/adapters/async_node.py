@@ -92,7 +92,8 @@ class LiveLoop(LiveObject):
 
     def dispatch(self, handler: str, arguments: tuple[Any, ...]) -> None:
         """Give the event to the loop or to a handler, and run the loop."""
-        loop, body = self.loop, arguments[-1] if handler == "receive" else None
+        loop = self.loop
+        body: Any = arguments[-1] if handler == "receive" else None
         if handler == "fire" and (action := loop.enabled().get(arguments[0])):
             action()
         elif is_typed(body) and "$call" in body:
@@ -146,7 +147,7 @@ class LiveLoop(LiveObject):
         state = super().frozen(seen := Seen() if seen is None else seen)
         self.inexact.update([DURATIONS] * seen.has_times)
         for path, each in seen.values():
-            if type(each) is RLOCK and each._is_owned():
+            if type(each) is RLOCK and each._is_owned():  # type: ignore[attr-defined]
                 raise AdapterError(
                     f"{Alias(path)} is a real lock, which does not keep simulated threads apart: "
                     "create it with threading.RLock() when the node runs"

@@ -102,10 +102,11 @@ READERS: dict[Any, Reader] = {
 }
 MACHINERY = Machinery, asyncio.Future, asyncio.Handle, concurrent.futures.Future, *frames.ROUTINES
 # The attributes that cannot affect a node. A lock or queue of asyncio notes its loop at first use.
-OMITTED = {
+OMITTED: dict[type, set[str]] = {
     asyncio.mixins._LoopBoundMixin: {"_loop"},  # noqa: SLF001
     asyncio.Handle: {"_loop", "_source_traceback", "_repr", "_scheduled", "_when"},
-    threading.Thread: {"_name", "_stderr", "_invoke_excepthook", "_handle", "_os_thread_handle"},
+    threading.Condition: {"acquire", "release", "_release_save", "_acquire_restore", "_is_owned"},
+    threading.Thread: vars(threading.Thread()).keys() - {"_target", "_args", "_kwargs", "_ident"},
 }
 
 

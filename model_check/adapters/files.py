@@ -27,7 +27,7 @@ ASSUMPTIONS: dict[Durability, str] = {
 
 
 class Directory:
-    """The files of one live node. ``on_change`` is called wherever a crash may interrupt a write."""
+    """The files of one live node. ``on_change`` is called at each point where a crash may come."""
 
     _mounted: ClassVar["Directory | None"] = None
 
@@ -62,7 +62,9 @@ class Directory:
             return self.read()
         inodes = {name: None if x.is_dir() else x.stat().st_ino for name, x in self._entries()}
         self._synced = {x: data for x, data in self._synced.items() if x in inodes.values()}
-        return {name: x and _text(self._synced.get(x, b"")) for name, x in inodes.items()}
+        return {
+            k: None if x is None else _text(self._synced.get(x, b"")) for k, x in inodes.items()
+        }
 
     def restore(self, files: Files) -> None:
         """Fill the new directory."""
@@ -113,7 +115,7 @@ def _text(data: bytes) -> str | bytes:
 
 
 def _confined(real: Callable[..., Any], paths: int, /, *arguments: Any, **keywords: Any) -> Any:
-    """Call a function whose first arguments are paths, between two points where a crash may come."""
+    """Call a function whose first arguments are paths. A crash may come before or after it."""
     directory = now.node.directory
     if directory is None or is_exempt():
         return real(*arguments, **keywords)

@@ -22,6 +22,7 @@ ROUTINES = {CoroutineType: "cr", GeneratorType: "gi", AsyncGeneratorType: "ag"} 
 # The instructions after which the next one does not run, and those that can end a statement.
 STOPS = "RETURN_VALUE", "RETURN_CONST", "RAISE_VARARGS", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD"
 ENDS = "STORE_", "POP_TOP"
+UNBOUND = "<unbound>"
 INTROSPECTION = {"locals", "vars", "eval", "exec", "super", "_getframe", "currentframe"}
 
 
@@ -57,17 +58,19 @@ def routine_parts(routine: object) -> dict[str, Any]:
     code, variables = frame.f_code, frame.f_locals
     if not are_readable():
         return {"$position": 0, **variables}
-    names = [name for name in code.co_varnames if name in variables]
-    names = [name for name in names if name not in code.co_cellvars]
+    own = {
+        x: variables[x] for x in code.co_varnames if x in variables and x not in code.co_cellvars
+    }
     # Without those variables, it refers to its code, its cells and its operand stack.
-    rest = [x for x in gc.get_referents(routine) if x is not frame and x is not variables]
-    for name in names:
-        at = next((at for at, each in enumerate(rest) if each is variables[name]), len(rest))
-        del rest[at : at + 1]
+    rest = gc.get_referents(routine)
+    identities = [*map(id, rest)]
+    for each in map(id, (frame, variables, *own.values())):
+        if each in identities:
+            del rest[at := identities.index(each)], identities[at]
     while rest and rest[-1] is None:  # the exception that is being handled is None or absent
         rest.pop()
     live = _live_variables(code)[frame.f_lasti]
-    own = {name: variables[name] for name in names if name in live}
+    own = {name: each for name, each in own.items() if name in live}
     return {"$position": frame.f_lasti, **own, "$stack": tuple(rest)}
 
 
@@ -82,12 +85,12 @@ def stack_parts(innermost: FrameType | None) -> Iterator[object]:
     """Yield the code, position and variables of each frame of a blocked thread."""
     for frame in stack(innermost):
         code, variables = frame.f_code, frame.f_locals
-        position, names = _blocked_at(code, frame.f_lasti) if are_readable() else (0, [*variables])
-        yield from (code, position, *((x, variables[x]) for x in names if x in variables))
+        position, names = _blocked_at(code, frame.f_lasti) if are_readable() else ("", [*variables])
+        yield from (code, position, *(variables.get(name, UNBOUND) for name in names))
 
 
 @cache
-def _blocked_at(code: CodeType, offset: int) -> tuple[object, list[str]]:
+def _blocked_at(code: CodeType, offset: int) -> tuple[str, list[str]]:
     """Return a position in the source, and the variables that matter there.
 
     The offset of a call changes when CPython specializes it. Variables stand in for the operand
@@ -102,7 +105,7 @@ def _blocked_at(code: CodeType, offset: int) -> tuple[object, list[str]]:
         loaded |= {name for access, name in _accesses(each) if access == "LOAD"}
         is_target = previous.opname == "FOR_ITER" or (is_target and "STORE" in each.opname)
         names |= {name for _, name in _accesses(each) if is_target}
-    return [*code.co_positions()][offset // 2], sorted(names | loaded)
+    return str([*code.co_positions()][offset // 2]), sorted(names | loaded)
 
 
 def _accesses(instruction: dis.Instruction) -> list[tuple[str, str]]:
@@ -123,7 +126,7 @@ def _live_variables(code: CodeType) -> dict[int, frozenset[str]]:
     bytecode: Any = dis.Bytecode(code)
     instructions = [*bytecode]
     ends = [each.offset for each in instructions[1:]] + [len(code.co_code)]
-    live, before = dict.fromkeys((*offsets, ends[-1]), frozenset[str]()), {}
+    live, before = dict.fromkeys((*offsets, ends[-1]), frozenset[str]()), None
     while live != before:
         before = dict(live)
         for each, end in zip(instructions[::-1], ends[::-1], strict=True):

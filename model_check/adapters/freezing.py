@@ -225,6 +225,12 @@ def _failure(verb: str, root: str, error: Exception) -> AdapterError:
 # --- freezing and thawing ------------------------------------------------------------------------
 
 
+@cache
+def _may_be_immutable(kind: type) -> bool:
+    kinds: Any = Enum, tuple, frozendict, CodeType, Callable, *SCALARS, *DATES, *CODE
+    return issubclass(kind, kinds) or layout(kind).is_frozen
+
+
 def is_typed(message: Any) -> bool:
     """Whether a message is a dict that is named after its "type"."""
     is_named = type(message) is dict and type(message.get("type")) is str
@@ -342,7 +348,7 @@ class Freezer:
         ]
 
     def _freeze(self, value: Any, path: Path, seen: Seen) -> Any:
-        kind = type(value)
+        kind: Any = type(value)
         if kind in ATOMS:
             return value
         if constant := self._constants.get(id(value)):
@@ -351,20 +357,25 @@ class Freezer:
             return self._collection(kind, value, path, seen)
         if id(value) in self._variables and (path[0] == "self" or kind is object):
             return self.constant(*self._variables[id(value)], key=("variable", id(value)))
-        if kind not in (list, set, dict):
+        is_collection = kind is list or kind is dict or kind is set
+        if not is_collection:
             if layout(kind).is_machinery and path[0] == "self":
                 return self._reference(value, path, seen)
-            if (frozen := self._immutable(value, path, seen)) is not None:
+            if (
+                _may_be_immutable(kind)
+                and (frozen := self._immutable(value, path, seen)) is not None
+            ):
                 return frozen
             if isinstance(value, self._values):
                 return self._instance(value, path, seen)
         if id(value) in seen:
-            return self._intern(Alias, [*seen[id(value)][0]], lambda steps: Alias((*steps,)))
+            first = seen[id(value)][0]  # its text tells labels from strings, and 1 from True
+            return self._intern((Alias, first), [repr(first)], lambda _: Alias(first))
         if MEMBER in path:
             remedy = "if its instances never change, list the class in values="
             _reject(path, f"a mutable {kind.__qualname__} in a set or a key", remedy)
         seen[id(value)] = path, value
-        if kind in (list, set, dict):
+        if is_collection:
             return self._collection(kind, value, path, seen)
         return self._instance(value, path, seen)
 
@@ -473,64 +484,85 @@ class Freezer:
         seen.has_frames |= "$position" in own
         if "$offset" in own:
             seen.inexact.add("What an open file has buffered is not part of the state.")
-        own |= {name: x for name, x in attributes_of(value).items() if name not in omitted}
+        own |= attributes_of(value)
+        for name in omitted:
+            own.pop(name, None)
         record = record_class(kind, tuple(own))
         return self._intern(record, self._attributes(own, path, seen), lambda x: record(*x))
 
     def thaw(self, value: Any, root: str) -> Any:
         """Build a new "message" or "record"."""
         try:
-            return self._thaw(value, (root,), {})
+            return Thawing(self._objects).thaw(value, (root,))
         except Exception as error:
             raise _failure("restore", root, error) from error
 
-    def _thaw(self, value: Any, path: Path, made: dict[Path, Any]) -> Any:
-        """Return an object. Each is entered into ``made`` before its parts, because of cycles."""
 
-        def attributes(frozen: Iterable[tuple[str, Any]]) -> dict[str, Any]:
-            return {name: self._thaw(each, (*path, name), made) for name, each in frozen}
+class Thawing:
+    """Builds one message or record."""
 
+    def __init__(self, constants: dict[str, Any]) -> None:
+        self._constants = constants
+        self._made: dict[Path, Any] = {}  # an object is entered before its parts, for cycles
+
+    def thaw(self, value: Any, path: Path) -> Any:
+        """Return the object for a frozen value."""
         match value:
-            case _ if type(value) in ATOMS:
-                return value
-            case Record(__layout__=(kind, names)) if kind is frozendict:
-                return frozendict(self._thaw(_parts(value)[0], path, made))
-            case Record(__layout__=(str(kind), names)):
-                parts = _parts(value)
-                parts.insert(names.index("type"), kind)
-                made.setdefault(path, {}).update(attributes(zip(names, parts, strict=True)))
-            case Record(__layout__=(kind, names)):
-                made[path] = object.__new__(kind) if layout(kind).base is object else None
-                own = attributes(zip(names, _parts(value), strict=True))
-                if recipe := own.pop("$reduced", None):
-                    made[path] = copy.copy(_Recipe(recipe))
-                _instance(kind, own, made[path])
-            case tuple():
-                items = made.setdefault(path, [])
-                items += [self._thaw(x, (*path, (at,)), made) for at, x in enumerate(value)]
-                return items if type(value) is List else getattr(value, "_make", tuple)(items)
-            case frozenset():
-                members = (self._thaw(each, (*path, MEMBER), {}) for each in value)
-                made[path] = (set if type(value) is Set else frozenset)(members)
-            case Dict() | frozendict():
-                made[path] = {}
-                for key, each in value.items():
-                    thawed = self._thaw(each, (*path, (key,)), made)
-                    made[path][self._thaw(key, (*path, MEMBER), {})] = thawed
+            case Record():
+                return self._record(value, path)
+            case tuple() | frozenset() | Dict() | frozendict():
+                return self._collection(value, path)
             case Constant(name):
-                return self._objects[name]
+                return self._constants[name]
             case Alias(target):
-                return made[target]
+                return self._made[target]
             case Method(owner, function):
-                owner = self._thaw(owner, (*path, "__self__"), made)
+                owner = self.thaw(owner, (*path, "__self__"))
                 if isinstance(function, str):
                     return getattr(owner, function)
-                return MethodType(self._thaw(function, path, made), owner)
+                return MethodType(self.thaw(function, path), owner)
             case _ if layout(type(value)).is_frozen:
-                return _instance(type(value), attributes(attributes_of(value).items()))
+                return _instance(type(value), self._attributes(attributes_of(value).items(), path))
             case _:
                 return value
-        return made[path]
+
+    def _attributes(self, frozen: Iterable[tuple[str, Any]], path: Path) -> dict[str, Any]:
+        return {name: x if type(x) in ATOMS else self.thaw(x, (*path, name)) for name, x in frozen}
+
+    def _collection(self, value: Any, path: Path) -> Any:
+        kind, thaw = type(value), self.thaw
+        if isinstance(value, tuple):
+            made: Any = self._made.setdefault(path, []) if kind is List else []
+            made += [
+                x if type(x) in ATOMS else thaw(x, (*path, (index,)))
+                for index, x in enumerate(value)
+            ]
+            return made if kind is List else getattr(kind, "_make", tuple)(made)
+        if isinstance(value, frozenset):
+            members = [x if type(x) in ATOMS else thaw(x, (*path, MEMBER)) for x in value]
+            made = self._made[path] = (set if kind is Set else frozenset)(members)
+            return made
+        made = self._made[path] = {}
+        for key, x in value.items():
+            thawed = key if type(key) in ATOMS else thaw(key, (*path, MEMBER))
+            made[thawed] = x if type(x) in ATOMS else thaw(x, (*path, (key,)))
+        return made
+
+    def _record(self, record: Record, path: Path) -> Any:
+        (kind, names), parts = record.__layout__, _parts(record)
+        if kind is frozendict:
+            return frozendict(self.thaw(parts[0], path))
+        if isinstance(kind, str):
+            parts.insert(names.index("type"), kind)
+            message = self._made[path] = {}
+            message.update(self._attributes(zip(names, parts, strict=True), path))
+            return message
+        if layout(kind).base is object:
+            self._made[path] = object.__new__(kind)
+        own = self._attributes(zip(names, parts, strict=True), path)
+        if recipe := own.pop("$reduced", None):
+            self._made[path] = copy.copy(_Recipe(recipe))
+        return _instance(kind, own, self._made[path])
 
 
 class _Recipe(tuple[Any, ...]):

@@ -398,7 +398,7 @@ def time_limit() -> Iterator[None]:
         is_debugged = any(module_name(each) == "bdb" for each in callers())
         if now.node and library_frame() and not is_debugged:
             reject(
-                f"has not yielded for {MAX_SECONDS} s: let its loop await or sleep, and replace any "
+                f"has not yielded for {MAX_SECONDS} s: let it await or sleep, and replace any "
                 "real lock, queue or call that it waits for"
             )
 

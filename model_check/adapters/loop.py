@@ -36,17 +36,23 @@ RESUME = "resume"  # the timer that continues with the callbacks that are ready
 class Task(asyncio.Task[Any]):
     """A task whose place in a set does not depend on its address."""
 
+    _log_destroy_pending: bool  # true only in the constructor, which adds it to a set of all tasks
+
     def __hash__(self) -> int:
-        return 0
+        return id(self) >> 4 if self._log_destroy_pending else 0
 
 
 class Future(asyncio.Future[Any]):
     """The same for a future."""
 
-    __hash__ = Task.__hash__  # type: ignore[assignment]
+    def __hash__(self) -> int:
+        return 0
 
 
-class Loop(Machinery, asyncio.AbstractEventLoop):
+_Base: Any = asyncio.AbstractEventLoop  # the methods that Loop lacks are added below
+
+
+class Loop(Machinery, _Base):  # type: ignore[misc]
     """The loop of one node.
 
     Attributes:
@@ -201,7 +207,7 @@ class Loop(Machinery, asyncio.AbstractEventLoop):
 
     def create_task(self, coro: Any, *, name: str | None = None, **options: Any) -> Task:
         self.tasks.append(task := Task(coro, loop=self, name=name or "Task", **options))
-        task._log_destroy_pending = False  # type: ignore[attr-defined]
+        task._log_destroy_pending = False
         return task
 
     def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:

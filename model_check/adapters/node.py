@@ -201,11 +201,11 @@ class LiveObject(LiveNode):
         if event.handler == "timers":
             return self.enabled()
         if event.handler in BOOTS:
-            name, record = (*thawed.arguments, None)[:2]
+            record = thawed.arguments[1] if event.handler == "recover" else None
             self.disk = record if isinstance(record, Disk) else Disk(record)
             if self.directory:
                 self.directory.restore(self.disk.files or {})
-            self.boot(name)
+            self.boot(event.arguments[0])
         else:
             self.dispatch(event.handler, thawed.arguments)
         self.save_files()
@@ -326,8 +326,8 @@ def require_done(handler: Any, result: object) -> None:
         getattr(result, "close", bool)()
         fail(
             AdapterError(
-                f"{handler.__qualname__} returns a {type(result).__name__}, which would be ignored: "
-                "write a plain method that changes the node and calls self.send or, for a "
+                f"{handler.__qualname__} returns a {type(result).__name__}, which would be "
+                "ignored: write a plain method that changes the node and calls self.send or, for a "
                 "coroutine, subclass AsyncNode"
             )
         )
@@ -412,7 +412,7 @@ class Node:
     @staticmethod
     def emit(effect: Effect) -> None:
         """Report an immutable effect, such as :class:`~paxiom.Decide`, to the monitor."""
-        if not isinstance(effect, Effect) or not _is_hashable(effect):
+        if not _is_immutable_effect(effect):
             reject(f"calls emit(), which needs an immutable Effect, not {effect!r}")
         running().emit(effect)
 
@@ -422,9 +422,9 @@ class Node:
         return running().current.choose(options)
 
 
-def _is_hashable(value: object) -> bool:
+def _is_immutable_effect(value: object) -> bool:
     try:
         hash(value)
     except TypeError:
         return False
-    return True
+    return isinstance(value, Effect)

@@ -137,7 +137,7 @@ class Objects(Replaying[Any]):
         self._harness = Harness(
             self._node_class, self.nodes, self._horizon, self._files, freezer, isolation
         )
-        self._ages: dict[Any, float] = {None: 0}  # of the states that a replay has reproduced
+        self._ages = dict[History, float]()  # the seconds that each has taken
         self._inexact = dict[tuple[Any, Event], set[str]]()  # the reasons, for each result
         self._reasons, self._offered = set[str](), set[str]()  # of one result; since the last pop
         self._has_frames = False
@@ -179,7 +179,7 @@ class Objects(Replaying[Any]):
     def _booted_for(self, state: Any) -> tuple[LiveObject, History]:
         """Return the history of a state, and a node whose clock will show EPOCH at its end."""
         history = self._history(state)
-        return self._live(self._harness, round(EPOCH - self._ages[state], DIGITS)), history
+        return self._live(self._harness, round(EPOCH - self._ages[history], DIGITS)), history
 
     def launch(self, node: NodeId) -> LiveObject:
         """Return a live node, whose clock only advances."""
@@ -218,28 +218,24 @@ class Objects(Replaying[Any]):
     # Restoring a node.
 
     def _history(self, state: Any) -> History:
-        """Return the events that lead to a state. The first time, check that they do."""
-        if state in self._ages:
-            return self._known.histories[state]
-        renamed = None if state in self._known.histories else self._renamed_history(state)
-        history = renamed or super()._history(state)
+        """Return the events that lead to a state. For a renamed one, check that they do."""
+        if state in self._known.histories or not (history := self._renamed_history(state)):
+            return super()._history(state)
         with closing(live := self._live(self._harness)), live.active():
             failed = Invocation(live.replay, (history,), lambda _: None)()
             problem = difference(failed or Step(live.frozen()), Step(state))
         if problem:
-            cause = (
-                "The nodes are not symmetric: remove symmetry= or run with --no-symmetry"
-                if renamed
-                else f"It depends on {OUTSIDE}"
-            )
             events = ", ".join(map(str, history))
-            raise AdapterError(f"a replay of {events} gives another state: {problem}. {cause}")
+            raise AdapterError(
+                f"the nodes are not symmetric: after the renamed events {events}, {problem}. "
+                "Remove symmetry= from the model or run with --no-symmetry"
+            )
         self._known.enter(state, history)
-        self._ages[state] = live.seconds - EPOCH
+        self._ages[history] = live.seconds - EPOCH
         return history
 
     def _renamed_history(self, state: Any) -> History | None:
-        """Apply the generators to the known states and their images, until one becomes ``state``."""
+        """Rename the known states, and then their images, until one becomes ``state``."""
         known, renamed = self._known.histories, self._renamed
         self._unrenamed += self._known.order[self._listed :]
         self._listed = len(self._known.order)
@@ -260,12 +256,12 @@ class Objects(Replaying[Any]):
 
     def _compute(self, state: Any, event: Event) -> Results:
         history, self._reasons = self._history(state), set()
-        with self._live.simulation(), directories.simulation(self._files):
-            with self._isolation.guarding(event.__str__):
-                results = explore(event, partial(self._execute, history, is_first=True))
-                has_frames = not self._reasons.isdisjoint((FRAMES, UNREADABLE))
-                if not has_frames or self._is_sampled():
-                    self._require_determinism(history, event, results, varies=not has_frames)
+        guard = self._isolation.guarding(event.__str__)  # it must not see the patches come and go
+        with self._live.simulation(), directories.simulation(self._files), guard:
+            results = explore(event, partial(self._execute, history, is_first=True))
+            has_frames = not self._reasons.isdisjoint((FRAMES, UNREADABLE))
+            if not has_frames or self._is_sampled():
+                self._require_determinism(history, event, results, varies=not has_frames)
         while self._freezer.classes:
             self._isolation.watch(self._freezer.classes.pop(), "")
         self._has_frames |= has_frames
@@ -339,6 +335,8 @@ class Objects(Replaying[Any]):
                 others = {x.to for x in run.effects if isinstance(x, Send)} - {*self.nodes}
                 receivers = *self.nodes, *sorted(others, key=str)
                 result = Step(live.frozen(), sort_concurrent(receivers, (*run.effects,)))
+        if is_first and isinstance(result, Step) and result.state not in self._known.histories:
+            self._ages[(*live.events,)] = live.seconds - boot
         self._reasons |= live.inexact
         return (*run.choices,), result, run.untried
 

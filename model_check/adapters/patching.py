@@ -43,7 +43,7 @@ class Patches:
 
     def _find_imports(self) -> None:
         """Find the variables that statements like ``from time import sleep`` have made."""
-        fakes = {id(real): fake for _, _, real, fake in self._attributes if callable(real)}
+        fakes = {id(real): fake for _, _, real, fake in self._attributes if callable(fake)}
         self._modules = len(sys.modules)
         self._imported = [
             (module, name, value, fakes[id(value)])

@@ -101,7 +101,9 @@ class Processes(Replaying[ProcessState]):
             raise ModelError(f"nodes must be names, such as node_ids(3), not {nodes!r}")
         if not (isinstance(timeout, Real) and timeout > 0):
             raise ModelError(f"timeout must be a positive number of seconds, not {timeout!r}")
-        self.command, self.nodes, self.timeout = tuple(map(os.fspath, words)), (*nodes,), timeout
+        self.command: tuple[str, ...] = tuple(map(os.fspath, words))
+        self.timeout: float = timeout
+        self.nodes = (*nodes,)
         self.__setstate__({})
 
     def __setstate__(self, state: dict[str, Any]) -> None:

@@ -40,13 +40,14 @@ class Fiber(int, Machinery):
     """
 
     def __new__(cls, *_: object, **__: object) -> Self:
+        """Take the next identifier."""
         now.node.loop.started_threads += 1
         return super().__new__(cls, LOOP_IDENT + now.node.loop.started_threads)
 
     def __init__(
         self, body: Callable[[], object], function: object, *, pauses: bool = False
     ) -> None:
-        """Run ``body``, which calls ``function``: in this event or, if it ``pauses``, in its own."""
+        """Run ``body``, which calls ``function``: in this event or, if it ``pauses``, later."""
         try:
             from greenlet import greenlet  # noqa: PLC0415 - an extra
         except ModuleNotFoundError:
@@ -56,7 +57,8 @@ class Fiber(int, Machinery):
             function = function.args[0] if is_context else function.func
         self.name = getattr(function, "__name__", "thread").strip("_<>")
         self.thread: threading.Thread | None = None
-        self.greenlet, self._body, self._joining = greenlet(body), body, list[Fiber]()
+        self.greenlet: Any = greenlet(body)
+        self._body, self._joining = body, list[Fiber]()
         self._loop, self._is_blocked = now.node.loop, True
         self._loop.threads.append(self)
         self.wake(pauses=pauses)
@@ -116,7 +118,7 @@ def wake_all(waiters: list[Fiber], *_: object) -> None:
 
 
 def wait_until(is_over: Callable[[], bool], waiters: list[Fiber], timeout: float | None) -> bool:
-    """Block the running thread until a condition holds, or for ``timeout`` seconds; return which."""
+    """Block the running thread for up to ``timeout`` seconds; return whether ``is_over()``."""
     deadline = None if timeout is None else FakeClock.monotonic() + timeout
     while not is_over():
         if deadline is not None and deadline <= now.seconds:

@@ -102,8 +102,8 @@ class Symmetry:
         sets = tuple(each for each in model.symmetry_sets if len(each) > 1)
         generators = tuple(Renaming(model.name, moves) for moves in _generators(sets))
         symmetry = cls(model, sets, generators)
-        for each in adapters(model) if model.symmetry else ():
-            each.use_symmetry(generators)
+        for adapter in adapters(model) if model.symmetry else ():
+            adapter.use_symmetry(generators)
         for rename in generators:
             for node, peers in model.peers.items():
                 what = f"the nodes that {node} can reach under Network(partitioned=...)"

@@ -74,9 +74,7 @@ def to_json(value: object) -> Json:
             return {"$map": sorted(pairs, key=sort_key)}
         case tuple() if hasattr(value, "_fields"):
             return {"$": type(value).__name__, **_fields(value, value._fields)}
-        case tuple() if type(value).__repr__ is not tuple.__repr__:
-            return {"$repr": _repr(value)}
-        case tuple() | list():
+        case tuple() | list() if type(value).__repr__ in (tuple.__repr__, list.__repr__):
             return [to_json(each) for each in value]
         case _ if is_dataclass(value) and not isinstance(value, type):
             return {**_class_header(value), **_fields(value, [each.name for each in fields(value)])}

@@ -1,7 +1,7 @@
 """The interface of adapters: protocols whose handlers run code that was not written for paxiom.
 
-An adapter represents a node by an immutable *stored state*, and takes nodes with equal stored states
-for the same. A search is therefore only as good as that representation, and both verdicts are checked
+An adapter represents a node by an immutable *stored state*, and merges nodes in which these are
+equal. A search is therefore only as good as that representation, and both verdicts are checked
 against it. A counterexample is confirmed on live nodes, which follow exactly its events. Before
 a search reports HOLDS, the adapter audits its stored states for anything that they leave out.
 """

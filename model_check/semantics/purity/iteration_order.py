@@ -14,7 +14,7 @@ import itertools
 import random
 import threading
 from collections import Counter, OrderedDict, deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, MappingView
 from contextlib import suppress
 from copy import copy, deepcopy
 from functools import cache, cached_property, lru_cache, partial, reduce, singledispatchmethod
@@ -64,7 +64,6 @@ ITERATING_FUNCTIONS |= {"fromkeys", "from_iterable"}
 SORTING_FUNCTIONS = {"min", "max", "sorted"}  # they break ties by iteration order
 MEMOIZED = type(cache(len))
 SETS = set, frozenset
-DICTS = dict, *(type(each) for each in ({}.keys(), {}.values(), {}.items()))
 
 
 class Rotation(threading.local):
@@ -173,7 +172,7 @@ def _is_set(value: Any) -> bool:
 
 def _iterable(value: Any) -> Any:
     """Return the members of a set in the current order, and any other value as it is."""
-    if rotation.dicts and isinstance(value, DICTS) and len(value) > 1:
+    if rotation.dicts and isinstance(value, dict | MappingView) and len(value) > 1:
         rotation.orders = max(rotation.orders, len(value))
     if not _is_set(value) or len(value) < 2 or not rotation.offset:  # noqa: PLR2004
         return value
