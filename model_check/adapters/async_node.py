@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import Context
 from functools import partial
 from inspect import isawaitable, iscoroutinefunction
-from itertools import count
+from itertools import count, islice
 from types import FrameType
 from typing import Any, ClassVar
 
@@ -25,11 +25,8 @@ from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.adapter import AdapterError
 
-IDLE = (
-    "Most events ran until the node was idle; preempt = True also lets messages and timers come "
-    "in between."
-)
-DURATIONS = "Time passed only up to the next timer or, without one, for an hour."
+IDLE = "An event runs until the node is idle, unless preempt = True."
+DURATIONS = "Time passes only up to the next timer, or by an hour."
 
 
 class LiveLoop(LiveObject):
@@ -144,7 +141,9 @@ class LiveLoop(LiveObject):
 
     def frozen(self, seen: Seen | None = None) -> Any:
         """Also note that not all durations are tried, and reject a real lock that is held."""
-        state = super().frozen(seen := Seen() if seen is None else seen)
+        seen = Seen() if seen is None else seen
+        seen.has_frames = bool(self.loop.tasks or self.loop.threads)  # even if nothing wakes them
+        state = super().frozen(seen)
         self.inexact.update([DURATIONS] * seen.has_times)
         for path, each in seen.values():
             if type(each) is RLOCK and each._is_owned():  # type: ignore[attr-defined]
@@ -160,15 +159,23 @@ class LiveLoop(LiveObject):
         Their cleanup cannot be skipped. But what it sends, persists, writes or changes is
         discarded, and it is stopped if it tries real I/O.
         """
-        loop, isolation = self.loop, self.harness.isolation
-        loop.is_closing, self.current = True, SilentRun(self.harness.freezer, ())
-        if loop.tasks or loop.threads:
+        self.loop.is_closing, self.current = True, SilentRun(self.harness.freezer, ())
+        try:
+            self._end_all()
+        except KeyboardInterrupt:
+            self._end_all()
+            raise
+        finally:
+            super().close()
+
+    def _end_all(self) -> None:
+        isolation = self.harness.isolation
+        if self.loop.tasks or self.loop.threads:
             with self.active(), isolation.undoing():
-                for _, each in zip(range(MAX_SCHEDULED), _unfinished(loop), strict=False):
+                for call in islice(_unfinished(self.loop), MAX_SCHEDULED):
                     with suppress(Exception, Rejected):
-                        isolation.profiled(*each)
+                        isolation.profiled(*call)
                 now.error = None
-        super().close()
 
 
 def _unfinished(loop: Loop) -> Iterator[tuple[Any, ...]]:
@@ -179,13 +186,15 @@ def _unfinished(loop: Loop) -> Iterator[tuple[Any, ...]]:
             yield (end := partial(thread.resume, throws=True),)
             while not thread.greenlet.dead:
                 yield _insist, end, [*frames.stack(thread.greenlet.gr_frame)]
-        elif (task := loop.tasks.pop()).done():
-            task._log_traceback = False
-        elif isinstance(task, asyncio.Task):
+            loop.threads[:] = [each for each in loop.threads if each is not thread]
+            continue
+        task = loop.tasks[0]
+        if isinstance(task, asyncio.Task) and not task.done():
             coroutine: Any = task.get_coro()
             yield (coroutine.close,)
             while frame := frames.frame_of(coroutine):
                 yield _insist, coroutine.close, [frame]
+        loop.tasks.pop(0)._log_traceback = False
 
 
 def _insist(throw: Callable[[], object], stack: list[FrameType]) -> None:

@@ -9,7 +9,7 @@ import threading
 import warnings
 import weakref
 from collections import OrderedDict, defaultdict, deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from contextvars import Context
 from functools import cache, partial
@@ -54,8 +54,8 @@ def reduced(value: Any) -> dict[str, Any] | None:
             recipe = value.__reduce_ex__(4)
     except TypeError:
         return None
-    except RuntimeError:  # an iterator whose collection has changed; it will raise this itself
-        return {}
+    except RuntimeError:  # an iterator whose collection has changed will raise this itself
+        return {} if isinstance(value, Iterator) else None
     if isinstance(recipe, str):
         return {"$name": recipe}
     return {"$reduced": (*recipe[:3], *(None if x is None else [*x] for x in recipe[3:5]))}
@@ -70,8 +70,13 @@ def _future(future: Any) -> dict[str, Any]:
     return found
 
 
+def raw_file(file: Any) -> Any:
+    """Return the unbuffered file within an open file."""
+    return getattr(getattr(file, "buffer", file), "raw", getattr(file, "buffer", file))
+
+
 def _file(file: Any) -> dict[str, Any]:
-    raw = getattr(getattr(file, "buffer", file), "raw", file)
+    raw = raw_file(file)
     return {} if file.closed else {"$name": raw.name, "$mode": raw.mode, "$offset": raw.tell()}
 
 
@@ -105,6 +110,7 @@ MACHINERY = Machinery, asyncio.Future, asyncio.Handle, concurrent.futures.Future
 OMITTED: dict[type, set[str]] = {
     asyncio.mixins._LoopBoundMixin: {"_loop"},  # noqa: SLF001
     asyncio.Handle: {"_loop", "_source_traceback", "_repr", "_scheduled", "_when"},
+    io.FileIO: {"write"},
     threading.Condition: {"acquire", "release", "_release_save", "_acquire_restore", "_is_owned"},
     threading.Thread: vars(threading.Thread()).keys() - {"_target", "_args", "_kwargs", "_ident"},
 }

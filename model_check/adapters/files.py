@@ -8,12 +8,15 @@ import io
 import os
 import shutil
 import tempfile
+import weakref
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, chdir, contextmanager, nullcontext, suppress
 from functools import partial
+from itertools import count
 from pathlib import Path
-from typing import IO, Any, ClassVar, Literal
+from typing import Any, ClassVar, Literal
 
+from paxiom.model_check.adapters.contents import raw_file
 from paxiom.model_check.adapters.patching import Patches
 from paxiom.model_check.adapters.running import is_exempt, now, reject
 
@@ -32,7 +35,7 @@ class Directory:
     _mounted: ClassVar["Directory | None"] = None
 
     def __init__(self, durability: Durability, on_change: Callable[[], None]) -> None:
-        self.on_change, self.opened = on_change, list[IO[Any]]()
+        self.on_change, self.opened = on_change, weakref.WeakSet[io.IOBase]()
         self._keeps_unsynced, self._synced = durability == "written", dict[int, bytes]()  # by inode
         self._home = Path(tempfile.mkdtemp(prefix="paxiom-")).resolve()
         self.path = self._home.with_name(f"paxiom-{os.getpid()}-disk")
@@ -86,7 +89,7 @@ class Directory:
 
     def delete(self) -> None:
         """Delete the directory, and close the files that the node has left open."""
-        for each in self.opened:
+        for each in [*self.opened]:
             with suppress(OSError, ValueError):
                 each.close()
         outer, now.node = now.node, None  # another node may be in view
@@ -116,8 +119,8 @@ def _text(data: bytes) -> str | bytes:
 
 def _confined(real: Callable[..., Any], paths: int, /, *arguments: Any, **keywords: Any) -> Any:
     """Call a function whose first arguments are paths. A crash may come before or after it."""
-    directory = now.node.directory
-    if directory is None or is_exempt():
+    directory = now.node and now.node.directory
+    if not directory or is_exempt():
         return real(*arguments, **keywords)
     given = (*arguments, *(keywords[x] for x in ("file", "path", "src", "dst") if x in keywords))
     for each in given[:paths]:
@@ -129,9 +132,16 @@ def _confined(real: Callable[..., Any], paths: int, /, *arguments: Any, **keywor
             )
     directory.on_change()
     result = real(*arguments, **keywords)
-    directory.opened += [result] if isinstance(result, io.IOBase) else []
+    if isinstance(result, io.IOBase):
+        directory.opened.add(result)
+        raw = raw_file(result)  # the reference is weak, so that a file still closes when dropped
+        vars(raw)["write"] = partial(_write, weakref.ref(raw))
     directory.on_change()
     return result
+
+
+def _write(file: Callable[[], Any], data: bytes) -> Any:
+    return _confined(partial(io.FileIO.write, file(), data), 0)
 
 
 def _sync(file: Any) -> None:
@@ -156,3 +166,4 @@ for _module, _names, _paths in (
         _module, **{x: partial(_confined, getattr(_module, x), _paths) for x in _names.split()}
     )
 PATCHES.fake(os, **{name: _sync for name in ("fsync", "fdatasync") if hasattr(os, name)})
+PATCHES.fake(tempfile, _get_candidate_names=lambda: map(str, count()))

@@ -79,7 +79,7 @@ SUSPECTS = frozenset(
 METHOD_PARTS = "__func__", "__self__", "fget", "fset"
 STATE_IN_REPR = itertools.count, LOCK, RLOCK
 MISSING = object()
-MAX_SECONDS = 10  # of one run of one event
+MAX_SECONDS, TICKS = 10, 100  # of one run of one event
 MAX_RESULTS = 32  # of one memoized function that are watched; each slows down every event
 
 
@@ -394,16 +394,18 @@ def time_limit() -> Iterator[None]:
         yield
         return
 
+    ticks = itertools.count(1)  # they do not pile up while the process is stopped
+
     def expire(*_: object) -> None:
-        is_debugged = any(module_name(each) == "bdb" for each in callers())
-        if now.node and library_frame() and not is_debugged:
+        is_excused = is_exempt() or any(module_name(each) == "bdb" for each in callers())
+        if not is_excused and next(ticks) >= TICKS and now.node and library_frame():
             reject(
                 f"has not yielded for {MAX_SECONDS} s: let it await or sleep, and replace any "
                 "real lock, queue or call that it waits for"
             )
 
     handler = signal.signal(signal.SIGALRM, expire)
-    outer = signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS, 0.01)
+    outer = signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS / TICKS, MAX_SECONDS / TICKS)
     try:
         yield
     finally:

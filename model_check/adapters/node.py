@@ -24,8 +24,8 @@ from paxiom.model_check.semantics.adapter import AdapterError, LiveEffect, LiveN
 from paxiom.model_check.semantics.environment import checked_timers
 
 FRAMES = (
-    "Some states hold suspended coroutines, generators or threads. Telling these apart depends on "
-    "CPython's internals, and can go wrong."
+    "Suspended coroutines, generators and threads are told apart through CPython's internals, "
+    "which can go wrong."
 )
 UNREADABLE = (
     "The frames of this version of Python cannot be read, so no states with suspended code are "
@@ -141,6 +141,7 @@ class LiveObject(LiveNode):
 
     Attributes:
         seconds: Its time, while it is not active.
+        current: The Run of its last event; None while it is only viewed.
         events: What it has handled, with frozen messages and records.
         inexact: The reasons why its frozen forms, or its events, have left something out.
     """
@@ -150,7 +151,7 @@ class LiveObject(LiveNode):
     def __init__(self, harness: Harness, seconds: float = EPOCH) -> None:
         self.harness, self.seconds = harness, seconds
         self.node: Any = None
-        self.current: Run = SilentRun(harness.freezer, ())
+        self.current: Any = None
         self.events: list[Event] = []
         self.inexact: set[str] = set()
         self.disk = Disk()
@@ -191,6 +192,7 @@ class LiveObject(LiveNode):
         freezer = self.harness.freezer
         for event in history:
             self.run(event, event.map_payload(freezer.thaw), SilentRun(freezer, event.choices))
+        self.current = None
 
     def run(self, event: Event, thawed: Event, run: Run) -> Any:
         """While active: handle an event, which is ``thawed`` with a real message or record.
@@ -291,6 +293,7 @@ class LiveObject(LiveNode):
 
     def timers(self) -> Iterable[Hashable]:
         """Return the node's timers."""
+        self.current = SilentRun(self.harness.freezer, ())
         with self.active():
             return self.enabled()
 
@@ -301,6 +304,7 @@ class LiveObject(LiveNode):
         Several nodes may be viewed together, and the clock then shows EPOCH to all of them.
         """
         if self.seconds == EPOCH:
+            self.current = None
             with self.active():
                 yield self.node
             return
@@ -336,7 +340,7 @@ def require_done(handler: Any, result: object) -> None:
 def running() -> LiveObject:
     """Return the node that is handling an event; raise AdapterError if there is none."""
     live: LiveObject | None = now.node
-    if live is None:
+    if live is None or live.current is None:
         raise AdapterError(
             "a Node can send, persist, emit and choose only while it handles an event"
         )

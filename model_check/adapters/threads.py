@@ -5,6 +5,7 @@ timers, queues and futures of the standard library are built on those, and run u
 """
 # ruff: noqa: SLF001 - it replaces methods of the standard library
 
+import asyncio
 import concurrent.futures
 import math
 import queue
@@ -25,10 +26,7 @@ from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
 LOOP_IDENT = 1  # what get_ident() returns outside the simulated threads
-RACES = (
-    "Threads were switched only where they block, so races between two such points were not "
-    "explored."
-)
+RACES = "Threads switch only where they block, so races between two such points are not explored."
 
 
 class Fiber(int, Machinery):
@@ -89,9 +87,11 @@ class Fiber(int, Machinery):
         self.greenlet.parent = self.greenlet.getcurrent()
         try:
             now.thread = self
+            asyncio._set_running_loop(None)
             self.greenlet.throw() if throws else self.greenlet.switch()
         finally:
             now.thread = None
+            asyncio._set_running_loop(self._loop)
             if self.greenlet.dead:
                 self._loop.threads.remove(self)
                 wake_all(self._joining)
