@@ -2,7 +2,6 @@
 # ruff: noqa: SLF001 - asyncio does not publish whether an exception was retrieved
 
 import asyncio
-import sys
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import Context
@@ -19,7 +18,7 @@ from paxiom.model_check.adapters.freezing import Alias, Seen, is_typed
 from paxiom.model_check.adapters.loop import HOUR, MAX_SCHEDULED, Loop
 from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run, SilentRun, require_done
 from paxiom.model_check.adapters.replaying import Event
-from paxiom.model_check.adapters.running import EPOCH, Rejected, fail, now
+from paxiom.model_check.adapters.running import EPOCH, Rejected, fail, now, tracing
 from paxiom.model_check.adapters.threads import Fiber, wait_until
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.model import Model, kind_name
@@ -139,6 +138,12 @@ class LiveLoop(LiveObject):
         """Add the loop, and the disk, which the first call persists again."""
         return {**super().surroundings(), "$disk": self.disk, "$loop": self.loop}
 
+    def trace_threads(self) -> None:
+        """Give each of their frames a trace function."""
+        for thread in self.loop.threads:
+            for frame in frames.stack(thread.greenlet.gr_frame):
+                frame.f_trace = frames.trace_resumed
+
     def frozen(self, seen: Seen | None = None) -> Any:
         """Also note that not all durations are tried, and reject a real lock that is held."""
         seen = Seen() if seen is None else seen
@@ -205,14 +210,10 @@ def _insist(throw: Callable[[], object], stack: list[FrameType]) -> None:
             raise Rejected
         return trace
 
-    previous = sys.gettrace()
     for each in stack:
         each.f_trace = trace
-    sys.settrace(lambda *_: None)
-    try:
+    with tracing(lambda *_: None):
         throw()
-    finally:
-        sys.settrace(previous)
 
 
 def _handle_blocking(handler: object, body: Callable[[], object]) -> None:

@@ -81,6 +81,13 @@ def stack(frame: FrameType | None) -> Iterator[FrameType]:
         frame = frame.f_back
 
 
+def trace_resumed(frame: FrameType, event: str, argument: object) -> Any:
+    """As the ``f_trace`` of a blocked thread: give the tracer the "call" that a coroutine gives."""
+    tracer: Any = sys.gettrace()
+    frame.f_trace = local = tracer and tracer(frame, "call", None)
+    return local and local(frame, event, argument)
+
+
 def stack_parts(innermost: FrameType | None) -> Iterator[object]:
     """Yield the code, position and variables of each frame of a blocked thread."""
     for frame in stack(innermost):

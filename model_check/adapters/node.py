@@ -263,6 +263,9 @@ class LiveObject(LiveNode):
         """
         return {"files": self.directory.read(), "$disk": self.disk} if self.directory else {}
 
+    def trace_threads(self) -> None:
+        """Let a tracer see the threads that are blocked now, once they resume."""
+
     def frozen(self, seen: Seen | None = None) -> Any:
         """While active: return the stored state that represents the node."""
         horizon = self.harness.horizon

@@ -25,8 +25,9 @@ from paxiom.model_check.adapters.replaying import (
     Replaying,
     Results,
     explore,
+    split,
 )
-from paxiom.model_check.adapters.running import EPOCH
+from paxiom.model_check.adapters.running import EPOCH, tracing
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import AdapterError
@@ -184,6 +185,19 @@ class Objects(Replaying[Any]):
     def launch(self, node: NodeId) -> LiveObject:
         """Return a live node, whose clock only advances."""
         return self._live(self._harness)
+
+    @contextmanager
+    def rerunning(
+        self, handler: str, arguments: tuple[Any, ...], step: Step[Any] | None
+    ) -> Iterator[Callable[[], object]]:
+        """Replay the history of the state first. There is no time limit."""
+        state, event = split(handler, arguments)
+        history, choices = self._history(state), self.choices(handler, arguments, step)
+        # From Python 3.12, a thread gives no trace events if it blocked while there was no tracer.
+        with closing(live := self._live(self._harness)), live.active(), tracing(lambda *_: None):
+            live.replay(history)
+            live.trace_threads()
+            yield partial(live.replay, [event._replace(choices=(*choices,))])
 
     def payload(self, message: Hashable) -> object:
         """Thaw a message from a node of another kind of protocol."""

@@ -3,6 +3,7 @@
 import sys
 import threading
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from types import FrameType
 from typing import Any, NoReturn
@@ -81,6 +82,17 @@ def culprit() -> str:
         return "a task or callback"
     code = frame.f_code
     return f"{code.co_qualname} ({Path(code.co_filename).name}, line {frame.f_lineno})"
+
+
+@contextmanager
+def tracing(tracer: Any) -> Iterator[None]:
+    """Install a trace function within a block."""
+    previous = sys.gettrace()
+    sys.settrace(tracer)
+    try:
+        yield
+    finally:
+        sys.settrace(previous)
 
 
 def is_exempt() -> bool:

@@ -138,6 +138,15 @@ class Adapter(Protocol[State, Hashable]):
         """
         return ()
 
+    def rerunning(
+        self, handler: str, arguments: tuple[Any, ...], step: Step[State] | None
+    ) -> AbstractContextManager[Callable[[], object] | None]:
+        """Yield a function that runs just this event on a new node, for a tracer or a debugger.
+
+        The arguments are those of :meth:`choices`. Yield None if the node is not in this process.
+        """
+        return nullcontext()
+
     def pop_inexactness(self) -> str:
         """Say why the states offered since the last call leave something out, with a remedy.
 

@@ -439,7 +439,8 @@ def _call_again(
 ) -> tuple[list[FoundQuorumRecord], LinesRecord | None]:
     """Call the handler once more; return the quorums that it finds, and the lines it executes."""
     if is_adapted(model, local):
-        return [], None
+        handler = None if sources is None else handler_of(model, local, step)
+        return [], executed_lines(model, step, handler, sources) if handler else None
     found: dict[tuple[str, frozenset[NodeId]], None] = {}
     protocol = copy.copy(model.protocols[local.role])
     for name, system in _quorum_systems(protocol):

@@ -1,13 +1,13 @@
 """From a step to the code: call its handler once more, under a tracer or under the debugger.
 
 "Own" code is the user's, or a mutant's. Of paxiom's code, only the methods of protocols and
-services are recorded. Adapters have no lines: they remember their steps, and run no code again.
+services are recorded. Under an adapter, all code but paxiom's and the standard library's is own.
 """
 
 import linecache
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from inspect import getargvalues, isgeneratorfunction
@@ -21,11 +21,14 @@ from typing import Any
 from paxiom.impl.protocol import Effect, Protocol, Step
 from paxiom.impl.service import Service
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
+from paxiom.model_check.adapters.node import Node
+from paxiom.model_check.adapters.running import module_name, tracing
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import layers, overrides
 from paxiom.model_check.report.trace.format import LinesRecord, SourceRecord
+from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.environment import (
     Deliver,
     Fire,
@@ -33,11 +36,10 @@ from paxiom.model_check.semantics.environment import (
     Recover,
     handler_call_for,
     in_order,
-    is_adapted,
     sort_concurrent,
 )
 from paxiom.model_check.semantics.global_state import Transition
-from paxiom.model_check.semantics.purity.user_code import definition, is_user_module
+from paxiom.model_check.semantics.purity.user_code import definition, is_standard, is_user_module
 from paxiom.model_check.semantics.trace import Trace
 
 Sources = dict[CodeType, SourceRecord]  # the functions that a trace has executed, in order
@@ -54,9 +56,25 @@ def handler_of(model: Model, local: LocalState, step: Transition) -> partial[Any
     return partial(call.handler, *call.arguments) if call else None
 
 
+def _adapter_of(handler: partial[Any]) -> Adapter[Any] | None:
+    owner = getattr(handler.func, "__self__", None)
+    return owner if isinstance(owner, Adapter) else None
+
+
+def _rerunning(
+    model: Model, step: Transition, handler: partial[Any]
+) -> AbstractContextManager[Callable[[], Any] | None]:
+    """Yield what runs the code of a step. An adapter's handler would only look up its result."""
+    if (adapter := _adapter_of(handler)) is None:
+        return nullcontext(handler)
+    offers = [] if step.outcome.error else handler()
+    taken = offers[_taken(model, step, offers)] if offers else None
+    return adapter.rerunning(handler.func.__name__, handler.args, taken)
+
+
 @dataclass(eq=False)
 class _Call:
-    """One call of a function; for a generator, one stretch up to a ``yield``."""
+    """One call of a function; for a generator, coroutine or thread, one stretch until it waits."""
 
     frame: FrameType
     arguments: list[object]
@@ -76,7 +94,7 @@ class _Call:
 
 def _tracer(calls: list[_Call], frame: FrameType, *_event: object) -> Callable[..., Any] | None:
     """Follow a function that starts, and append it to ``calls`` when it ends."""
-    code, module = frame.f_code, str(frame.f_globals.get("__name__"))
+    code, module = frame.f_code, module_name(frame)
     if code.co_name.startswith(("<", "__")):
         return None
     names, rest, _, values = getargvalues(frame)
@@ -98,40 +116,54 @@ def _tracer(calls: list[_Call], frame: FrameType, *_event: object) -> Callable[.
     return follow
 
 
+def _adapted_tracer(calls: list[_Call], frame: FrameType, *_event: object) -> Any:
+    """Append a function to ``calls`` when it starts or resumes: a blocked thread never returns."""
+    if is_standard(module_name(frame)) or frame.f_code.co_name.startswith("<"):
+        return None
+    calls.append(call := _Call(frame, [], is_own=True, started=len(calls)))
+
+    def follow(frame: FrameType, event: str, _result: object) -> Callable[..., Any]:
+        if event != "exception" and frame.f_lineno not in call.lines:  # so not the end of a `with`
+            call.lines.append(frame.f_lineno or frame.f_code.co_firstlineno)
+        return follow
+
+    return follow
+
+
 def executed_lines(
     model: Model, step: Transition, handler: partial[Any], sources: Sources | None
 ) -> LinesRecord | None:
     """Call a step's handler; unless ``sources`` is None, trace it and add to ``sources``."""
-    calls, offers, raising = list[_Call](), list[tuple[Any, int]](), list[FrameType]()
-    previous = sys.gettrace()
+    calls, offers, raising = list[_Call](), list[tuple[Any, int]](), dict[FrameType, int]()
+    is_adapted = _adapter_of(handler) is not None
+    tracer = partial(_adapted_tracer if is_adapted else _tracer, calls)
+    traced = nullcontext() if sources is None else tracing(tracer)
     try:
-        if sources is not None:
-            sys.settrace(partial(_tracer, calls))
-        result = handler()
-        for each in result if isinstance(result, Iterator) else ():
-            offers.append((each, len(calls)))
+        with _rerunning(model, step, handler) as run, traced:
+            result = run() if run else None
+            for each in result if isinstance(result, Iterator) else ():
+                offers.append((each, len(calls)))
     except KeyboardInterrupt:
         raise
     except BaseException as error:  # noqa: BLE001 - the step already says what its handler raised
-        raising = [frame for frame, _ in walk_tb(error.__traceback__)]
-    finally:
-        if sources is not None:
-            sys.settrace(previous)
+        raising = dict(walk_tb(error.__traceback__))
     if sources is None or bool(raising) != bool(step.outcome.error):
         return None
     with suppress(Exception):  # lines are an aid, and must never cost the verdict
         start, end = _stretch(model, step, offers) if offers and not raising else (0, len(calls))
         known = [each for each in calls[:end] if _add_source(each.frame, sources)]
         if recent := [each for each in calls[start:end] if each in known]:
-            raised = [each for each in recent if each.frame in raising]
-            call = max(raised, key=lambda x: x.is_own) if raised else _deciding(model, step, recent)
+            if raised := [x for frame in reversed(raising) for x in recent if x.frame is frame]:
+                call = max(raised, key=lambda x: x.is_own)
+            else:
+                call = max(recent, key=_work) if is_adapted else _deciding(model, step, recent)
             source, order = sources[call.frame.f_code], [*sources]
             known.reverse()  # of two calls with the same start, the outer one ended later
             known.sort(key=lambda each: each.started)
             executed = ((order.index(x.frame.f_code), line) for x in known for line in x.lines)
             return LinesRecord(
                 file=source.file,
-                line=call.lines[-1],
+                line=raising.get(call.frame) or call.lines[-1],
                 function=source.function,
                 own=call.is_own,
                 executed=[*dict.fromkeys(executed)],
@@ -139,13 +171,24 @@ def executed_lines(
     return None
 
 
+def _taken(model: Model, step: Transition, offers: list[Step[Any]]) -> int:
+    """Return the index of the alternative that was taken."""
+    steps = [Step(each.state, sort_concurrent(model.nodes, each.effects)) for each in offers]
+    number, _ = step.outcome.alternative or (1, 1)
+    return steps.index(in_order(model, set(steps))[number - 1])
+
+
 def _stretch(model: Model, step: Transition, offers: list[tuple[Any, int]]) -> tuple[int, int]:
     """Return the range of the calls that led a generator to the alternative that was taken."""
-    steps = [Step(each.state, sort_concurrent(model.nodes, each.effects)) for each, _ in offers]
-    number, _ = step.outcome.alternative or (1, 1)
-    at = steps.index(in_order(model, set(steps))[number - 1])
+    at = _taken(model, step, [each for each, _ in offers])
     start, end = offers[at - 1][1] if at else 0, offers[at][1]
     return start if start < end else 0, end
+
+
+def _work(call: _Call) -> tuple[bool, int]:
+    """Rank a library above a harness, whose module has a Node class; then by lines executed."""
+    classes = (each for each in call.frame.f_globals.values() if isinstance(each, type))
+    return not any(issubclass(each, Node) for each in classes), len(call.lines)
 
 
 def _deciding(model: Model, step: Transition, calls: list[_Call]) -> _Call:
@@ -213,16 +256,15 @@ def debug(model: Model, trace: Trace, number: int) -> None:
     subject = f"--pdb {number}: {step.outcome.action!r} at {step.node}"
     if handler is None:
         raise UserError(f"{subject} calls no handler: choose a step that shows a file and a line")
-    if is_adapted(model, local):
-        raise UserError(f"{subject} runs existing code through an adapter: log from that code")
     if isinstance(protocol, TransitionSystem) and isinstance(step.event, Fire):
         method = protocol.actions[type(step.event.timer).__name__].method
         handler = partial(method, protocol, local.state, *arguments_of(step.event.timer))
     if isgeneratorfunction(handler):  # its code runs only when it is iterated over
         handler = partial(list, handler())
-    previous = sys.gettrace()
-    try:
-        with suppress(Exception):  # the report says what the handler raises
-            Pdb(nosigint=True).runcall(handler)
-    finally:
-        sys.settrace(previous)
+    debugger = Pdb(nosigint=True, skip=["paxiom.*"] if _adapter_of(handler) else None)
+    vars(debugger)["is_skipped_module"] = lambda name: is_standard(str(name))  # used only with skip
+    with _rerunning(model, step, handler) as run:
+        if run is None:
+            raise UserError(f"{subject} runs in another process: log from that code")
+        with tracing(sys.gettrace()), suppress(Exception):  # the report says what is raised
+            debugger.runcall(run)

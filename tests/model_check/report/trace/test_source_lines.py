@@ -261,10 +261,10 @@ def test_the_debugger_needs_a_step_with_a_handler(
 
 
 @pytest.mark.thorough
-def test_existing_code_has_no_lines_and_no_debugger() -> None:
-    trace = check(election(), reference=True).trace
+def test_another_process_has_no_lines_and_no_debugger() -> None:
+    trace = check(election(adapter="processes"), reference=True).trace
 
     assert trace
     assert not any(each.lines for each in trace.steps)
-    with pytest.raises(UserError, match="through an adapter"):
-        replay(election(), trace, pdb=1)
+    with pytest.raises(UserError, match="in another process"):
+        replay(election(adapter="processes"), trace, pdb=1)
