@@ -119,6 +119,12 @@ function diskAndMemory(local, before) {
 const fieldPairs = (value) =>
   shapeOf(value) === "record" ? fieldsOf(value).map((name) => [name, value[name]]) : [["", value]];
 
+/** A new value, highlighted; of a long record, only the fields that differ. */
+const changed = (value, old) =>
+  shapeOf(value) === "record" && value.$ === old?.$ && short(value).length > LONG
+    ? fieldList(fieldPairs(value), fieldPairs(old))
+    : h("ins", {}, valueOf(value));
+
 /** A list of fields; those whose value differs from `before` are highlighted. */
 function fieldList(fields, before) {
   const old = new Map(before);
@@ -132,7 +138,7 @@ function fieldList(fields, before) {
         "li",
         {},
         name && field(name),
-        isNew ? h("ins", {}, valueOf(value)) : valueOf(value),
+        isNew ? changed(value, old.get(name)) : valueOf(value),
         disk !== undefined &&
           h("span", { class: "unsaved" }, ` not saved; on disk: ${short(disk)}`),
       );
