@@ -14,6 +14,7 @@ from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.adapters import files as directories
 from paxiom.model_check.adapters.clock import DIGITS, TIME_PASSES
 from paxiom.model_check.adapters.differences import difference
+from paxiom.model_check.adapters.divergence import locate
 from paxiom.model_check.adapters.files import Durability
 from paxiom.model_check.adapters.freezing import Freezer, Seen
 from paxiom.model_check.adapters.isolation import Isolation, time_limit
@@ -287,10 +288,12 @@ class Objects(Replaying[Any]):
         self, history: History, event: Event, first: Results, *, varies: bool
     ) -> None:
         """Repeat an event at another time and, if ``varies``, with its sets in other orders."""
+        differing = list[Event]()
 
         def repeat(offset: int, mask: int, wrap: Any = None) -> str | None:
             rotation.offset, rotation.mask = offset, mask
             second = explore(event, partial(self._execute, history, boot=OTHER_EPOCH, wrap=wrap))
+            differing[:] = (event._replace(choices=c) for c in first if second.get(c) != first[c])
             if first.keys() != second.keys():
                 return "the options of choose() differ"
             return next(filter(None, (difference(second[c], first[c]) for c in first)), None)
@@ -304,17 +307,17 @@ class Objects(Replaying[Any]):
                 if problem and repeat(0, 0, instrumented):  # the instrumented copy may be at fault
                     problem = repeat(*order)
                 if problem:
-                    cause = (
-                        OUTSIDE
-                        if repeat(0, 0)
-                        else f"the order of a set{'' if self._dict_order else ' or a dict'}, or on "
-                        "hash(): use sorted() or Node.choose"
-                    )
+                    where, kinds = "", "a set" if self._dict_order else "a set or a dict"
+                    cause = f"the order of {kinds}, or on hash(): use sorted() or Node.choose"
+                    if repeat(0, 0):
+                        nodes = [self._live(self._harness, boot) for boot in (EPOCH, OTHER_EPOCH)]
+                        events = *history, next(iter(differing), event)
+                        cause, where = OUTSIDE, locate(self._kind, nodes, events)
                     if self._dict_order and problem.startswith("the order"):
                         cause += ", or pass dict_order=False"
                     raise AdapterError(
                         f"{event} gives another result when it is repeated: {problem}. "
-                        f"It depends on {cause}"
+                        f"{where}It depends on {cause}"
                     )
         finally:
             vars(rotation).clear()

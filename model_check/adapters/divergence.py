@@ -1,0 +1,64 @@
+"""Find the line at which two executions of the same events first differ."""
+
+from contextlib import closing, suppress
+from pathlib import Path
+from types import FrameType, FunctionType
+from typing import Any, NamedTuple
+
+from paxiom.model_check.adapters.freezing import Seen
+from paxiom.model_check.adapters.isolation import time_limit
+from paxiom.model_check.adapters.node import LiveObject, Run
+from paxiom.model_check.adapters.replaying import BOOTS, History
+from paxiom.model_check.adapters.running import culprit, module_name, tracing
+from paxiom.model_check.semantics.adapter import AdapterError
+from paxiom.model_check.semantics.purity.calls import Invocation
+from paxiom.model_check.semantics.purity.user_code import is_standard, module_of
+
+MAX_SAMPLES = 10_000  # of one execution
+
+
+class _Sample(NamedTuple):
+    """The start of a line, or the end of a function."""
+
+    before: str  # the last line of this function or, at its start, the last line that ran
+    place: str
+    values: list[object]  # the last effect, the result and the variables, all frozen
+
+
+def locate(kind: type, nodes: list[LiveObject], history: History) -> str:
+    """Give a history to two new nodes; say where they first differ, or else name the handler."""
+    first, second = (_samples(each, history) for each in nodes)
+    for one, other in zip(first, second, strict=False):
+        if one != other:
+            return f"Two executions first differ after {one.before}. "
+    handler = "__init__" if history[-1].handler in BOOTS else history[-1].handler
+    for each in (getattr(kind, name, None) for name in (handler, "main", "__init__")):
+        if isinstance(each, FunctionType) and not is_standard(module_of(each)):
+            file, line = Path(each.__code__.co_filename).name, each.__code__.co_firstlineno
+            return f"Look at what {each.__qualname__} ({file}, line {line}) calls. "
+    return ""
+
+
+def _samples(live: LiveObject, history: History) -> list[_Sample]:
+    samples, places, freezer = list[_Sample](), dict[FrameType, str](), live.harness.freezer
+
+    def trace(frame: FrameType, event: str, result: object) -> Any:
+        is_generated = frame.f_code.co_filename == "<string>"  # by NamedTuple or dataclass
+        if is_generated or is_standard(module_name(frame)) or len(samples) >= MAX_SAMPLES:
+            return None
+        if event in ("line", "return"):
+            values, seen = list[object](live.current.effects[-1:]), Seen()
+            for each in (result, *frame.f_locals.values()):
+                with suppress(AdapterError):  # in a tuple, so that running tasks are not read
+                    values.append(freezer.freeze((each,), "self", seen))
+            before = places.get(frame) or (samples[-1].place if samples else culprit())
+            places[frame] = culprit()
+            samples.append(_Sample(before, places[frame], values))
+        return trace
+
+    with suppress(Exception), time_limit(), closing(live), live.active():
+        for each in history:
+            arguments = each, each.map_payload(freezer.thaw), Run(freezer, each.choices)
+            with tracing(trace):
+                Invocation(live.run, arguments, bool)()  # also catches SystemExit
+    return samples
