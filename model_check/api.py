@@ -16,11 +16,13 @@ from typing import Any
 from msgspec import structs
 
 from paxiom.model_check import load
+from paxiom.model_check.adapters import frames
+from paxiom.model_check.adapters.node import UNREADABLE
 from paxiom.model_check.explore import reference as reference_explorer
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import shrink_violation
-from paxiom.model_check.explore.result import INTERRUPTED, Result
+from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.errors import NoInstanceError, UserError
 from paxiom.model_check.model.model import Model
@@ -35,6 +37,7 @@ from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace import files
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.run import Run
+from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.global_state import satisfied
 from paxiom.model_check.target import Target, with_origin
 from paxiom.spec.abstract import SPECS
@@ -45,6 +48,7 @@ from paxiom.spec.property import Kind
 AnyModel = Model | ModelFunction | Target
 QUORUM = "quorum"  # the name under which `prove` knows the theorems about quorums
 MAX_PROBED = 200  # the smallest configurations of a sweep, in which property names are looked up
+WALKS, WALK_DEPTH, WALK_SECONDS = 300, 50, 60  # in place of a search, if frames are unreadable
 
 
 def _ignore(_: Progress) -> None: ...
@@ -74,7 +78,8 @@ def check(
 ) -> Report:
     """Check the properties of a model in every reachable state.
 
-    A small model is searched in plain Python, without symmetry or state-space reduction.
+    A small model is searched in plain Python, without symmetry or state-space reduction. On a
+    version of Python whose frames cannot be read, nodes that hold suspended code get random walks.
 
     Args:
         model: A model, or a function that returns one. For a :class:`Run`, the reference explorer
@@ -149,6 +154,8 @@ def check(
             ray=ray,
             on_progress=on_progress,
         )
+        if not frames.are_readable():
+            return _explored(target, partial(_walk_first, explore), properties, without)
         return _explored(target, explore, properties, without)
     from paxiom.model_check.explore.sweep.sweep import Sweep
 
@@ -424,6 +431,38 @@ def _explored(
         except MemoryError:
             return incomplete(model.name, "out of memory")
         return _report(model, result, selection.left_out(whole), shrink=shrink)
+
+
+def _walk_first(search: partial[Result], model: Model) -> Result:
+    """Search only if random walks meet no suspended code, whose states could not be merged."""
+    if not adapters(model):
+        return search(model)
+    from paxiom.model_check.explore.walks.simulate import simulate as walk
+
+    options, seconds = search.keywords, search.keywords["max_seconds"]
+    flags = "shortest", "reference", "deadlock", "max_states", "checkpoint", "resume"
+    unsupported = [f"--{name.replace('_', '-')}" for name in flags if options[name]]
+    unsupported += ["--ray"] * (options["ray"] is not None)
+    unsupported += [repr(each.name) for each in model.temporal_properties]
+    unsupported += ["after_gst="] * bool(model.after_gst)
+    safety = tuple(each for each in model.properties if not each.kind.is_temporal)
+    result = walk(
+        replace(model, properties=safety, after_gst=None),
+        walks=WALKS,
+        depth=WALK_DEPTH,
+        max_seconds=(limit := seconds or WALK_SECONDS),
+        **{name: options[name] for name in ("workers", "max_memory", "on_progress")},
+    )
+    if UNREADABLE not in result.inexact and result.stopped != INTERRUPTED:
+        if result.violation and not unsupported:
+            return replace(result, inexact=UNREADABLE)
+        return search(model, max_seconds=seconds and max(round(seconds - result.seconds, 1), 0.1))
+    if unsupported and result.stopped != INTERRUPTED:
+        raise UserError(f"{UNREADABLE} For random walks, leave out {', '.join(unsupported)}")
+    is_timed_out = result.stopped == f"reached {limit:g} seconds"
+    if is_timed_out and result.walks and all(result.examples.values()):
+        return replace(result, verdict=Verdict.PASSED, stopped=None)
+    return result
 
 
 def _onwards(run: Run, only: Sequence[str], without: Sequence[str], **options: Any) -> Report:

@@ -280,7 +280,8 @@ class LiveObject(LiveNode):
         self.inexact |= seen.inexact
         if seen.has_frames and not frames.are_readable():
             self.inexact.add(UNREADABLE)
-            return replace(state, waiting=Opaque((*state.waiting, *self.events)))
+            name = state.__match_args__[-1]  # "waiting", unless the node has such an attribute
+            return replace(state, **{name: Opaque((*getattr(state, name), *self.events))})
         self.inexact.update([FRAMES] * seen.has_frames)
         return state
 
