@@ -11,6 +11,7 @@ UV     ?= uv
 PYSYNCOBJ := $(addprefix build/pysyncobj/,0.3.11 0.3.12 0.3.17)
 RELEASE   ?= 0.3.17
 MODEL     ?= model.py
+OXIDEDB   := build/oxidedb/0.1.0
 
 BIN       := .venv/bin
 INSTALLED := .venv/installed
@@ -33,7 +34,7 @@ install = $(pip) || { echo 'once more:'; $(pip); }
 
 .DELETE_ON_ERROR:
 .PHONY: help dev check check-deep test test-thorough test-slow lint types layers docs wheel tools constraints \
-        mutants libraries pysyncobj clean
+        mutants libraries pysyncobj oxidedb clean
 
 help:  ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' Makefile
@@ -83,8 +84,9 @@ docs: $(INSTALLED)  ## the site, in build/docs; warnings are errors
 	$(BIN)/sphinx-build --quiet --fail-on-warning --fresh-env docs build/docs
 
 WHEEL_PYTHON ?= $(BIN)/python
-# Packaging, an example, and the tests that detect false verdicts.
+# Packaging, an example, the tests that detect false verdicts, and coroutines on this Python.
 WHEEL_TESTS := tests/test_packaging.py tests/docs/test_example.py tests/soundness \
+               tests/docs/test_async_paxos.py \
                tests/model_check/explore/test_engine_random.py::test_engine_and_reference_agree \
                tests/model_check/explore/liveness/test_engine_runs.py::test_engine_and_reference_agree \
                tests/model_check/protocols/test_built_in_models.py
@@ -106,7 +108,7 @@ wheel: $(INSTALLED)  ## build the wheel, and test it without the source, on WHEE
 tools: $(INSTALLED) libraries build/node_modules/mermaid  ## programs that some tests need; without them these are skipped
 	@$(call install,$(BIN)/python,--editable '.[cluster]')
 
-libraries: $(PYSYNCOBJ)  ## the Python libraries that examples/ checks, in build/
+libraries: $(PYSYNCOBJ) $(OXIDEDB)  ## the Python libraries that examples/ checks, in build/
 
 # Each release is in a directory of its own, which goes on PYTHONPATH.
 build/pysyncobj/%: | $(INSTALLED)
@@ -114,6 +116,13 @@ build/pysyncobj/%: | $(INSTALLED)
 
 pysyncobj: build/pysyncobj/$(RELEASE)  ## model-check PySyncObj, for example with RELEASE=0.3.11 ARGS=--sweep
 	PYTHONPATH=$< $(BIN)/paxiom check examples/pysyncobj_raft/$(MODEL) $(ARGS)
+
+# Its Raft node imports msgpack, but not gRPC.
+build/oxidedb/%: | $(INSTALLED)
+	@$(call install,$(BIN)/python,--no-deps --target $@ oxidedb==$* msgpack)
+
+oxidedb: $(OXIDEDB)  ## model-check oxidedb, which has threads; it finds two leaders
+	PYTHONPATH=$< $(BIN)/paxiom check examples/oxidedb_raft/model.py $(ARGS)
 
 build/node_modules/mermaid:
 	npm install --silent --no-audit --no-fund --no-save --prefix build 'mermaid@11'
