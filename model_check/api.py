@@ -17,7 +17,6 @@ from msgspec import structs
 
 from paxiom.model_check import load
 from paxiom.model_check.adapters import frames
-from paxiom.model_check.adapters.node import UNREADABLE
 from paxiom.model_check.explore import reference as reference_explorer
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
@@ -437,6 +436,7 @@ def _walk_first(search: partial[Result], model: Model) -> Result:
     """Search only if random walks meet no suspended code, whose states could not be merged."""
     if not adapters(model):
         return search(model)
+    from paxiom.model_check.adapters.node import UNREADABLE
     from paxiom.model_check.explore.walks.simulate import simulate as walk
 
     options, seconds = search.keywords, search.keywords["max_seconds"]
@@ -453,12 +453,14 @@ def _walk_first(search: partial[Result], model: Model) -> Result:
         max_seconds=(limit := seconds or WALK_SECONDS),
         **{name: options[name] for name in ("workers", "max_memory", "on_progress")},
     )
-    if UNREADABLE not in result.inexact and result.stopped != INTERRUPTED:
-        if result.violation and not unsupported:
-            return replace(result, inexact=UNREADABLE)
+    if result.stopped == INTERRUPTED:
+        return result
+    if UNREADABLE not in result.inexact and (unsupported or not result.violation):
         return search(model, max_seconds=seconds and max(round(seconds - result.seconds, 1), 0.1))
-    if unsupported and result.stopped != INTERRUPTED:
+    if unsupported:
         raise UserError(f"{UNREADABLE} For random walks, leave out {', '.join(unsupported)}")
+    if result.violation:
+        return replace(result, warnings=(*result.warnings, UNREADABLE))
     is_timed_out = result.stopped == f"reached {limit:g} seconds"
     if is_timed_out and result.walks and all(result.examples.values()):
         return replace(result, verdict=Verdict.PASSED, stopped=None)

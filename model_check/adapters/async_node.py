@@ -2,13 +2,13 @@
 # ruff: noqa: SLF001 - asyncio does not publish whether an exception was retrieved
 
 import asyncio
+import sys
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import Context
 from functools import partial
 from inspect import isawaitable, iscoroutinefunction
 from itertools import count, islice
-from types import FrameType
 from typing import Any, ClassVar
 
 from paxiom.impl.names import Label, NodeId
@@ -18,7 +18,7 @@ from paxiom.model_check.adapters.freezing import Alias, Seen, is_typed
 from paxiom.model_check.adapters.loop import HOUR, MAX_SCHEDULED, Loop
 from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run, SilentRun, require_done
 from paxiom.model_check.adapters.replaying import Event
-from paxiom.model_check.adapters.running import EPOCH, Rejected, fail, now, tracing
+from paxiom.model_check.adapters.running import EPOCH, Rejected, break_out, fail, now, tracing
 from paxiom.model_check.adapters.threads import Fiber, wait_until
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.model import Model, kind_name
@@ -177,43 +177,29 @@ class LiveLoop(LiveObject):
         isolation = self.harness.isolation
         if self.loop.tasks or self.loop.threads:
             with self.active(), isolation.undoing():
-                for call in islice(_unfinished(self.loop), MAX_SCHEDULED):
-                    with suppress(Exception, Rejected):
-                        isolation.profiled(*call)
+                for end in islice(_unfinished(self.loop), MAX_SCHEDULED):
+                    with suppress(Exception, Rejected), tracing(sys.gettrace()):
+                        isolation.profiled(end)
                 now.error = None
 
 
-def _unfinished(loop: Loop) -> Iterator[tuple[Any, ...]]:
+def _unfinished(loop: Loop) -> Iterator[Callable[[], object]]:
     """Yield calls that end all tasks and threads, including any that their cleanup starts."""
     while loop.tasks or loop.threads:
         if loop.threads:
-            thread = loop.threads[0]
-            yield (end := partial(thread.resume, throws=True),)
-            while not thread.greenlet.dead:
-                yield _insist, end, [*frames.stack(thread.greenlet.gr_frame)]
-            loop.threads[:] = [each for each in loop.threads if each is not thread]
+            yield partial(loop.threads[0].resume, throws=True)
             continue
         task = loop.tasks[0]
         if isinstance(task, asyncio.Task) and not task.done():
-            coroutine: Any = task.get_coro()
-            yield (coroutine.close,)
-            while frame := frames.frame_of(coroutine):
-                yield _insist, coroutine.close, [frame]
+            yield (coroutine := task.get_coro()).close
+            while frames.frame_of(coroutine):  # it has caught the exception
+                yield partial(_insist, coroutine)
         loop.tasks.pop(0)._log_traceback = False
 
 
-def _insist(throw: Callable[[], object], stack: list[FrameType]) -> None:
-    """Throw again into code that has caught the exception, and raise from its ``except`` too."""
-
-    def trace(_frame: FrameType, event: str, _argument: object) -> Any:
-        if event == "line":
-            raise Rejected
-        return trace
-
-    for each in stack:
-        each.f_trace = trace
-    with tracing(lambda *_: None):
-        throw()
+def _insist(coroutine: Any) -> None:
+    break_out([coroutine.cr_frame])
+    coroutine.close()
 
 
 def _handle_blocking(handler: object, body: Callable[[], object]) -> None:

@@ -23,6 +23,7 @@ from paxiom.model_check.adapters.running import is_exempt, now, reject
 Durability = Literal["written", "synced"]
 Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; None for a directory
 
+TOKEN = os.urandom(4).hex()  # a killed process with the same id may have left its directory
 ASSUMPTIONS: dict[Durability, str] = {
     "written": "a crash keeps all writes to files, also those that were not synced",
     "synced": "a crash keeps the names of files, but loses all writes that were not synced",
@@ -38,7 +39,7 @@ class Directory:
         self.on_change, self.opened = on_change, weakref.WeakSet[io.IOBase]()
         self._keeps_unsynced, self._synced = durability == "written", dict[int, bytes]()  # by inode
         self._home = Path(tempfile.mkdtemp(prefix="paxiom-")).resolve()
-        self.path = self._home.with_name(f"paxiom-{os.getpid()}-disk")
+        self.path = self._home.with_name(f"paxiom-{os.getpid()}-{TOKEN}")
 
     @contextmanager
     def mounted(self) -> Iterator[None]:

@@ -427,7 +427,8 @@ class Node:
     @staticmethod
     def choose(options: Iterable[Option]) -> Option:
         """Return one of ``options``. The checker runs the event again for each of the others."""
-        return running().current.choose(options)
+        run: Run = running().current
+        return run.choose(options)
 
 
 def _is_immutable_effect(value: object) -> bool:

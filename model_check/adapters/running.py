@@ -2,7 +2,7 @@
 
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from types import FrameType
@@ -93,6 +93,22 @@ def tracing(tracer: Any) -> Iterator[None]:
         yield
     finally:
         sys.settrace(previous)
+
+
+def break_out(frames: Iterable[FrameType]) -> None:
+    """Raise Rejected at the next line of one of these frames, so also from within an ``except``.
+
+    This replaces the trace function.
+    """
+
+    def trace(_frame: FrameType, event: str, _argument: object) -> Any:
+        if event == "line":
+            raise Rejected
+        return trace
+
+    for each in frames:
+        each.f_trace = trace
+    sys.settrace(lambda *_: None)
 
 
 def is_exempt() -> bool:

@@ -21,7 +21,15 @@ from paxiom.model_check.adapters import frames
 from paxiom.model_check.adapters.clock import FakeClock
 from paxiom.model_check.adapters.contents import Machinery
 from paxiom.model_check.adapters.patching import Patches
-from paxiom.model_check.adapters.running import fail, module_name, now, reject
+from paxiom.model_check.adapters.running import (
+    Rejected,
+    break_out,
+    callers,
+    fail,
+    module_name,
+    now,
+    reject,
+)
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
@@ -98,6 +106,9 @@ class Fiber(int, Machinery):
 
     def block(self, waiters: list["Fiber"], deadline: float | None) -> None:
         """Wait among ``waiters`` until it is woken, at the latest at ``deadline``."""
+        if self._loop.is_closing:  # it has caught the exception that should end it
+            break_out(each for each in callers() if not is_standard(module_name(each)))
+            raise Rejected
         timer = deadline is not None and self._loop.call_at(deadline, self.wake)
         self._is_blocked = True
         waiters.append(self)

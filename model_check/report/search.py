@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from msgspec import convert, structs
 
 from paxiom.impl.protocol import Protocol
-from paxiom.model_check.adapters.node import UNREADABLE
 from paxiom.model_check.explore.gaps import gaps_in
 from paxiom.model_check.explore.result import Result, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult
@@ -170,7 +169,7 @@ def _rows(
             yield "note", f"this trace may not be the shortest{remedy}"
     elif result.deadlock is not None:
         yield "deadlock", "this shortest trace leads to a state with no enabled step"
-    if result.inexact and (not result.violation or UNREADABLE in result.inexact):
+    if result.inexact and not result.violation:
         yield "inexact", result.inexact
     if isinstance(result, SweepResult) and not trace:
         yield from bounds.fixed_rows(summary, result.sweep)

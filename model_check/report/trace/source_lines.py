@@ -21,7 +21,6 @@ from typing import Any
 from paxiom.impl.protocol import Effect, Protocol, Step
 from paxiom.impl.service import Service
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
-from paxiom.model_check.adapters.node import Node
 from paxiom.model_check.adapters.running import module_name, tracing
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import UserError
@@ -188,7 +187,7 @@ def _stretch(model: Model, step: Transition, offers: list[tuple[Any, int]]) -> t
 def _work(call: _Call) -> tuple[bool, int]:
     """Rank a library above a harness, whose module has a Node class; then by lines executed."""
     classes = (each for each in call.frame.f_globals.values() if isinstance(each, type))
-    return not any(issubclass(each, Node) for each in classes), len(call.lines)
+    return not any(hasattr(each, "__live__") for each in classes), len(call.lines)
 
 
 def _deciding(model: Model, step: Transition, calls: list[_Call]) -> _Call:
