@@ -9,9 +9,10 @@ from contextvars import Context
 from functools import partial
 from inspect import isawaitable, iscoroutinefunction
 from itertools import count, islice
+from traceback import walk_tb
 from typing import Any, ClassVar
 
-from paxiom.impl.names import Label, NodeId
+from paxiom.impl.names import NodeId
 from paxiom.model_check.adapters import frames, threads
 from paxiom.model_check.adapters.contents import RLOCK
 from paxiom.model_check.adapters.freezing import Alias, Seen, is_typed
@@ -21,8 +22,9 @@ from paxiom.model_check.adapters.replaying import Event
 from paxiom.model_check.adapters.running import EPOCH, Rejected, break_out, fail, now, tracing
 from paxiom.model_check.adapters.threads import Fiber, wait_until
 from paxiom.model_check.model.environment import Delivery
-from paxiom.model_check.model.model import Model, kind_name
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import AdapterError
+from paxiom.model_check.semantics.purity.iteration_order import original
 
 IDLE = "An event runs until the node is idle, unless preempt = True."
 DURATIONS = "Time passes only up to the next timer, or by an hour."
@@ -68,7 +70,10 @@ class LiveLoop(LiveObject):
 
     def run(self, event: Event, thawed: Event, run: Run) -> Any:
         """Handle an event in an empty context, since tasks would copy the checker's variables."""
-        return Context().run(super().run, event, thawed, run)
+        timers = Context().run(super().run, event, thawed, run)
+        for each in self.loop.threads:
+            each.note(self.events[-1])
+        return timers
 
     def boot(self, name: NodeId) -> None:
         """Construct the node, and start ``main``."""
@@ -89,6 +94,8 @@ class LiveLoop(LiveObject):
     def dispatch(self, handler: str, arguments: tuple[Any, ...]) -> None:
         """Give the event to the loop or to a handler, and run the loop."""
         loop = self.loop
+        if loop.failures:
+            raise loop.failures[0]
         body: Any = arguments[-1] if handler == "receive" else None
         if handler == "fire" and (action := loop.enabled().get(arguments[0])):
             action()
@@ -112,7 +119,11 @@ class LiveLoop(LiveObject):
         loop.run(self.current)
         if not loop.preempts and (loop.iterations > 1 or loop.started_threads):
             self.inexact.add(IDLE)
-        self._raise_unretrieved()
+        loop.failures += self._unretrieved()
+        # A boot cannot be a violation, so an exception waits for the next event. But if main itself
+        # fails, the library is probably not even there.
+        if loop.failures and (handler != "main" or _passed(loop.failures[0], self.node.main)):
+            raise loop.failures[0]
 
     def _is_threaded(self, handler: object) -> bool:
         return self.is_threaded and not iscoroutinefunction(handler)
@@ -125,14 +136,13 @@ class LiveLoop(LiveObject):
         else:
             require_done(handler, result)
 
-    def _raise_unretrieved(self) -> None:
-        """Raise the exception of a task, unless a waiting one holds it and may yet retrieve it."""
+    def _unretrieved(self) -> list[BaseException]:
+        """Return the exceptions of tasks, except those that a waiting one may yet retrieve."""
         tasks = self.loop.tasks = [x for x in self.loop.tasks if x._log_traceback or not x.done()]
-        if failed := [each for each in tasks if each.done()]:
-            self.frozen(seen := Seen())
-            for each in failed:
-                if id(each) not in seen.awaited:
-                    raise each.exception()
+        seen, failed = Seen(), [each for each in tasks if each.done()]
+        if failed:
+            self.frozen(seen)
+        return [each.exception() for each in failed if id(each) not in seen.awaited]
 
     def surroundings(self) -> dict[str, object]:
         """Add the loop, and the disk, which the first call persists again."""
@@ -183,6 +193,12 @@ class LiveLoop(LiveObject):
                 now.error = None
 
 
+def _passed(error: BaseException, function: Any) -> bool:
+    """Whether an exception has passed through a function."""
+    codes = (original(frame.f_code) for frame, _ in walk_tb(error.__traceback__))
+    return getattr(function, "__code__", None) in codes
+
+
 def _unfinished(loop: Loop) -> Iterator[Callable[[], object]]:
     """Yield calls that end all tasks and threads, including any that their cleanup starts."""
     while loop.tasks or loop.threads:
@@ -191,14 +207,16 @@ def _unfinished(loop: Loop) -> Iterator[Callable[[], object]]:
             continue
         task = loop.tasks[0]
         if isinstance(task, asyncio.Task) and not task.done():
-            yield (coroutine := task.get_coro()).close
-            while frames.frame_of(coroutine):  # it has caught the exception
-                yield partial(_insist, coroutine)
+            thrown = list[object]()
+            while chain := [*frames.awaited(task.get_coro())]:  # the innermost one goes first
+                yield partial(_throw, chain[-1], has_caught=chain[-1] in thrown)
+                thrown.append(chain[-1])
         loop.tasks.pop(0)._log_traceback = False
 
 
-def _insist(coroutine: Any) -> None:
-    break_out([coroutine.cr_frame])
+def _throw(coroutine: Any, *, has_caught: bool) -> None:
+    if has_caught:
+        break_out([coroutine.cr_frame])
     coroutine.close()
 
 
@@ -228,8 +246,7 @@ def _send_call(peer: NodeId, message: Any) -> asyncio.Future[Any]:
         loop.has_called = True
         live.save(boots=live.disk.boots + 1)
     if not is_typed(message):
-        name = type(message).__name__ if isinstance(message, Label) else kind_name(message)
-        message = {"type": name, "$message": message}
+        message = {"type": "call", "$message": message}
     number = next(n for n in count() if (str(peer), n) not in loop.calls)
     Node.send(peer, {**message, "$call": (live.disk.boots, number)})
     reply: asyncio.Future[Any] = loop.calls.setdefault((peer, number), loop.create_future())

@@ -6,7 +6,6 @@ from typing import NoReturn
 
 from paxiom.model_check.adapters.running import now, reject
 
-TIME_PASSES = "time passes"  # the timer of an event loop that only advances its clock
 DIGITS = 6  # times are rounded to microseconds, so that their sums do not depend on the epoch
 
 

@@ -105,14 +105,24 @@ READERS: dict[Any, Reader] = {
     **dict.fromkeys((io.FileIO, io.BufferedReader, io.BufferedWriter, io.BufferedRandom), _file),
     io.TextIOWrapper: _file,
 }
-MACHINERY = Machinery, asyncio.Future, asyncio.Handle, concurrent.futures.Future, *frames.ROUTINES
+MACHINERY: tuple[Any, ...] = (
+    Machinery,
+    *(asyncio.Future, asyncio.Handle, *frames.ROUTINES),
+    *(threading.Condition, threading._PyRLock),  # type: ignore[attr-defined]  # noqa: SLF001
+    *(concurrent.futures.Future, concurrent.futures.ThreadPoolExecutor),
+)
+# The attributes that are part of the state, but that traces do not show.
+HIDDEN: dict[type, set[str]] = {
+    asyncio.mixins._LoopBoundMixin: {"_waiters", "_getters", "_putters", "_finished"},  # noqa: SLF001
+    threading.Thread: {"_target", "_args", "_kwargs", "_ident"},
+}
 # The attributes that cannot affect a node. A lock or queue of asyncio notes its loop at first use.
 OMITTED: dict[type, set[str]] = {
     asyncio.mixins._LoopBoundMixin: {"_loop"},  # noqa: SLF001
     asyncio.Handle: {"_loop", "_source_traceback", "_repr", "_scheduled", "_when"},
     io.FileIO: {"write"},
     threading.Condition: {"acquire", "release", "_release_save", "_acquire_restore", "_is_owned"},
-    threading.Thread: vars(threading.Thread()).keys() - {"_target", "_args", "_kwargs", "_ident"},
+    threading.Thread: vars(threading.Thread()).keys() - HIDDEN[threading.Thread],
 }
 
 
@@ -127,6 +137,7 @@ class Layout(NamedTuple):
     read: Reader | None  # None if ``base`` is unknown
     slots: tuple[str, ...]
     omitted: set[str]
+    hidden: set[str]
     is_frozen: bool  # whether it is a frozen dataclass
     is_machinery: bool
 
@@ -145,10 +156,10 @@ def _layout(kind: type) -> Layout:
         read = kind.parts
     elif base.__name__ in WRAPPERS:
         read = lambda it: {"$referents": tuple(gc.get_referents(it))}  # noqa: E731
-    omitted = {name for each in kind.__mro__ for name in OMITTED.get(each, ())}
+    omitted, hidden = ({n for x in kind.__mro__ for n in t.get(x, ())} for t in (OMITTED, HIDDEN))
     parameters = getattr(kind, "__dataclass_params__", None)
     is_frozen = bool(parameters and parameters.frozen and parameters.eq and base is object)
-    return Layout(base, read, (*slots,), omitted, is_frozen, issubclass(kind, MACHINERY))
+    return Layout(base, read, (*slots,), omitted, hidden, is_frozen, issubclass(kind, MACHINERY))
 
 
 layout: Callable[[type], Layout] = cache(_layout)

@@ -22,6 +22,7 @@ ROUTINES = {CoroutineType: "cr", GeneratorType: "gi", AsyncGeneratorType: "ag"} 
 # The instructions after which the next one does not run, and those that can end a statement.
 STOPS = "RETURN_VALUE", "RETURN_CONST", "RAISE_VARARGS", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD"
 ENDS = "STORE_", "POP_TOP"
+ACCUMULATING = "LIST_APPEND", "SET_ADD", "MAP_ADD", "YIELD_VALUE"
 UNBOUND = "<unbound>"
 INTROSPECTION = {"locals", "vars", "eval", "exec", "super", "_getframe", "currentframe"}
 
@@ -35,6 +36,13 @@ def frame_of(routine: object) -> FrameType | None:
     """Return the frame of a coroutine or generator; None if it has ended or is something else."""
     prefix = ROUTINES.get(type(routine))
     return getattr(routine, f"{prefix}_frame") if prefix else None
+
+
+def awaited(coroutine: Any) -> Iterator[Any]:
+    """Yield a coroutine, unless it has ended, and those within it that it waits for."""
+    while getattr(coroutine, "cr_frame", None):
+        yield coroutine
+        coroutine = coroutine.cr_await
 
 
 def place(frame: FrameType) -> str:
@@ -94,6 +102,18 @@ def stack_parts(innermost: FrameType | None) -> Iterator[object]:
         code, variables = frame.f_code, frame.f_locals
         position, names = _blocked_at(code, frame.f_lasti) if are_readable() else ("", [*variables])
         yield from (code, position, *(variables.get(name, UNBOUND) for name in names))
+
+
+@cache
+def accumulates(code: CodeType, offset: int) -> bool:
+    """Whether an offset is in a comprehension or the like, whose results so far cannot be read."""
+    instructions = [*dis.get_instructions(code)]
+    return any(
+        loop.offset < min(offset, each.offset) and max(offset, each.offset) < loop.argval
+        for loop in instructions
+        for each in (instructions if loop.opname == "FOR_ITER" else ())
+        if each.opname in ACCUMULATING
+    )
 
 
 @cache

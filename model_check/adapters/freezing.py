@@ -472,7 +472,7 @@ class Freezer:
 
     def _instance(self, value: Any, path: Path, seen: Seen) -> Any:
         kind: type = type(value)
-        base, read, _, omitted, _, _ = layout(kind)
+        base, read, _, omitted, hidden, _, _ = layout(kind)
         if path[0] != "self" and base is not object:  # it must be thawed, as pickle would do it
             read = None if isinstance(value, Iterator) else reduced
         elif read is None:
@@ -487,8 +487,11 @@ class Freezer:
         own |= attributes_of(value)
         for name in omitted:
             own.pop(name, None)
-        record = record_class(kind, tuple(own))
-        return self._intern(record, self._attributes(own, path, seen), lambda x: record(*x))
+        record, parts = record_class(kind, tuple(own)), self._attributes(own, path, seen)
+        for at, name in enumerate(own if hidden and path[0] == "self" else ()):
+            if name in hidden:
+                parts[at] = self._intern(Opaque, ["...", parts[at]], Opaque)
+        return self._intern(record, parts, lambda x: record(*x))
 
     def thaw(self, value: Any, root: str) -> Any:
         """Build a new "message" or "record"."""

@@ -14,19 +14,22 @@ from collections.abc import Callable, Hashable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
+from itertools import takewhile
 from typing import Any, NoReturn
 
-from paxiom.model_check.adapters.clock import DIGITS, TIME_PASSES, Deadline, FakeClock
+from paxiom.model_check.adapters.clock import DIGITS, Deadline, FakeClock
 from paxiom.model_check.adapters.contents import Machinery
 from paxiom.model_check.adapters.running import (
     SECOND_LOOP,
     SOCKET,
     SUBPROCESS,
     Rejected,
+    callers,
     library_frame,
     now,
     reject,
 )
+from paxiom.model_check.semantics.adapter import TIME_PASSES
 
 MAX_SCHEDULED = 10_000  # callbacks and threads in one event
 HOUR = 3_600  # seconds that pass at once while no timer is set
@@ -62,6 +65,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         calls: The future of each unanswered call, by peer and number.
         tasks: The tasks and jobs that are not done, or whose exception has not been retrieved.
         threads: All threads that have not ended.
+        failures: The exceptions that nothing has caught or retrieved.
         preempts: Whether an event runs only one iteration, or one thread.
         iterations: The number of iterations in this event.
     """
@@ -73,19 +77,22 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         self.preempts = self.has_called = self.is_closing = False
         self.iterations = self.started_threads = self._scheduled = 0
         self._has_yielded = False
-        self._failures = list[BaseException]()
+        self.failures = list[BaseException]()
 
     def parts(self) -> dict[str, Any]:
         """Return what can wake a task or thread. One that none of it refers to never runs again."""
         calls = sorted(self.calls.items(), key=lambda each: (str(each[0][0]), each[0][1]))
         timers = [(name, handle.when(), handle) for name, handle in self.timers]
         ready = *self.ready, *self.runnable, *self.paused
-        return {"ready": ready, "timers": (*timers,), "calls": (*calls,), "has": self.has_called}
+        flags = self.has_called, bool(self.failures)
+        return {"ready": ready, "timers": (*timers,), "calls": (*calls,), "flags": flags}
 
     # What the checker sees.
 
     def enabled(self) -> dict[Hashable, Callable[[], object]]:
         """Return the events that can come next, as timers with what each does."""
+        if self.failures:
+            return {(RESUME, 0): bool}
         found = dict[Hashable, Callable[[], object]]()
         if self.timers:
             found[self.timers[0][0]] = self._expire
@@ -114,28 +121,28 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
     def run(self, run: Any) -> None:
         """Run until nothing is ready, or until a task yields with ``sleep(0)``."""
         self.iterations, self._has_yielded, may_deviate = 0, False, True
-        while self.ready or self.runnable:
+        while (self.ready or self.runnable) and not self.failures:
             self.iterations += bool(self.ready)
             for _ in range(len(self.ready)):
                 handle: Any = self.ready.popleft()
                 if not handle._cancelled:
-                    handle._context.run(run.wrap(handle._callback), *handle._args)
-                self._raise_failure()
+                    self._call(handle._context.run, run.wrap(handle._callback), *handle._args)
             while self.runnable:  # in order, but for one choice in each event: delay bounding
                 count = len(self.runnable)
                 index = run.choose(range(count)) if may_deviate and count > 1 else 0
                 may_deviate &= index == 0
-                self.runnable.pop(index).resume()
-                self._raise_failure()
+                self._call(self.runnable.pop(index).resume)
             if self.preempts or self._has_yielded:
                 break
         self._scheduled = 0
 
-    def _raise_failure(self) -> None:
-        if now.error:
+    def _call(self, function: Callable[..., object], *arguments: object) -> None:
+        try:
+            function(*arguments)
+        except Exception as error:  # noqa: BLE001 - the event raises it when it ends
+            self.failures.append(error)
+        if now.error:  # a task may have caught Rejected
             raise Rejected
-        if self._failures:
-            raise self._failures[0]
 
     def count(self) -> None:
         """Note that something was scheduled; reject an event that never ends."""
@@ -193,8 +200,11 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
     ) -> asyncio.TimerHandle:
         """Set a timer, which is named after the function of the library that is running."""
         handle = asyncio.TimerHandle(Deadline(round(when, DIGITS)), callback, args, self, context)
-        frame = library_frame()
-        name = frame.f_code.co_name if frame else getattr(now.thread, "name", "sleep")
+        if frame := library_frame():
+            name = frame.f_code.co_name
+        else:  # the function of the thread or the task, such as sleep
+            own = takewhile(lambda each: each.f_code is not Loop._call.__code__, callers())
+            name = now.thread.name if now.thread else [*own][-1].f_code.co_name
         if when < math.inf:
             insort(self.timers, (name.strip("_<>"), handle), key=lambda each: each[1].when())
         return handle
@@ -218,7 +228,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         """Note the exception of a future that was dropped before anybody had retrieved it."""
         if "exception" in context:
-            self._failures.append(context["exception"])
+            self.failures.append(context["exception"])
 
     def get_debug(self) -> bool:
         return False

@@ -12,7 +12,7 @@ from typing import Any, get_args
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.adapters import files as directories
-from paxiom.model_check.adapters.clock import DIGITS, TIME_PASSES
+from paxiom.model_check.adapters.clock import DIGITS
 from paxiom.model_check.adapters.differences import difference
 from paxiom.model_check.adapters.divergence import locate
 from paxiom.model_check.adapters.files import Durability
@@ -31,7 +31,7 @@ from paxiom.model_check.adapters.replaying import (
 from paxiom.model_check.adapters.running import EPOCH, tracing
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.adapter import AdapterError
+from paxiom.model_check.semantics.adapter import TIME_PASSES, AdapterError
 from paxiom.model_check.semantics.environment import sort_concurrent
 from paxiom.model_check.semantics.purity.calls import Invocation, Raised
 from paxiom.model_check.semantics.purity.iteration_order import (

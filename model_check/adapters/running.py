@@ -98,7 +98,7 @@ def tracing(tracer: Any) -> Iterator[None]:
 def break_out(frames: Iterable[FrameType]) -> None:
     """Raise Rejected at the next line of one of these frames, so also from within an ``except``.
 
-    This replaces the trace function.
+    This replaces the trace function and the profile function.
     """
 
     def trace(_frame: FrameType, event: str, _argument: object) -> Any:
@@ -108,7 +108,8 @@ def break_out(frames: Iterable[FrameType]) -> None:
 
     for each in frames:
         each.f_trace = trace
-    sys.settrace(lambda *_: None)
+    # Python removes a trace function that raises, so the profile function installs it again.
+    sys.setprofile(lambda *_: sys.settrace(lambda *_: None))
 
 
 def is_exempt() -> bool:

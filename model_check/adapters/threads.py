@@ -12,7 +12,7 @@ import queue
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
 from typing import Any, Self
@@ -34,6 +34,8 @@ from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
 LOOP_IDENT = 1  # what get_ident() returns outside the simulated threads
+MAX_TRAIL = 8  # events; a thread that goes from one comprehension to the next must not age forever
+LOCAL = "makes a threading.local, which all simulated threads would share: replace it"
 RACES = "Threads switch only where they block, so races between two such points are not explored."
 
 
@@ -65,6 +67,7 @@ class Fiber(int, Machinery):
         self.thread: threading.Thread | None = None
         self.greenlet: Any = greenlet(body)
         self._body, self._joining = body, list[Fiber]()
+        self._has_run, self._trail = False, list[str]()
         self._loop, self._is_blocked = now.node.loop, True
         self._loop.threads.append(self)
         self.wake(pauses=pauses)
@@ -75,7 +78,20 @@ class Fiber(int, Machinery):
             return {}
         stack = (*frames.stack_parts(self.greenlet.gr_frame),) or self._body
         context = self.greenlet.gr_context or None
-        return {"$position": stack, "context": context, "joining": (*self._joining,)}
+        return {
+            "$position": stack,
+            "context": context,
+            "joining": (*self._joining,),
+            "trail": (*self._trail,),
+        }
+
+    def note(self, event: object) -> None:
+        """After an event: let the events that ran a comprehension stand in for its results."""
+        if self._has_run:
+            stack = frames.stack(self.greenlet.gr_frame)
+            is_within = any(frames.accumulates(each.f_code, each.f_lasti) for each in stack)
+            step = repr(event) if self._trail else "start"
+            self._has_run, self._trail = False, [*self._trail, step][-MAX_TRAIL:] * is_within
 
     def place(self) -> str:
         """Name its innermost function in the library."""
@@ -92,6 +108,7 @@ class Fiber(int, Machinery):
     def resume(self, *, throws: bool = False) -> None:
         """Run it until it blocks or ends, perhaps from an exception. Its exceptions propagate."""
         now.node.inexact.add(RACES)
+        self._has_run = True
         self.greenlet.parent = self.greenlet.getcurrent()
         try:
             now.thread = self
@@ -143,11 +160,15 @@ def wait_until(is_over: Callable[[], bool], waiters: list[Fiber], timeout: float
     return True
 
 
-class Lock:
+class Lock(Machinery):
     """A ``threading.Lock``."""
 
     def __init__(self) -> None:
         self.is_free, self.waiters = True, list[Fiber]()
+
+    def parts(self) -> dict[str, Any]:
+        """Return whether it is free, and who waits for it."""
+        return {"is_free": self.is_free, "waiters": (*self.waiters,)}
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:  # noqa: FBT001, FBT002
         """Take the lock; return False if it is held for too long."""
@@ -279,6 +300,12 @@ def _shutdown(self: Any, wait: bool = True, *, cancel_futures: bool = False) -> 
     concurrent.futures.wait([x for x in jobs if not (cancel_futures and x.cancel()) and wait])
 
 
+def _as_completed(awaitables: Iterable[Any], **options: Any) -> Any:
+    """Start the coroutines in the given order, and not in that of their addresses."""
+    tasks = [*map(asyncio.ensure_future, dict.fromkeys(awaitables))]
+    return asyncio.tasks.as_completed(tasks, **options)
+
+
 PATCHES = Patches()
 PATCHES.fake(time, sleep=FakeClock.sleep)
 PATCHES.fake(time, **dict.fromkeys(("time", "monotonic", "perf_counter"), FakeClock.monotonic))
@@ -288,5 +315,8 @@ PATCHES.fake(threading.Thread, start=_start, join=_join, is_alive=_is_alive, __h
 PATCHES.fake(
     concurrent.futures.ThreadPoolExecutor, __init__=_init_pool, submit=_submit, shutdown=_shutdown
 )
+PATCHES.fake(threading, local=lambda: reject(LOCAL))
+PATCHES.fake(asyncio, as_completed=_as_completed)
+PATCHES.fake(asyncio.tasks._GatheringFuture, __hash__=lambda _: 0)  # type: ignore[attr-defined]
 PATCHES.replace(threading, "_CRLock", None)  # RLock() then builds on a plain lock
 PATCHES.replace(queue, "SimpleQueue", queue._PySimpleQueue)  # type: ignore[attr-defined]

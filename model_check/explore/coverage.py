@@ -4,7 +4,7 @@ These diagnostics only observe the calls that a search makes, so they cannot cha
 """
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from copy import copy
 from dataclasses import replace
 from functools import wraps
@@ -30,7 +30,7 @@ from paxiom.model_check.model.source import (
     map_layers,
     overrides,
 )
-from paxiom.model_check.semantics.adapter import Adapter
+from paxiom.model_check.semantics.adapter import TIME_PASSES, Adapter
 from paxiom.model_check.semantics.purity.calls import Invocation, differ, offered
 from paxiom.model_check.semantics.purity.dependencies import identity
 from paxiom.model_check.semantics.purity.hidden_state import (
@@ -158,6 +158,9 @@ class _Coverage:
         role, name = self.handlers.get(key, (0, ""))
         if name and self.rules:
             self.calls.append((role, name, call))
+        for timer in result if name == "timers" and isinstance(result, Iterable) else ():
+            if timer == TIME_PASSES or self.model.timer_budgets.get(kind_name(timer)) == 0:
+                self.events["fire", kind_name(timer)] = True  # it is not expected to have an effect
         if name not in NO_EFFECT:
             return
         self.handled += 1

@@ -33,7 +33,7 @@ UNSATISFIED = "satisfied by no state within these bounds"
 def search_report(model: Model, result: Result) -> Report:
     """Return a report with one part for each property."""
     summary = summary_of(model, result.liveness.timers if result.liveness else None)
-    if (checks := result.audit_checks) is not None:
+    if checks := result.audit_checks:
         audit = f"no hidden state found in {count(checks, 'check')}"
         summary = structs.replace(summary, assumptions=summary.assumptions | {"audit": audit})
     trace, parts = _trace(model, result), tuple(_properties(model, result))

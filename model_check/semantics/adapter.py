@@ -17,6 +17,8 @@ from paxiom.impl.protocol import Effect, Protocol, State, Step
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 
+TIME_PASSES = "time passes"  # the timer of an event loop that only advances its clock
+
 
 class AdapterError(ModelError):
     """An adapter cannot run or capture a node, or a live node contradicts the search.

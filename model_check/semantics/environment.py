@@ -479,9 +479,8 @@ def handler_call_for(
             return HandlerCall(
                 f"fire {kind_name(timer)}", protocol.tick, (state,), budget_ops=(ClockTick(node),)
             )
-        case Fire(timer):
+        case Fire(timer) if model.timer_budgets.get(name := kind_name(timer)) != 0:
             verb = "" if isinstance(protocol, TransitionSystem) else "fire "
-            name = kind_name(timer)
             cost = (Firing(node, name),) if name in model.timer_budgets else ()
             return HandlerCall(
                 verb + name, protocol.fire, (state, timer), budget_ops=cost, may_ignore=True
