@@ -441,7 +441,8 @@ class Freezer:
 
     def _code(self, value: Any, path: Path, seen: Any) -> Constant | Method | None:
         """Freeze a function, a class or a method; return None for a closure or an instance."""
-        owner = getattr(value, "__self__", None) if type(value) in (MethodType, type(len)) else None
+        is_method = isinstance(value, MethodType | BuiltinFunctionType)
+        owner = getattr(value, "__self__", None) if is_method else None
         if owner is not None and not isinstance(owner, ModuleType):
             if isinstance(value, BuiltinFunctionType):
                 function: Any = value.__name__
@@ -477,6 +478,7 @@ class Freezer:
             read = None if isinstance(value, Iterator) else reduced
         elif read is None:
             read = reduced
+        attributes = attributes_of(value)  # first, since creating its __dict__ changes a pickle
         if read is None or (own := read(value)) is None:
             remedy = next(text for kinds, text in REMEDIES.items() if isinstance(value, kinds))
             _reject(path, f"a {kind.__qualname__}", remedy)
@@ -484,7 +486,7 @@ class Freezer:
         seen.has_frames |= "$position" in own
         if "$offset" in own:
             seen.inexact.add("What an open file has buffered is not part of the state.")
-        own |= attributes_of(value)
+        own |= attributes
         for name in omitted:
             own.pop(name, None)
         record, parts = record_class(kind, tuple(own)), self._attributes(own, path, seen)
