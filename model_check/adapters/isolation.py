@@ -61,6 +61,7 @@ EVENT_LOOP_FUNCTIONS = {"get_event_loop", "create_task", "ensure_future"}
 FORBIDDEN = {
     "socket.socket.__init__": SOCKET,
     "socket.getaddrinfo": SOCKET,
+    "socket.socketpair": SOCKET,
     "subprocess.": SUBPROCESS,
     "multiprocessing.process.BaseProcess.start": SUBPROCESS,
     "multiprocessing.context.BaseContext.Pool": SUBPROCESS,
