@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
+from functools import partial
 from hashlib import blake2b
 from numbers import Real
 from typing import Any, ClassVar, TypeAlias
@@ -18,6 +19,8 @@ from paxiom.model_check.adapters.replaying import (
     Execution,
     History,
     Replaying,
+    Results,
+    explore,
 )
 from paxiom.model_check.adapters.wire import encode, exact, frozen, parse
 from paxiom.model_check.model.errors import ModelError
@@ -122,6 +125,12 @@ class Processes(Replaying[ProcessState]):
     def launch(self, node: NodeId) -> LiveNode:
         """Start a process that plays only ``node``."""
         return _LiveProcess(self._program, node)
+
+    def _compute(self, state: ProcessState | None, event: Event) -> Results:
+        def error(problem: str) -> AdapterError:
+            return self._program.child.error(f"asks for too much: {problem}")
+
+        return explore(event, partial(self._execute, self._history(state)), error)
 
     def _execute(self, history: History, event: Event) -> Execution:
         line, result = self._program.run(history, event)

@@ -50,7 +50,11 @@ def split(handler: str, arguments: tuple[Any, ...]) -> tuple[Any, Event]:
     return state, Event(handler, (*rest,))
 
 
-def explore(event: Event, execute: Callable[[Event], Execution]) -> Results:
+def explore(
+    event: Event,
+    execute: Callable[[Event], Execution],
+    error: Callable[[str], AdapterError] = AdapterError,
+) -> Results:
     """Run an event once for each sequence of choices."""
     results, pending = Results(), list[Choices]([()])
     for given in pending:
@@ -59,7 +63,7 @@ def explore(event: Event, execute: Callable[[Event], Execution]) -> Results:
             results[choices] = result
         pending += untried
         if len(pending) > MAX_RUNS or len(choices) > MAX_CHOICES:
-            raise AdapterError(
+            raise error(
                 f"{event} makes more than {MAX_CHOICES} choices or has more than {MAX_RUNS:,} "
                 "alternatives: offer fewer"
             )
@@ -132,10 +136,9 @@ class Replaying(Adapter[State]):
     def _mismatch(self, history: History, state: State, event: Event, result: Any) -> AdapterError:
         """Explain why a check of the audit gave another result than the search."""
 
+    @abstractmethod
     def _compute(self, state: State | None, event: Event) -> Results:
         """Return the results of an event, after any checks of the adapter."""
-        history = self._history(state)
-        return explore(event, lambda each: self._execute(history, each))
 
     def _is_sampled(self) -> bool:
         """Count an execution, and return whether to repeat it."""
