@@ -19,7 +19,8 @@ SECOND_LOOP = (
     "starts or stops an event loop, but the node's own is always running: await the coroutine "
     "that it would run"
 )
-ENTRIES = {"LiveObject.run", "Isolation.profiled"}  # their callers are not part of an event
+# The callers of these functions are not part of an event.
+ENTRIES = {"LiveObject.run", "Isolation.profiled", "Objects._execute"}
 
 
 class Now(threading.local):
