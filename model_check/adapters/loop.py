@@ -46,10 +46,19 @@ class Task(asyncio.Task[Any]):
 
 
 class Future(asyncio.Future[Any]):
-    """The same for a future."""
+    """The same for a future. If it fails, the loop watches whether anybody retrieves that."""
 
     def __hash__(self) -> int:
         return 0
+
+    def set_exception(self, exception: type | BaseException, /) -> None:
+        super().set_exception(exception)
+        if isinstance(loop := self.get_loop(), Loop):
+            loop.tasks.append(self)
+
+
+class Gathering(Future, asyncio.tasks._GatheringFuture):  # type: ignore[name-defined,misc]
+    """The future of ``gather``."""
 
 
 _Base: Any = asyncio.AbstractEventLoop  # the methods that Loop lacks are added below
@@ -63,7 +72,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         timers: The names and handles of the timers, earliest first.
         runnable: The threads that run in this event, and ``paused`` those that await their own.
         calls: The future of each unanswered call, by peer and number.
-        tasks: The tasks and jobs that are not done, or whose exception has not been retrieved.
+        tasks: The tasks and jobs that are not done, and futures with an unretrieved exception.
         threads: All threads that have not ended.
         failures: The exceptions that nothing has caught or retrieved.
         preempts: Whether an event runs only one iteration, or one thread.

@@ -20,6 +20,7 @@ from typing import Any, Self
 from paxiom.model_check.adapters import frames
 from paxiom.model_check.adapters.clock import FakeClock
 from paxiom.model_check.adapters.contents import Machinery
+from paxiom.model_check.adapters.loop import Gathering
 from paxiom.model_check.adapters.patching import Patches
 from paxiom.model_check.adapters.running import (
     Rejected,
@@ -317,6 +318,6 @@ PATCHES.fake(
 )
 PATCHES.fake(threading, local=lambda: reject(LOCAL))
 PATCHES.fake(asyncio, as_completed=_as_completed)
-PATCHES.fake(asyncio.tasks._GatheringFuture, __hash__=lambda _: 0)  # type: ignore[attr-defined]
+PATCHES.replace(asyncio.tasks, "_GatheringFuture", Gathering)
 PATCHES.replace(threading, "_CRLock", None)  # RLock() then builds on a plain lock
 PATCHES.replace(queue, "SimpleQueue", queue._PySimpleQueue)  # type: ignore[attr-defined]
