@@ -130,7 +130,10 @@ class Fiber(int, Machinery):
         timer = deadline is not None and self._loop.call_at(deadline, self.wake)
         self._is_blocked = True
         waiters.append(self)
-        self.greenlet.parent.switch()
+        try:
+            self.greenlet.parent.switch()
+        finally:
+            _reinstall_hooks()
         waiters.remove(self)
         if timer:
             timer.cancel()
@@ -138,6 +141,15 @@ class Fiber(int, Machinery):
     def join(self, timeout: float | None) -> None:
         """Block the running thread until this one has ended."""
         wait_until(lambda: self.greenlet.dead, self._joining, timeout)
+
+
+def _reinstall_hooks() -> None:
+    """Since Python 3.12, trace and profile functions miss a stack that was switched out."""
+    if sys.version_info >= (3, 12):
+        for hook, install in (sys.gettrace(), sys.settrace), (sys.getprofile(), sys.setprofile):
+            if hook:
+                install(None)
+                install(hook)
 
 
 def wake_all(waiters: list[Fiber], *_: object) -> None:
