@@ -8,6 +8,7 @@ from typing import Annotated, Any
 import pytest
 
 from paxiom import (
+    AdapterError,
     Bound,
     FakeClock,
     Model,
@@ -140,11 +141,19 @@ def test_no_property_holds(explore: Explore) -> None:
 
 @both_explorers
 def test_clamping_after_gst_counts_in_every_check(explore: Explore) -> None:
-    model = watchdog(kind=Fed)
-    clamping = Objects(Fed, node_ids(1), horizon=0)
-    model = after_gst(model, finishes, election_timers=(), protocol=clamping)
+    # Before GST, the second tick is pruned, and the third would clamp.
+    model = replace(watchdog(2), bounds=(Bound("one tick", lambda dog: dog.ticks <= 1),))
+    model = after_gst(model, finishes, election_timers=())
 
     assert [verdicts(model, explore), verdicts(model, explore)] == [{"PASSED"}] * 2
+
+
+def test_another_adapter_after_gst_is_rejected() -> None:
+    other = Objects(Fed, node_ids(1), horizon=0)
+    model = after_gst(watchdog(kind=Fed), finishes, election_timers=(), protocol=other)
+
+    with pytest.raises(AdapterError, match=r"give after_gst\(\) no other protocol="):
+        check(model, reference=True)
 
 
 def test_a_resumed_search_remembers_the_clamping(tmp_path: Path) -> None:

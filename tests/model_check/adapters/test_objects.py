@@ -79,10 +79,9 @@ class Log(list[int]):
 
 
 def freezer() -> Freezer:
-    return Freezer((), {}, dict_order=True, horizon=0)
+    return Freezer((), {}, dict_order=True)
 
 
-@pytest.mark.parametrize("reorder", [False, True])
 @pytest.mark.parametrize(
     "value",
     [
@@ -104,34 +103,37 @@ def freezer() -> Freezer:
     ],
     ids=lambda value: type(value).__name__,
 )
-def test_a_value_survives_freezing_and_pickling(value: object, *, reorder: bool) -> None:
+def test_a_message_survives_freezing_and_pickling(value: object) -> None:
     one = freezer()
-    frozen = one.freeze(value)
+    frozen = one.freeze(value, "message")
 
-    thawed = one.thaw(pickle.loads(pickle.dumps(frozen)), reorder=reorder)  # noqa: S301
+    thawed = one.thaw(pickle.loads(pickle.dumps(frozen)), "message")  # noqa: S301
 
     assert type(thawed) is type(value)
     assert repr(thawed) == repr(value)
     assert getattr(thawed, "__dict__", None) == getattr(value, "__dict__", None)
-    assert {one.freeze(thawed)} == {frozen}
+    assert {one.freeze(thawed, "message")} == {frozen}
 
 
-def test_cycles_methods_and_locks_survive() -> None:
-    graph: Any = Log()
-    graph.self, graph.callback, graph.add = graph, graph.__init__, partial(graph.append, 5)
-    graph.lock, graph.condition = threading.Lock(), threading.Condition()
-    graph.lock.acquire()
+def test_cycles_and_methods_survive_in_a_message() -> None:
+    graph: Any = Node(NodeId("a"), (), None)
+    graph.self, graph.callback, graph.log = graph, graph.receive, Log()
+    graph.add = partial(graph.log.append, 5)
     one = freezer()
 
-    thawed = one.thaw(one.freeze(graph))
+    thawed = one.thaw(one.freeze(graph, "message"), "message")
     thawed.add()
 
     assert thawed.self is thawed.callback.__self__ is thawed
-    assert (thawed, graph) == ([1, 5], [1])
-    assert thawed.lock.locked()
-    assert thawed.lock is not graph.lock
-    with thawed.condition:
-        thawed.condition.notify()
+    assert (thawed.log, graph.log) == ([1, 5], [1])
+
+
+@pytest.mark.parametrize("make", [threading.Lock, threading.RLock, threading.Condition])
+def test_a_lock_is_part_of_a_state(make: Any) -> None:
+    one, held = freezer(), make()
+    held.acquire()
+
+    assert one.freeze(make()) == one.freeze(make()) != one.freeze(held)
 
 
 def test_changes_have_the_names_in_the_source() -> None:

@@ -6,8 +6,10 @@ n2 sends a, b and c to n1, and the property is that no node sets ``bad``.
 import asyncio
 import gc
 import importlib
+import io
 import itertools
 import logging
+import operator
 import random
 import socket
 import sys
@@ -305,8 +307,8 @@ def test_a_declared_cache_may_change(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_the_audit_finds_a_cache_that_matters(monkeypatch: pytest.MonkeyPatch) -> None:
-    def remembers(node: Any, _: str) -> None:
-        node.kept = any(each is node for each in Shared.log)
+    def remembers(node: Any, message: str) -> None:
+        node.kept = True if message == "c" and node in Shared.log else None
         Shared.log.append(node)
 
     monkeypatch.setattr(Shared, "log", [])
@@ -352,38 +354,60 @@ def test_an_installed_library_is_watched(
     del sys.modules[name]
 
 
-def closure(value: object) -> Callable[[], object]:
-    return lambda: value
+def closure(value: Any) -> Callable[[], object]:
+    return lambda: value[0]
 
 
-def closed(resource: Any) -> object:
-    resource.close()
-    return resource
+async def coroutine(value: str) -> str:
+    return value
 
 
-async def coroutine() -> None:
-    pass
+def result_of(routine: Any) -> object:
+    try:
+        return routine.send(None)
+    except StopIteration as stop:
+        return stop.value
+
+
+@pytest.mark.filterwarnings("ignore:coroutine 'coroutine' was never awaited")
+@pytest.mark.parametrize(
+    ("make", "read"),
+    [
+        (closure, operator.call),
+        (lambda message: lambda kept=message: kept, operator.call),
+        (lambda message: closure([message]), operator.call),
+        (lambda message: (each for each in message), next),
+        (iter, next),
+        (coroutine, result_of),
+        (lambda message: threading.Thread(args=message), operator.attrgetter("_args")),
+    ],
+)
+@pytest.mark.parametrize("first", "ab")
+def test_a_bug_that_depends_on_what_code_has_captured_is_found(
+    make: Callable[[str], object], read: Callable[[Any], object], first: str
+) -> None:
+    def handler(node: Any, message: str) -> None:
+        if message != "c":
+            node.kept = make(message)
+        elif node.kept:
+            node.bad = read(node.kept) == first
+
+    assert verdict(handler) is Verdict.VIOLATED
 
 
 @pytest.mark.parametrize(
     ("make", "error"),
     [
-        (closure, "a closure over a str.*functools.partial"),
-        (lambda message: lambda kept=message: kept, "a closure over a str"),
-        (lambda _: closure([1]), "a closure over a list"),
-        (lambda message: (each for each in message), "a generator.*progress in attributes"),
-        (iter, "a str_.*iterator.*progress in attributes"),
-        (lambda _: closed(coroutine()), "a coroutine.*progress in attributes"),
-        (lambda _: closed(socket.socket()), "a socket.*Node.send"),
-        (lambda _: threading.Thread(), r"a Thread.*fire\(\)"),
-        (lambda _: closed(Path(__file__).open("rb")), "a BufferedReader.*Node.persist"),  # noqa: SIM115
+        (lambda: socket.socket.__new__(socket.socket), "a socket.*Node.send"),
+        (lambda: io.BufferedRWPair(io.BytesIO(), io.BytesIO()), "a BufferedRWPair"),
+        (lambda: memoryview(b""), "a memoryview.*constants="),
     ],
 )
 def test_what_cannot_be_stored_is_rejected_with_its_path(
-    make: Callable[[str], object], error: str
+    make: Callable[[], object], error: str
 ) -> None:
     with pytest.raises(AdapterError, match=rf"self\.seen\['[abc]'\]\[0\] is {error}"):
-        verdict(lambda node, message: node.seen.update({message: [make(message)]}))
+        verdict(lambda node, message: node.seen.update({message: [make()]}))
 
 
 def nested(depth: int) -> object:
@@ -406,7 +430,8 @@ def swallows(node: Any, message: str) -> None:
         (lambda *_: time.time(), "reads the real clock.*FakeClock"),
         (lambda *_: random.choice("ab"), "draws a random number.*Node.choose"),  # noqa: S311
         (lambda *_: uuid.uuid4(), "draws a random number"),
-        (lambda *_: threading.Thread().start(), "starts a thread"),
+        (lambda *_: threading.Thread().start(), "starts a real thread"),
+        (lambda *_: socket.socket(), "uses a real socket.*Node.send"),
         (lambda *_: Path(__file__).read_bytes(), "opens a file"),
         (lambda node, _: setattr(node, "kept", int(FakeClock.time())), "the absolute time"),
         (lambda node, _: node.persist([FakeClock.time()]), r"record\[0\] is a time"),

@@ -4,6 +4,7 @@ import json
 import pickle
 import re
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -200,7 +201,7 @@ def test_the_property_is_evaluated_on_the_live_nodes() -> None:
         leads = True
 
     model = pair("objects", "Voter", no_leader)
-    vars(model.protocol)["view"] = lambda _: Leader()
+    vars(model.protocol)["viewing"] = lambda _: nullcontext(Leader())
     with pytest.raises(AdapterError, match="the property holds on the live nodes"):
         check(model, reference=True)
 
