@@ -1,0 +1,169 @@
+"""A crash runs no cleanup that anybody could see, and nothing of a node outlives a check."""
+
+import asyncio
+import builtins
+import os
+import queue
+import signal
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+import pytest
+from greenlet import getcurrent
+
+from paxiom import Faults, Run, check
+from support.waiting import N1, Program, exactly, model_of, never, node_of
+
+STARTED = list[Any]()  # coroutines and greenlets
+
+
+def clean_up(node: Any) -> None:
+    node.persist("cleaned")
+    node.send(N1, "cleaned")
+    Path("cleaned").write_text("cleaned")
+
+
+def status() -> str:
+    return "cleaned" if Path("cleaned").exists() else "running"
+
+
+async def task_cleans_up(node: Any) -> None:
+    try:
+        node.outcome = status()
+        await asyncio.Event().wait()
+    finally:
+        clean_up(node)
+
+
+def thread_cleans_up(node: Any) -> None:
+    try:
+        node.outcome = status()
+        threading.Event().wait()
+    finally:
+        clean_up(node)
+
+
+@pytest.mark.parametrize("program", [task_cleans_up, thread_cleans_up])
+def test_a_crash_runs_no_cleanup_against_the_disk_or_the_network(program: Program) -> None:
+    model = model_of(node_of(program), files="written", faults=Faults(crashes=1))
+    run = Run(model)
+    run.crash("n1")
+    run.restart("n1")
+
+    assert (run.disks, run.in_flight) == ({"n1": None}, [])
+    exactly(model, "running")
+
+
+async def retries(depth: int) -> None:
+    while True:
+        try:
+            STARTED.append(inner := retries(depth - 1) if depth else asyncio.sleep(1))
+            await inner
+        except BaseException:  # noqa: BLE001, S110 - as libraries do
+            pass
+
+
+async def stubborn_task(node: Any) -> None:
+    asyncio.get_running_loop().call_later(1.5, node.finish)
+    await retries(1)
+
+
+def stubborn_thread(node: Any) -> None:
+    STARTED.append(getcurrent())
+    threading.Timer(1.5, node.finish).start()
+    while True:
+        with suppress(BaseException):
+            with suppress(BaseException):
+                time.sleep(1)
+            time.sleep(1)
+
+
+def nested_thread(node: Any) -> None:
+    def poll() -> None:
+        with suppress(BaseException):
+            time.sleep(1)
+
+    STARTED.append(getcurrent())
+    threading.Timer(1.5, node.finish).start()
+    while True:
+        with suppress(BaseException):
+            poll()
+
+
+async def respawning_task(node: Any) -> None:
+    STARTED.append(asyncio.current_task().get_coro())  # type: ignore[union-attr]
+    try:
+        await asyncio.sleep(2)
+        node.finish()
+        await asyncio.sleep(2)
+    finally:
+        STARTED.append(successor := asyncio.sleep(1))
+        node.successor = asyncio.create_task(successor)
+
+
+def respawning_thread(node: Any) -> None:
+    STARTED.append(getcurrent())
+    try:
+        time.sleep(2)
+        node.finish()
+    finally:
+        ThreadPoolExecutor().submit(lambda: (STARTED.append(getcurrent()), time.sleep(1))).result()
+
+
+def throw_interrupt(_: object) -> None:
+    raise KeyboardInterrupt
+
+
+def process_state() -> object:
+    modules = asyncio.tasks, time, threading, queue, os, builtins, Thread, ThreadPoolExecutor
+    hooks = sys.gettrace(), sys.getprofile(), sys.get_asyncgen_hooks()
+    alarm = signal.getsignal(signal.SIGALRM)
+    with pytest.raises(RuntimeError, match="no running event loop"):
+        asyncio.get_running_loop()
+    return [dict(vars(each)) for each in modules], hooks, alarm, threading.enumerate(), Path.cwd()
+
+
+@pytest.mark.thorough(after=6)
+@pytest.mark.parametrize(
+    ("finish", "exit_code"),
+    [
+        (lambda node: setattr(node, "outcome", "bad"), 1),
+        (lambda _: signal.raise_signal(signal.SIGINT), 130),
+        (throw_interrupt, 130),
+    ],
+    ids=["violation", "SIGINT", "KeyboardInterrupt"],
+)
+@pytest.mark.parametrize(
+    "program", [stubborn_task, stubborn_thread, nested_thread, respawning_task, respawning_thread]
+)
+def test_nothing_outlives_a_check(program: Program, finish: Program, exit_code: int) -> None:
+    kind, before = node_of(program, finish=finish), process_state()
+    model = model_of(kind, files="written", caches=[STARTED], properties=(never("bad"),))
+    STARTED.clear()
+
+    try:
+        code = check(model, reference=True).exit_code
+    except KeyboardInterrupt:
+        code = 130
+
+    assert code == exit_code
+    assert STARTED
+    assert not [x for x in STARTED if getattr(x, "cr_frame", None) or getattr(x, "gr_frame", None)]
+    assert process_state() == before
+
+
+@pytest.mark.parametrize("program", [task_cleans_up, thread_cleans_up])
+def test_a_check_may_run_inside_an_event_loop(program: Program) -> None:
+    async def notebook() -> None:
+        task = asyncio.current_task()
+        exactly(model_of(node_of(program), files="written"), "running")
+        await asyncio.sleep(0)
+        assert asyncio.all_tasks() == {task} == {asyncio.current_task()}
+
+    asyncio.run(notebook())

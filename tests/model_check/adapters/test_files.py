@@ -1,0 +1,142 @@
+"""A node's directory: what a crash leaves of its files, and what a check leaves of it."""
+
+import os
+import tempfile
+from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom import AdapterError, AsyncNode, Faults, Node, NodeId, Requests, Run, ThreadedNode, check
+from support.waiting import N1, N2, exactly, model_of, never
+
+FILE = Path("data", "vote")
+ONCE = Requests(nodes=(N1,), commands=("update",))
+Update = Callable[[Any], object]
+
+
+@pytest.fixture(autouse=True)
+def nothing_is_left(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    monkeypatch.chdir(tmp_path)
+    yield
+    assert Path.cwd() == tmp_path.resolve()
+    assert not [*tmp_path.iterdir()]
+
+
+def write(path: Path, text: str = "new", *, syncs: bool) -> None:
+    with open(path, "w") as file:  # noqa: PTH123 - as libraries do
+        file.write(text)
+        if syncs:
+            file.flush()
+            os.fsync(file.fileno())
+
+
+def rename(text: str = "new", *, syncs: bool) -> None:
+    write(Path("temporary"), text, syncs=syncs)
+    Path("temporary").replace(FILE)
+
+
+def append(steps: int, node: Any) -> None:
+    file = node.file = getattr(node, "file", None) or FILE.open("a")
+    for step in (partial(file.write, "er"), file.flush, partial(os.fsync, file))[:steps]:
+        step()
+
+
+def storing(update: Update, base: Any = Node, files: str = "written", **options: Any) -> Any:
+    """Return a model whose node stores "old", updates that once, and reads it after a crash."""
+
+    class Store(base):  # type: ignore[misc]
+        def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
+            if disk:
+                self.outcome = FILE.read_text("latin-1") if FILE.exists() else "missing"
+            else:
+                FILE.parent.mkdir(exist_ok=True)
+                rename("old", syncs=True)
+                self.persist("ready")
+
+        def request(self, command: str) -> None:
+            update(self)
+
+    options = {"faults": Faults(crashes=1), "requests": ONCE, **options}
+    return model_of(Store, files=files, **options)
+
+
+UPDATES: dict[str, tuple[Update, list[str], list[str]]] = {  # what else than "old" each mode leaves
+    "overwrite": (lambda _: write(FILE, syncs=False), ["", "new"], []),
+    "overwrite and sync": (lambda _: write(FILE, syncs=True), ["", "new"], ["new"]),
+    "pathlib and bytes": (lambda _: FILE.write_bytes(b"\xff"), ["", "\xff"], []),
+    "rename": (lambda _: rename(syncs=False), ["new"], [""]),
+    "sync and rename": (lambda _: rename(syncs=True), ["new"], ["new"]),
+    "remove": (lambda _: FILE.unlink(missing_ok=True), ["missing"], ["missing"]),
+    "held open": (partial(append, 1), [], []),
+    "held open and flushed": (partial(append, 2), ["older"], []),
+    "held open and synced": (partial(append, 3), ["older"], ["older"]),
+}
+
+
+@pytest.mark.thorough(after=4)
+@pytest.mark.parametrize("files", ["written", "synced"])
+@pytest.mark.parametrize("name", UPDATES)
+def test_what_a_crash_leaves(name: str, files: str) -> None:
+    update, written, synced = UPDATES[name]
+
+    report = exactly(
+        storing(update, files=files), "old", *(synced if files == "synced" else written)
+    )
+
+    assert ("loses all writes" if files == "synced" else "keeps all writes") in str(report.rows)
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize("base", [Node, AsyncNode, ThreadedNode])
+def test_a_torn_write_is_confirmed(base: type) -> None:
+    model = storing(lambda _: FILE.write_text("new"), base, properties=(never(""),))
+
+    assert check(model, reference=True).violated == "never"
+
+
+@pytest.mark.parametrize("is_sent_first", [False, True])
+def test_a_write_is_ordered_with_a_message(*, is_sent_first: bool) -> None:
+    class Voter(Node):
+        def request(self, command: str) -> None:
+            steps = [partial(self.send, N1, "vote"), partial(Path("vote").write_text, "yes")]
+            for step in steps if is_sent_first else steps[::-1]:
+                step()
+
+        def receive(self, source: NodeId, message: str) -> None:
+            self.outcome = "kept" if Path("vote").exists() else "forgotten"
+
+    model = model_of(Voter, files="written", faults=Faults(crashes=1), requests=ONCE)
+    exactly(model, "kept", *["forgotten"] * is_sent_first)
+
+
+def test_each_node_has_its_own_files_and_a_disk_loss_erases_them() -> None:
+    class Diary(Node):
+        def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
+            with Path("boots").open("a") as file:
+                file.write("x")
+            self.outcome = Path("boots").read_text()
+
+    run = Run(model_of(Diary, (N1, N2), "written", faults=Faults(crashes=1, disk_losses=1)))
+    for node, fault in (N1, "crash"), (N2, "disk loss"):
+        run.crash(node, fault=fault)
+        run.restart(node)
+
+    assert [each.outcome for each in run.nodes.values()] == ["xx", "x"]
+
+
+@pytest.mark.parametrize(
+    "update",
+    [
+        lambda _: Path("../escaped").write_text("x"),
+        lambda _: FILE.rename("../escaped"),
+        lambda _: Path(__file__).read_text(),
+        lambda _: os.makedirs("../escaped/too"),  # noqa: PTH103
+    ],
+)
+def test_a_path_outside_the_directory_is_rejected(update: Update) -> None:
+    with pytest.raises(AdapterError, match=r"test_files.py, line \d+\) uses .* a relative path"):
+        check(storing(update), reference=True)

@@ -1,0 +1,239 @@
+"""Simulated threads: each primitive gives exactly the outcomes that blocking allows."""
+
+import asyncio
+import queue
+import sys
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import suppress
+from functools import partial
+from itertools import permutations
+from threading import Lock, Thread
+from time import sleep
+from typing import Any
+
+import pytest
+
+from paxiom import AdapterError, Delivery, Network, check
+from support.waiting import N1, N2, Program, exactly, inexactness, model_of, node_of, raised
+
+
+def together(*functions: Callable[[], object]) -> None:
+    threads = [Thread(target=each) for each in functions]
+    for each in threads:
+        each.start()
+    for each in threads:
+        each.join()
+
+
+class Sleeper(Thread):
+    """Exits after two seconds."""
+
+    def run(self) -> None:
+        sleep(2)
+        self.is_current = threading.current_thread() is self
+        sys.exit()
+
+
+def subclass(_: object) -> object:
+    (thread := Sleeper(daemon=True)).start()
+    thread.join(1)
+    was_alive = thread.is_alive()
+    thread.join()
+    return was_alive, thread.is_alive(), thread.is_current
+
+
+def timers(_: object) -> str:
+    log = list[str]()
+    all_timers = [threading.Timer(x, log.append, [str(x)]) for x in (3, 2, 1)]
+    for each in all_timers:
+        each.start()
+    sleep(1.5)
+    all_timers[1].cancel()
+    all_timers[0].join()
+    return "".join(log)
+
+
+def increments(make_lock: Callable[[], Any], _: object) -> int:
+    lock, total = make_lock(), [0]
+
+    def increment() -> None:
+        with lock:
+            before = total[0]
+            sleep(1)
+            total[0] = before + 1
+
+    together(increment, increment)
+    return total[0]
+
+
+def reenters(_: object) -> object:
+    log = list[bool]()
+    with (lock := threading.RLock()), lock:
+        together(lambda: log.extend([lock.acquire(blocking=False), lock.acquire(timeout=1)]))
+    together(lambda: log.append(lock.acquire()))
+    return (*log,)
+
+
+def notifies(_: object) -> str:
+    condition, log = threading.Condition(), list[str]()
+
+    def wait() -> None:
+        with condition:
+            log.append("woken" if condition.wait(1) else "missed")
+
+    def notify() -> None:
+        with condition:
+            condition.notify()
+
+    together(wait, notify)
+    return log[0]
+
+
+def events(_: object) -> object:
+    threading.Timer(2, (event := threading.Event()).set).start()
+    return event.wait(1), event.wait(5)
+
+
+def queues(make_queue: Callable[[], Any], _: object) -> str:
+    box, log = make_queue(), list[str]()
+    together(lambda: log.extend([box.get(), box.get()]), lambda: (box.put("a"), box.put("b")))
+    with suppress(queue.Empty):
+        log.append(box.get(timeout=1))
+    return "".join(log)
+
+
+def pools(workers: int, _: object) -> str:
+    log = list[str]()
+    with ThreadPoolExecutor(workers) as pool:
+        pool.submit(log.append, "a")
+        pool.submit(log.append, "b")
+    return "".join(log)
+
+
+def completes(_: object) -> object:
+    def nap(seconds: int) -> int:
+        sleep(seconds)
+        return seconds
+
+    pool = ThreadPoolExecutor()
+    jobs = as_completed([pool.submit(nap, 2), pool.submit(nap, 1)])
+    return *(each.result() for each in jobs), *pool.map(nap, (2, 1))
+
+
+def retrieves(_: object) -> str:
+    job = ThreadPoolExecutor().submit([].pop)
+    sleep(1)
+    return type(job.exception()).__name__
+
+
+def measures(_: object) -> float:
+    start = time.time()
+    time.sleep(1)
+    sleep(2)
+    return time.time() - start
+
+
+def calls(node: Any) -> object:
+    with suppress(TimeoutError):
+        return node.call(N1, "first", timeout=1)
+    return node.call(N1, "second")
+
+
+async def to_thread(_: object) -> str:
+    log = list[str]()
+    job = asyncio.get_running_loop().run_in_executor(None, log.append, "a")
+    await asyncio.gather(job, asyncio.to_thread(log.append, "b"))
+    return "".join(log)
+
+
+async def slow_job(_: object) -> str:
+    with suppress(TimeoutError):
+        return await asyncio.wait_for(asyncio.to_thread(str, "done"), 1)
+    return "timeout"
+
+
+CASES: dict[str, tuple[Any, ...]] = {
+    "subclass": (subclass, (True, False, True)),
+    "Timer": (timers, "13"),
+    "imported Lock": (partial(increments, lambda: Lock()), 2),  # noqa: PLW0108 - looked up late
+    "RLock": (partial(increments, lambda: threading.RLock()), 2),  # noqa: PLW0108
+    "Semaphore(1)": (partial(increments, threading.Semaphore), 2),
+    "Semaphore(2)": (partial(increments, partial(threading.Semaphore, 2)), 1),
+    "reentrant": (reenters, (False, False, True)),
+    "Condition": (notifies, "woken", "missed"),
+    "Event": (events, (False, True)),
+    "Queue": (partial(queues, partial(queue.Queue, 1)), "ab"),
+    "SimpleQueue": (partial(queues, lambda: queue.SimpleQueue()), "ab"),  # noqa: PLW0108
+    "one worker": (partial(pools, 1), "ab"),
+    "two workers": (partial(pools, 2), "ab", "ba"),
+    "as_completed": (completes, (1, 2, 2, 1)),
+    "retrieved": (retrieves, "IndexError"),
+    "sleep": (measures, 3),
+    "call": (calls, "first", "second"),
+    "to_thread": (to_thread, "ab", "ba"),
+    "slow job": (slow_job, "done", "timeout"),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_the_outcomes_of_a_primitive(name: str) -> None:
+    program, *outcomes = CASES[name]
+
+    report = exactly(model_of(node_of(program, serve=lambda _, __, message: message)), *outcomes)
+
+    assert "races between two such points are not explored" in inexactness(report)
+
+
+@pytest.mark.parametrize(
+    ("preempt", "orders"),
+    [(False, ["abc", "bac", "cab", "acb"]), (True, [*map("".join, permutations("abc"))])],
+)
+def test_one_ready_thread_may_jump_the_queue_or_all(orders: list[str], *, preempt: bool) -> None:
+    def race(_: object) -> str:
+        log = list[str]()
+        together(*(partial(log.append, each) for each in "abc"))
+        return "".join(log)
+
+    exactly(model_of(node_of(race, preempt=preempt)), *orders)
+
+
+def test_a_reset_fails_a_blocking_call() -> None:
+    def asks(node: Any) -> object:
+        with suppress(ConnectionResetError):
+            return node.call(N2, "ask")
+        return "reset"
+
+    kind = node_of(asks, serve=lambda *_: "reply")
+    network = Network(delivery=Delivery.FIFO, resets=1)
+    exactly(model_of(kind, (N1, N2), network=network), "reply", "reset")
+
+
+@pytest.mark.parametrize(
+    "program",
+    [
+        lambda _: [].pop(),
+        lambda _: together([].pop),
+        lambda _: threading.Timer(1, [].pop).start(),
+        lambda _: ThreadPoolExecutor().submit([].pop),
+    ],
+)
+def test_an_exception_that_ends_a_thread_is_a_violation(program: Program) -> None:
+    def fails(node: object) -> None:
+        sleep(1)
+        program(node)
+
+    assert "IndexError" in raised(model_of(node_of(fails)))
+
+
+def test_a_threading_local_is_rejected_since_simulated_threads_would_share_it() -> None:
+    with pytest.raises(AdapterError, match=r"self\.outcome is a _local"):
+        check(model_of(node_of(lambda _: threading.local())), reference=True)
+
+
+def test_threads_need_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "greenlet", None)
+    with pytest.raises(AdapterError, match=r"threads need greenlet.*pip install"):
+        check(model_of(node_of(measures)), reference=True)
