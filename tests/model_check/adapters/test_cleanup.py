@@ -78,9 +78,7 @@ def stubborn_thread(node: Any) -> None:
     STARTED.append(getcurrent())
     threading.Timer(1.5, node.finish).start()
     while True:
-        with suppress(BaseException):
-            with suppress(BaseException):
-                time.sleep(1)
+        with suppress(BaseException), suppress(BaseException):
             time.sleep(1)
 
 
