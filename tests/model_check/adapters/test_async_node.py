@@ -130,11 +130,14 @@ class Impatient(asyncio.SelectorEventLoop):
 
     def __init__(self) -> None:
         super().__init__()
-        self.waits = list[float]()
-        vars(self)["_selector"].select = lambda seconds: self.waits.append(seconds) or []  # type: ignore[func-returns-value]
+        self.seconds, vars(self)["_selector"].select = 0.0, self.skip
+
+    def skip(self, seconds: float) -> list[object]:
+        self.seconds += seconds
+        return []
 
     def time(self) -> float:
-        return sum(self.waits)
+        return self.seconds
 
 
 @pytest.mark.parametrize(
@@ -143,7 +146,7 @@ class Impatient(asyncio.SelectorEventLoop):
 )
 def test_events_come_in_the_order_of_asyncios_own_loop(program: Program) -> None:
     async def logged(_: object) -> Hashable:
-        await program(log := [])
+        await program(log := list[Any]())
         return (*log,)
 
     with asyncio.Runner(loop_factory=Impatient) as runner:
@@ -208,7 +211,8 @@ def test_no_reply_crosses_a_crash() -> None:
             self.persist(boots := (disk or 0) + 1)
             self.outcome = boots, await self.call(N1, boots)
 
-        serve = echo
+        def serve(self, source: object, message: int) -> int:
+            return message
 
     exactly(model_of(Caller, faults=Faults(crashes=1)), (1, 1), (2, 2))
 

@@ -41,7 +41,7 @@ BOTH = {
     "POOL.submit(int)": "create one for each node",
 }
 CASES = [
-    *((kind, *each) for kind in (ASYNC, THREADED) for each in BOTH.items()),
+    *((kind, *each) for each in BOTH.items() for kind in (ASYNC, THREADED)),
     (ASYNC, "asyncio.get_event_loop().run_forever()", LOOP),
     (ASYNC, "await asyncio.open_connection('localhost', 1)", SOCKET),
     (ASYNC, "await asyncio.start_server(print, port=1)", SOCKET),
@@ -57,6 +57,7 @@ def error_of(paxiom: Run, kind: dict[str, str], statement: str) -> str:
     return refused(paxiom("check", path, "--reference"))
 
 
+@pytest.mark.thorough(after=8)
 @pytest.mark.parametrize(
     ("kind", "statement", "remedy"), CASES, ids=[f"{x['base']}: {text}" for x, text, _ in CASES]
 )

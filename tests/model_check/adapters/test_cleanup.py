@@ -106,12 +106,16 @@ async def respawning_task(node: Any) -> None:
 
 
 def respawning_thread(node: Any) -> None:
+    def successor() -> None:
+        STARTED.append(getcurrent())
+        time.sleep(1)
+
     STARTED.append(getcurrent())
     try:
         time.sleep(2)
         node.finish()
     finally:
-        ThreadPoolExecutor().submit(lambda: (STARTED.append(getcurrent()), time.sleep(1))).result()
+        ThreadPoolExecutor().submit(successor).result()
 
 
 def throw_interrupt(_: object) -> None:

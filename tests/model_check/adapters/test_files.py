@@ -102,7 +102,7 @@ def test_a_torn_write_is_confirmed(base: type) -> None:
 def test_a_write_is_ordered_with_a_message(*, is_sent_first: bool) -> None:
     class Voter(Node):
         def request(self, command: str) -> None:
-            steps = [partial(self.send, N1, "vote"), partial(Path("vote").write_text, "yes")]
+            steps: Any = [partial(self.send, N1, "vote"), partial(Path("vote").write_text, "yes")]
             for step in steps if is_sent_first else steps[::-1]:
                 step()
 

@@ -181,7 +181,12 @@ class Closure(Idiom):
 
     def boot(self) -> object:
         votes = Counter[str]()
-        return lambda: votes.update(["yes"]) or votes["yes"] == 6  # type: ignore[func-returns-value]
+
+        def on_vote() -> bool:
+            votes["yes"] += 1
+            return votes["yes"] == 6
+
+        return on_vote
 
     def tick(self) -> object:
         return self.kept()
@@ -199,7 +204,7 @@ class Generator(Idiom):
 
 def tally(node: Any) -> bool:
     """The votes so far are only on the thread's stack."""
-    return sum(time.sleep(1) or node.choose([0, 1]) for _ in range(3)) == 3  # type: ignore[func-returns-value]
+    return sum(waits_in_a_thread(node) and Node.choose([0, 1]) for _ in range(3)) == 3
 
 
 async def async_tally(node: Any) -> bool:
@@ -262,7 +267,7 @@ def waits_in_a_thread(_: object) -> bool:
     return True
 
 
-async def keeps_a_generator(node: Any) -> str:
+async def keeps_a_generator(node: Any) -> object:
     node.kept = (each for each in "ab")
     return next(node.kept)
 

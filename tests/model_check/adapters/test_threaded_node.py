@@ -124,7 +124,7 @@ def completes(_: object) -> object:
 
 
 def retrieves(_: object) -> str:
-    job = ThreadPoolExecutor().submit([].pop)
+    job = ThreadPoolExecutor().submit(list[int]().pop)
     sleep(1)
     return type(job.exception()).__name__
 
@@ -187,6 +187,7 @@ def test_the_outcomes_of_a_primitive(name: str) -> None:
     assert "races between two such points are not explored" in inexactness(report)
 
 
+@pytest.mark.thorough(after=1)
 @pytest.mark.parametrize(
     ("preempt", "orders"),
     [(False, ["abc", "bac", "cab", "acb"]), (True, [*map("".join, permutations("abc"))])],
