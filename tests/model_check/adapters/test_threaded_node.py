@@ -230,7 +230,7 @@ def test_an_exception_that_ends_a_thread_is_a_violation(program: Program) -> Non
 
 
 def test_a_threading_local_is_rejected_since_simulated_threads_would_share_it() -> None:
-    with pytest.raises(AdapterError, match=r"self\.outcome is a _local"):
+    with pytest.raises(AdapterError, match=r"makes a threading\.local"):
         check(model_of(node_of(lambda _: threading.local())), reference=True)
 
 
