@@ -209,14 +209,14 @@ def _unfinished(loop: Loop) -> Iterator[Callable[[], object]]:
         if isinstance(task, asyncio.Task) and not task.done():
             thrown = list[object]()
             while chain := [*frames.awaited(task.get_coro())]:  # the innermost one goes first
-                yield partial(_throw, chain[-1], has_caught=chain[-1] in thrown)
+                yield partial(_throw, chain[-1], thrown.count(chain[-1]))
                 thrown.append(chain[-1])
         loop.tasks.pop(0)._log_traceback = False
 
 
-def _throw(coroutine: Any, *, has_caught: bool) -> None:
-    if has_caught:
-        break_out([coroutine.cr_frame])
+def _throw(coroutine: Any, times_caught: int) -> None:
+    if times_caught:
+        break_out([coroutine.cr_frame], times_caught - 1)
     coroutine.close()
 
 

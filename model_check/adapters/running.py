@@ -4,6 +4,7 @@ import sys
 import threading
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from itertools import count
 from pathlib import Path
 from types import FrameType
 from typing import Any, NoReturn
@@ -96,14 +97,16 @@ def tracing(tracer: Any) -> Iterator[None]:
         sys.settrace(previous)
 
 
-def break_out(frames: Iterable[FrameType]) -> None:
-    """Raise Rejected at the next line of one of these frames, so also from within an ``except``.
+def break_out(frames: Iterable[FrameType], attempt: int) -> None:
+    """Raise Rejected at the next lines of these frames, so also from within an ``except``.
 
+    Each attempt lets one more line run first, so that one of them raises outside every ``try``.
     This replaces the trace function and the profile function.
     """
+    lines = count()
 
     def trace(_frame: FrameType, event: str, _argument: object) -> Any:
-        if event == "line":
+        if event == "line" and next(lines) >= attempt:
             raise Rejected
         return trace
 

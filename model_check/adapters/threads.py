@@ -15,6 +15,7 @@ import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
+from itertools import count
 from typing import Any, Self
 
 from paxiom.model_check.adapters import frames
@@ -70,6 +71,7 @@ class Fiber(int, Machinery):
         self._body, self._joining = body, list[Fiber]()
         self._has_run, self._trail = False, list[str]()
         self._loop, self._is_blocked = now.node.loop, True
+        self._attempts = count()  # to end it
         self._loop.threads.append(self)
         self.wake(pauses=pauses)
 
@@ -125,7 +127,8 @@ class Fiber(int, Machinery):
     def block(self, waiters: list["Fiber"], deadline: float | None) -> None:
         """Wait among ``waiters`` until it is woken, at the latest at ``deadline``."""
         if self._loop.is_closing:  # it has caught the exception that should end it
-            break_out(each for each in callers() if not is_standard(module_name(each)))
+            own = (each for each in callers() if not is_standard(module_name(each)))
+            break_out(own, next(self._attempts))
             raise Rejected
         timer = deadline is not None and self._loop.call_at(deadline, self.wake)
         self._is_blocked = True
