@@ -79,6 +79,7 @@ SUSPECTS = frozenset(
 ).union(PROCESS_FUNCTIONS)
 METHOD_PARTS = "__func__", "__self__", "fget", "fset"
 STATE_IN_REPR = itertools.count, LOCK, RLOCK
+LOCAL = threading.local  # that name is replaced while nodes run
 MISSING = object()
 MAX_SECONDS, TICKS = 10, 100  # of one run of one event
 MAX_RESULTS = 32  # of one memoized function that are watched; each slows down every event
@@ -215,7 +216,7 @@ class Isolation:
         if isinstance(value, (*CONTAINERS, *STATE_IN_REPR)):
             self._snapshots.append(Snapshot(name, value, is_namespace=False))
         is_own = module_of(value).startswith(("paxiom.", "typing"))
-        if isinstance(value, (*CONTAINERS, threading.local)) and not is_own:
+        if isinstance(value, (*CONTAINERS, LOCAL)) and not is_own:
             variables = getattr(value, "__dict__", None)
             if variables is not None and variables is not value:
                 self._snapshots.append(Snapshot(name, variables, is_namespace=True))
