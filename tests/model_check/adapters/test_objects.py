@@ -133,7 +133,9 @@ def test_a_lock_is_part_of_a_state(make: Any) -> None:
     one, held = freezer(), make()
     held.acquire()
 
-    assert one.freeze(make()) == one.freeze(make()) != one.freeze(held)
+    free, also_free, taken = (one.freeze(Slotted([each])) for each in (make(), make(), held))
+
+    assert free == also_free != taken
 
 
 def test_changes_have_the_names_in_the_source() -> None:

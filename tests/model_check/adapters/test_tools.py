@@ -95,7 +95,7 @@ def test_a_run_takes_the_steps_of_a_call(kind: type) -> None:
     run = Run(election(hasty(kind)))
     for node, peer in (N1, N2), (N2, N1):
         run.request(node)
-        run.deliver(node, peer, "ask")
+        run.deliver(node, peer, "call")
     run.deliver(N2, N1, "reply")
 
     assert [each.leads for each in run.nodes.values()] == [True, False]
