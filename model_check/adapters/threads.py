@@ -28,6 +28,7 @@ from paxiom.model_check.adapters.running import (
     break_out,
     callers,
     fail,
+    is_exempt,
     module_name,
     now,
     reject,
@@ -174,6 +175,16 @@ def wait_until(is_over: Callable[[], bool], waiters: list[Fiber], timeout: float
             )
         now.thread.block(waiters, deadline)
     return True
+
+
+class Local(threading.local):
+    """Rejects a ``threading.local``, but not in a module that is being imported."""
+
+    def __new__(cls, *arguments: Any, **keywords: Any) -> Self:
+        """Reject the call of a node."""
+        if now.node and not is_exempt():
+            reject(LOCAL)
+        return super().__new__(cls, *arguments, **keywords)
 
 
 class Lock(Machinery):
@@ -331,7 +342,7 @@ PATCHES.fake(threading.Thread, start=_start, join=_join, is_alive=_is_alive, __h
 PATCHES.fake(
     concurrent.futures.ThreadPoolExecutor, __init__=_init_pool, submit=_submit, shutdown=_shutdown
 )
-PATCHES.fake(threading, local=lambda: reject(LOCAL))
+PATCHES.replace(threading, "local", Local)
 PATCHES.fake(asyncio, as_completed=_as_completed)
 PATCHES.replace(asyncio.tasks, "_GatheringFuture", Gathering)
 PATCHES.replace(threading, "_CRLock", None)  # RLock() then builds on a plain lock
