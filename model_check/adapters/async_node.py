@@ -195,8 +195,8 @@ class LiveLoop(LiveObject):
 
 def _passed(error: BaseException, function: Any) -> bool:
     """Whether an exception has passed through a function."""
-    codes = (original(frame.f_code) for frame, _ in walk_tb(error.__traceback__))
-    return getattr(function, "__code__", None) in codes
+    code = getattr(function, "__code__", None)
+    return any(original(frame.f_code) is code for frame, _ in walk_tb(error.__traceback__))
 
 
 def _unfinished(loop: Loop) -> Iterator[Callable[[], object]]:

@@ -7,7 +7,6 @@ compared. Messages and records are also thawed, so they may hold less.
 
 import copy
 import datetime as dt
-import io
 import logging
 import re
 import socket
@@ -47,6 +46,7 @@ from paxiom.model_check.adapters.contents import (
     layout,
     reduced,
 )
+from paxiom.model_check.adapters.reordering import STANDS_FOR
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.calls import describe_error
 from paxiom.model_check.semantics.purity.iteration_order import MEMOIZED, original
@@ -63,7 +63,6 @@ DATES = (dt.date, dt.time, dt.timedelta)
 CODE = (type, ModuleType, MethodDescriptorType, WrapperDescriptorType, MEMOIZED, logging.Logger)
 REMEDIES: dict[Any, str] = {
     socket.socket: "replace the transport by one that calls Node.send",
-    io.IOBase | Iterator | FunctionType: "send and persist only plain data",
     object: "replace it by a Python object or, if it never changes, list it in constants=",
 }
 
@@ -348,7 +347,7 @@ class Freezer:
         ]
 
     def _freeze(self, value: Any, path: Path, seen: Seen) -> Any:
-        kind: Any = type(value)
+        kind: Any = STANDS_FOR.get(type(value), type(value))
         if kind in ATOMS:
             return value
         if constant := self._constants.get(id(value)):
@@ -481,6 +480,7 @@ class Freezer:
         attributes = attributes_of(value)  # first, since creating its __dict__ changes a pickle
         if read is None or (own := read(value)) is None:
             remedy = next(text for kinds, text in REMEDIES.items() if isinstance(value, kinds))
+            remedy = remedy if path[0] == "self" else "send and persist only plain data"
             _reject(path, f"a {kind.__qualname__}", remedy)
         self.classes.add(kind)
         seen.has_frames |= "$position" in own

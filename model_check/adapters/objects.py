@@ -3,7 +3,6 @@
 import copy
 import math
 import weakref
-from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from functools import partial
@@ -19,6 +18,7 @@ from paxiom.model_check.adapters.files import Durability
 from paxiom.model_check.adapters.freezing import Freezer, Seen
 from paxiom.model_check.adapters.isolation import Isolation, time_limit
 from paxiom.model_check.adapters.node import FRAMES, UNREADABLE, Harness, LiveObject, Node, Run
+from paxiom.model_check.adapters.reordering import reorder
 from paxiom.model_check.adapters.replaying import (
     Event,
     Execution,
@@ -36,7 +36,6 @@ from paxiom.model_check.semantics.environment import sort_concurrent
 from paxiom.model_check.semantics.purity.calls import Invocation, Raised
 from paxiom.model_check.semantics.purity.iteration_order import (
     orders,
-    rotate_argument,
     rotating,
     rotation,
 )
@@ -291,7 +290,7 @@ class Objects(Replaying[Any]):
         differing = list[Event]()
 
         def repeat(offset: int, mask: int, wrap: Any = None) -> str | None:
-            rotation.offset, rotation.mask = offset, mask
+            rotation.offset, rotation.mask, rotation.collections = offset, mask, 0
             second = explore(event, partial(self._execute, history, boot=OTHER_EPOCH, wrap=wrap))
             differing[:] = (event._replace(choices=c) for c in first if second.get(c) != first[c])
             if first.keys() != second.keys():
@@ -338,8 +337,9 @@ class Objects(Replaying[Any]):
             if failed := Invocation(live.replay, (history,), lambda _: None)():
                 return event.choices, failed, []
             thawed = event.map_payload(self._freezer.thaw)
-            if boot != EPOCH:
-                self._rotate_dicts(live.node, thawed.arguments)
+            if boot != EPOCH and (rotation.dicts or (wrap and self._freezer.has_sets)):
+                self._freezer.freeze((live.node, thawed.arguments), "self", seen := Seen())
+                reorder([each for _, each in seen.values()], sets=bool(wrap))
             handle = partial(self._isolation.profiled, live.run) if is_first else live.run
             result = Invocation(handle, (event, thawed, run), lambda timers: timers)()
             if is_first:
@@ -356,14 +356,3 @@ class Objects(Replaying[Any]):
             self._ages[(*live.events,)] = live.seconds - boot
         self._reasons |= live.inexact
         return (*run.choices,), result, run.untried
-
-    def _rotate_dicts(self, *values: object) -> None:
-        """Put the dicts whose order is not part of the state into the current order."""
-        rotation.collections = 0
-        if rotation.dicts:
-            self._freezer.freeze(values, "self", seen := Seen())
-            for _, each in seen.values():
-                if isinstance(each, dict) and not isinstance(each, OrderedDict) and len(each) > 1:
-                    items = rotate_argument([*dict.items(each)])
-                    dict.clear(each)
-                    dict.update(each, items)

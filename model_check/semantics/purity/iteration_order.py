@@ -170,7 +170,7 @@ def _is_set(value: Any) -> bool:
     return issubclass(kind, SETS) and kind.__iter__ in (set.__iter__, frozenset.__iter__)
 
 
-def _iterable(value: Any) -> Any:
+def rotated_members(value: Any) -> Any:
     """Return the members of a set in the current order, and any other value as it is."""
     if rotation.dicts and isinstance(value, dict | MappingView) and len(value) > 1:
         rotation.orders = max(rotation.orders, len(value))
@@ -227,7 +227,7 @@ def _stand_in(function: Any, *, libraries: bool) -> Any:
         is_copied = _is_copied(function, libraries=libraries)
         return partial(_construct, function) if is_plain and is_copied else function
     if package in MAPPING_MODULES and function.__name__ == "fromkeys":
-        return lambda kind, keys, *value: function(kind, _iterable(keys), *value)
+        return lambda kind, keys, *value: function(kind, rotated_members(keys), *value)
     if module_of(function) == "functools" and hasattr(function, "dispatch"):
         return partial(_dispatch, function, ())
     return _copy(function) if _is_copied(function, libraries=libraries) else function
@@ -260,32 +260,34 @@ def _iterate(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
     if function is itertools.repeat:
         return function(*arguments, **keywords)
     if function is reduce:  # do not reorder the initial value, which may be a set
-        return reduce(rotating(arguments[0]), _iterable(arguments[1]), *arguments[2:], **keywords)
+        return reduce(
+            rotating(arguments[0]), rotated_members(arguments[1]), *arguments[2:], **keywords
+        )
     if function == itertools.chain.from_iterable:
-        return function(map(_iterable, _iterable(*arguments)))
+        return function(map(rotated_members, rotated_members(*arguments)))
     if function in (str, repr) and len(arguments) == 1:
         text = _printable(*arguments)
         return function(text, **keywords) if text is arguments[0] else text
     if function in (map, filter):
-        return function(rotating(arguments[0]), *map(_iterable, arguments[1:]), **keywords)
+        return function(rotating(arguments[0]), *map(rotated_members, arguments[1:]), **keywords)
     if isinstance(function, type | FunctionType):
-        return function(*map(_iterable, arguments), **keywords)
+        return function(*map(rotated_members, arguments), **keywords)
     if function.__name__ in SORTING_FUNCTIONS:
         keywords["key"] = rotating(keywords.get("key"))
     if not arguments or (function.__name__ in SORTING_FUNCTIONS and len(arguments) > 1):
         return function(*arguments, **keywords)
-    return function(_iterable(arguments[0]), *arguments[1:], **keywords)
+    return function(rotated_members(arguments[0]), *arguments[1:], **keywords)
 
 
 def _printable(value: Any) -> Any:
     """Return the text of a set in the current order, and any other value as it is."""
-    if (members := _iterable(value)) is value:
+    if (members := rotated_members(value)) is value:
         return value
     return repr(value).replace(repr([*value])[1:-1], repr([*members])[1:-1])
 
 
 def _pop(members: set[Any]) -> Any:
-    for first in _iterable(members):
+    for first in rotated_members(members):
         members.remove(first)
         return first
     return members.pop()  # the set is empty, so this raises KeyError
@@ -328,7 +330,7 @@ def _descriptor(kind: type, name: str) -> Any:
 
 
 HOOKS = {
-    "__iterable__": CellType(_iterable),
+    "__iterable__": CellType(rotated_members),
     "__printable__": CellType(_printable),
     "__callee__": CellType(rotating),
     "__attribute__": CellType(_attribute),

@@ -8,6 +8,7 @@ import gc
 import importlib
 import io
 import itertools
+import json
 import logging
 import operator
 import random
@@ -20,6 +21,7 @@ from collections import OrderedDict, deque
 from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any, ClassVar
 
@@ -239,6 +241,16 @@ def set_in_a_constructor(node: Any, _: str) -> None:
 
 @pytest.mark.parametrize("handler", [popped, one_permutation, local_set, set_in_a_constructor])
 def test_a_dependence_on_set_order_is_rejected(handler: Handler) -> None:
+    with pytest.raises(AdapterError, match="the order of a set"):
+        verdict(handler)
+
+
+@pytest.mark.parametrize("kind", [set, frozenset])
+@pytest.mark.parametrize("read", [bytes, str, partial(json.dumps, default=list)])
+def test_the_order_of_a_stored_set_is_varied_for_built_in_code(kind: type, read: Any) -> None:
+    def handler(node: Any, _: str) -> None:
+        node.seen, node.kept = node.kept and read(node.kept), kind({1, 2})
+
     with pytest.raises(AdapterError, match="the order of a set"):
         verdict(handler)
 
