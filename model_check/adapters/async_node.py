@@ -78,10 +78,8 @@ class LiveLoop(LiveObject):
     def boot(self, name: NodeId) -> None:
         """Construct the node, and start ``main``."""
         super().boot(name)
-        self.is_threaded, self.loop.preempts = (
-            isinstance(self.node, ThreadedNode),
-            self.node.preempt,
-        )
+        self.is_threaded = isinstance(self.node, ThreadedNode)
+        self.loop.preempts = self.node.preempt
         self.dispatch("main", (self.copied(self.disk.record),))
 
     def enabled(self) -> frozenset[Hashable]:
@@ -101,19 +99,14 @@ class LiveLoop(LiveObject):
             action()
         elif is_typed(body) and "$call" in body:
             serve = _serve_blocking if self._is_threaded(self.node.serve) else _serve
-            call, message = body.pop("$call"), body.get("$message", body)
-            self._start(self.node.serve, partial(serve, self.node, arguments[0], message, call))
+            source, message = arguments[0], body.get("$message", body)
+            reply = partial(_reply, source, loop.resets[source], body.pop("$call"))
+            self._start(self.node.serve, partial(serve, self.node, source, message, reply))
         elif is_typed(body) and "$to" in body:
-            boots, number = body["$to"]
-            reply = (
-                loop.calls.pop((arguments[0], number), None) if boots == self.disk.boots else None
-            )
-            if reply and not reply.done():
-                reply.set_result(body["$result"])
+            self._resolve(arguments[0], *body["$to"], body["$result"])
         else:
-            for (peer, _), reply in loop.calls.items() if handler == "disconnected" else ():
-                if peer == arguments[0] and not reply.done():
-                    reply.set_exception(ConnectionResetError(f"the connection to {peer} broke"))
+            if handler == "disconnected":
+                self._break_connection(*arguments)
             function = getattr(self.node, handler)
             self._start(function, partial(self.current.wrap(function), *arguments))
         loop.run(self.current)
@@ -124,6 +117,17 @@ class LiveLoop(LiveObject):
         # fails, the library is probably not even there.
         if loop.failures and (handler != "main" or _passed(loop.failures[0], self.node.main)):
             raise loop.failures[0]
+
+    def _resolve(self, peer: NodeId, boots: int, number: int, result: object) -> None:
+        future = self.loop.calls.pop((peer, number), None) if boots == self.disk.boots else None
+        if future and not future.done():
+            future.set_result(result)
+
+    def _break_connection(self, peer: NodeId) -> None:
+        self.loop.resets[peer] += bool(self.loop.tasks or self.loop.threads)  # some may serve it
+        for (callee, _), future in self.loop.calls.items():
+            if callee == peer and not future.done():
+                future.set_exception(ConnectionResetError(f"the connection to {peer} broke"))
 
     def _is_threaded(self, handler: object) -> bool:
         return self.is_threaded and not iscoroutinefunction(handler)
@@ -224,15 +228,19 @@ def _handle_blocking(handler: object, body: Callable[[], object]) -> None:
     require_done(handler, body())
 
 
-async def _serve(node: Any, source: NodeId, message: object, call: object) -> None:
+async def _serve(node: Any, source: NodeId, message: object, reply: Any) -> None:
     result = now.node.current.wrap(node.serve)(source, message)
-    result = await result if isawaitable(result) else result
-    node.send(source, {"type": "reply", "$result": result, "$to": call})
+    reply(await result if isawaitable(result) else result)
 
 
-def _serve_blocking(node: Any, source: NodeId, message: object, call: object) -> None:
-    result = node.serve(source, message)
-    node.send(source, {"type": "reply", "$result": result, "$to": call})
+def _serve_blocking(node: Any, source: NodeId, message: object, reply: Any) -> None:
+    reply(node.serve(source, message))
+
+
+def _reply(caller: NodeId, resets: int, call: object, result: object) -> None:
+    """Answer a call, unless the connection on which it came has broken."""
+    if now.node.loop.resets[caller] == resets:
+        Node.send(caller, {"type": "reply", "$result": result, "$to": call})
 
 
 def _send_call(peer: NodeId, message: Any) -> asyncio.Future[Any]:

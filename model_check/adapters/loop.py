@@ -72,6 +72,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         timers: The names and handles of the timers, earliest first.
         runnable: The threads that run in this event, and ``paused`` those that await their own.
         calls: The future of each unanswered call, by peer and number.
+        resets: How often the connection to each peer has broken.
         tasks: The tasks and jobs that are not done, and futures with an unretrieved exception.
         threads: All threads that have not ended.
         failures: The exceptions that nothing has caught or retrieved.
@@ -86,6 +87,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         self.preempts = self.has_called = self.is_closing = False
         self.iterations = self.started_threads = self._scheduled = 0
         self._has_yielded = False
+        self.resets = Counter[str]()
         self.failures = list[BaseException]()
 
     def parts(self) -> dict[str, Any]:
@@ -93,7 +95,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         calls = sorted(self.calls.items(), key=lambda each: (str(each[0][0]), each[0][1]))
         timers = [(name, handle.when(), handle) for name, handle in self.timers]
         ready = *self.ready, *self.runnable, *self.paused
-        flags = self.has_called, bool(self.failures)
+        flags = self.has_called, bool(self.failures), frozenset((+self.resets).items())
         return {"ready": ready, "timers": (*timers,), "calls": (*calls,), "flags": flags}
 
     # What the checker sees.

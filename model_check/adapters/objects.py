@@ -33,12 +33,13 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import TIME_PASSES, AdapterError
 from paxiom.model_check.semantics.environment import sort_concurrent
-from paxiom.model_check.semantics.purity.calls import Invocation, Raised
+from paxiom.model_check.semantics.purity.calls import Invocation, Raised, describe_error
 from paxiom.model_check.semantics.purity.iteration_order import (
     orders,
     rotating,
     rotation,
 )
+from paxiom.model_check.semantics.purity.user_code import raised_at
 
 OTHER_EPOCH = EPOCH + 12_345.678  # repeated runs use it, to expose a dependence on absolute time
 OUTSIDE = (
@@ -335,7 +336,11 @@ class Objects(Replaying[Any]):
         live, run = self._live(self._harness, boot), Run(self._freezer, event.choices, wrap)
         with time_limit(), closing(live), live.active():
             if failed := Invocation(live.replay, (history,), lambda _: None)():
-                return event.choices, failed, []
+                raise AdapterError(
+                    f"a replay of {', '.join(map(str, history))} raises "
+                    f"{describe_error(failed.error)} at {raised_at(failed.error)}, unlike the "
+                    f"first time. It depends on {OUTSIDE}"
+                )
             thawed = event.map_payload(self._freezer.thaw)
             if boot != EPOCH and (rotation.dicts or (wrap and self._freezer.has_sets)):
                 self._freezer.freeze((live.node, thawed.arguments), "self", seen := Seen())

@@ -217,6 +217,21 @@ def test_no_reply_crosses_a_crash() -> None:
     exactly(model_of(Caller, faults=Faults(crashes=1)), (1, 1), (2, 2))
 
 
+@pytest.mark.thorough
+def test_no_reply_crosses_a_disk_loss() -> None:
+    async def calls(node: Any) -> bool:
+        message = node.choose("ab")
+        return bool(await node.call(N2, message) == message)
+
+    async def slow_echo(_node: Any, _source: object, message: str) -> str:
+        return await sleep(1, message)
+
+    network = Network(delivery=Delivery.FIFO, resets=0)
+    faults = Faults(disk_losses=1, nodes=(N1,))
+    model = model_of(node_of(calls, serve=slow_echo), (N1, N2), network=network, faults=faults)
+    exactly(model, True)  # noqa: FBT003
+
+
 def test_a_reset_fails_the_calls_to_that_peer() -> None:
     async def calls(node: Any) -> object:
         with suppress(ConnectionResetError):
