@@ -4,7 +4,7 @@
 import asyncio
 import sys
 from collections.abc import Callable, Hashable, Iterator
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from contextvars import Context
 from functools import partial
 from inspect import isawaitable, iscoroutinefunction
@@ -27,7 +27,7 @@ from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.iteration_order import original
 
 IDLE = "An event runs until the node is idle, unless preempt = True."
-DURATIONS = "Time passes only up to the next timer, or by an hour."
+DURATIONS = "Time passes only to just after the next deadline, or by an hour."
 
 
 class LiveLoop(LiveObject):
@@ -58,9 +58,11 @@ class LiveLoop(LiveObject):
         return ""
 
     @classmethod
-    def simulation(cls) -> AbstractContextManager[object]:
-        """Replace threads, locks and the clock."""
-        return threads.PATCHES.applied()
+    @contextmanager
+    def simulation(cls) -> Iterator[None]:
+        """Also replace threads, locks and the clock."""
+        with super().simulation(), threads.PATCHES.applied():
+            yield
 
     @contextmanager
     def active(self) -> Iterator[None]:

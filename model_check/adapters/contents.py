@@ -70,6 +70,11 @@ def _future(future: Any) -> dict[str, Any]:
     return found
 
 
+def has_finalizer(kind: type) -> bool:
+    """Whether a class has a ``__del__`` that is written in Python."""
+    return isinstance(getattr(kind, "__del__", None), FunctionType)
+
+
 def raw_file(file: Any) -> Any:
     """Return the unbuffered file within an open file."""
     return getattr(getattr(file, "buffer", file), "raw", getattr(file, "buffer", file))

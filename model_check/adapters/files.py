@@ -1,16 +1,19 @@
 """A real directory for each live node, whose files are stored as part of the node's record.
 
-While a node runs, its directory is the working directory, and has the same path for all nodes.
+While a node runs, its directory is the working directory, and has the same path for all nodes. A
+node without one is rejected if it uses a file.
 """
 
+import atexit
 import builtins
 import io
 import os
+import pickle
 import shutil
 import tempfile
 import weakref
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, chdir, contextmanager, nullcontext, suppress
+from contextlib import chdir, contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import count
 from pathlib import Path
@@ -18,7 +21,7 @@ from typing import Any, ClassVar, Literal
 
 from paxiom.model_check.adapters.contents import raw_file
 from paxiom.model_check.adapters.patching import Patches
-from paxiom.model_check.adapters.running import is_exempt, now, reject
+from paxiom.model_check.adapters.running import FILE, is_exempt, now, reject
 
 Durability = Literal["written", "synced"]
 Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; None for a directory
@@ -44,14 +47,13 @@ class Directory:
     @contextmanager
     def mounted(self) -> Iterator[None]:
         """Move the directory to ``path``, in place of any other, and work there within a block."""
-        with PATCHES.applied():
-            outer, Directory._mounted = Directory._mounted, self
-            aside = _moved(self.path, outer._home) if outer else nullcontext()  # noqa: SLF001
-            try:
-                with aside, _moved(self._home, self.path), chdir(self.path):
-                    yield
-            finally:
-                Directory._mounted = outer
+        outer, Directory._mounted = Directory._mounted, self
+        aside = _moved(self.path, outer._home) if outer else nullcontext()  # noqa: SLF001
+        try:
+            with aside, _moved(self._home, self.path), chdir(self.path):
+                yield
+        finally:
+            Directory._mounted = outer
 
     def _entries(self) -> list[tuple[str, Path]]:
         return sorted((x.relative_to(self.path).as_posix(), x) for x in self.path.rglob("*"))
@@ -121,16 +123,16 @@ def _text(data: bytes) -> str | bytes:
 def _confined(real: Callable[..., Any], paths: int, /, *arguments: Any, **keywords: Any) -> Any:
     """Call a function whose first arguments are paths. A crash may come before or after it."""
     directory = now.node and now.node.directory
-    if not directory or is_exempt():
+    if not now.node or is_exempt() or not (directory or now.node.current):  # observe may log
         return real(*arguments, **keywords)
     given = (*arguments, *(keywords[x] for x in ("file", "path", "src", "dst") if x in keywords))
-    for each in given[:paths]:
-        if not isinstance(each, int) and not Path(os.fsdecode(each)).resolve().is_relative_to(
-            directory.path
-        ):
-            reject(
-                f"uses {os.fspath(each)!r}, outside the node's directory: give it a relative path"
-            )
+    for each in (os.fsdecode(x) for x in given[:paths] if not isinstance(x, int)):
+        if not directory:
+            reject(FILE)
+        if not Path(each).resolve().is_relative_to(directory.path):
+            reject(f"uses {each!r}, outside the node's directory: give it a relative path")
+    if not directory:
+        return real(*arguments, **keywords)
     directory.on_change()
     result = real(*arguments, **keywords)
     if isinstance(result, io.IOBase):
@@ -150,9 +152,21 @@ def _sync(file: Any) -> None:
         now.node.directory.sync(file)
 
 
-def simulation(files: Durability | None) -> AbstractContextManager[object]:
-    """Watch the functions that change files within a block, if nodes have any."""
-    return PATCHES.applied() if files else nullcontext()
+class _Pickler(pickle._Pickler):  # noqa: SLF001 - only this one can be changed
+    """Writes equal values as equal bytes, even if their equal strings are different objects."""
+
+    def memoize(self, obj: Any) -> None:
+        if not isinstance(obj, str | bytes | tuple | frozenset):
+            super().memoize(obj)
+
+
+def _dump(obj: object, file: Any, *arguments: Any, **keywords: Any) -> None:
+    _Pickler(file, *arguments, **keywords).dump(obj)
+
+
+def _dumps(obj: object, *arguments: Any, **keywords: Any) -> bytes:
+    _dump(obj, file := io.BytesIO(), *arguments, **keywords)
+    return file.getvalue()
 
 
 _MKDIR, _RENAME = os.mkdir, os.rename
@@ -168,3 +182,6 @@ for _module, _names, _paths in (
     )
 PATCHES.fake(os, **{name: _sync for name in ("fsync", "fdatasync") if hasattr(os, name)})
 PATCHES.fake(tempfile, _get_candidate_names=lambda: map(str, count()))
+PATCHES.fake(pickle, dump=_dump, dumps=_dumps)
+PATCHES.replace(pickle, "Pickler", _Pickler)
+PATCHES.fake(atexit, register=lambda function, /, *_, **__: function)  # a node only ever crashes

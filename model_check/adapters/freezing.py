@@ -43,6 +43,7 @@ from paxiom.model_check.adapters.contents import (
     Machinery,
     attributes_of,
     captured_by,
+    has_finalizer,
     layout,
     reduced,
 )
@@ -265,6 +266,7 @@ class Freezer:
     Attributes:
         classes: The classes of the instances that were frozen. The caller may empty it.
         has_sets: Whether any set so far had several members.
+        has_finalizers: Whether any object so far had a ``__del__``.
     """
 
     def __init__(
@@ -272,7 +274,7 @@ class Freezer:
     ) -> None:
         """``variables`` names, by id(), the objects that class and module variables refer to."""
         self.classes: set[type] = set()
-        self.has_sets = False
+        self.has_sets = self.has_finalizers = False
         self._values, self._variables = (*values, weakref.ref), variables
         self._dict: Any = Dict if dict_order else frozendict
         self._constants: dict[Hashable, Constant] = {}
@@ -482,7 +484,9 @@ class Freezer:
             remedy = next(text for kinds, text in REMEDIES.items() if isinstance(value, kinds))
             remedy = remedy if path[0] == "self" else "send and persist only plain data"
             _reject(path, f"a {kind.__qualname__}", remedy)
-        self.classes.add(kind)
+        if kind not in self.classes:
+            self.classes.add(kind)
+            self.has_finalizers |= has_finalizer(kind)
         seen.has_frames |= "$position" in own
         if "$offset" in own:
             seen.inexact.add("What an open file has buffered is not part of the state.")

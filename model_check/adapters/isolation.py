@@ -34,6 +34,7 @@ from frozendict import frozendict
 from paxiom.model_check.adapters.contents import LOCK, RLOCK, attributes_of, captured_by, layout
 from paxiom.model_check.adapters.freezing import ATOMS, SCALARS
 from paxiom.model_check.adapters.running import (
+    FILE,
     SECOND_LOOP,
     SOCKET,
     SUBPROCESS,
@@ -54,7 +55,6 @@ IMPURITIES = {
     RANDOM: "draws a random number: replace that by a constant, or by Node.choose",
 }
 THREAD = "starts a real thread: subclass ThreadedNode, which simulates threading.Thread"
-FILE = 'opens a file: give Objects files="written", or use a storage that calls Node.persist'
 EVENT_LOOP = "uses an asyncio event loop, which no event would run: subclass AsyncNode"
 EVENT_LOOP_FUNCTIONS = {"get_event_loop", "create_task", "ensure_future"}
 # What a function does wrong, by a prefix of its module and qualified name.

@@ -33,6 +33,7 @@ from paxiom.model_check.semantics.adapter import TIME_PASSES
 
 MAX_SCHEDULED = 10_000  # callbacks and threads in one event
 HOUR = 3_600  # seconds that pass at once while no timer is set
+LATE = 10**-DIGITS  # time passes just beyond a deadline, since real timers are late
 RESUME = "resume"  # the timer that continues with the callbacks that are ready
 
 
@@ -107,8 +108,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         found = dict[Hashable, Callable[[], object]]()
         if self.timers:
             found[self.timers[0][0]] = self._expire
-        if not self.timers or self.timers[0][1].when() > now.seconds:
-            found[TIME_PASSES] = self._pass_time
+        if not self.timers or self.timers[0][1].when() >= now.seconds:
+            found[TIME_PASSES] = partial(self._pass_time, LATE * bool(self.timers))
         if self.ready:
             found[RESUME, 0] = bool
         counts = Counter[str]()
@@ -117,9 +118,9 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
             found[thread.name, counts[thread.name]] = partial(self._unpause, thread)
         return found
 
-    def _pass_time(self) -> None:
+    def _pass_time(self, more: float = 0) -> None:
         until = self.timers[0][1].when() if self.timers else now.seconds + HOUR
-        now.seconds = max(now.seconds, round(float(until), DIGITS))
+        now.seconds = max(now.seconds, round(float(until) + more, DIGITS))
 
     def _expire(self) -> None:
         self._pass_time()

@@ -2,9 +2,10 @@
 
 import gc
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
 from copy import deepcopy
 from dataclasses import dataclass, replace
+from functools import cache
 from itertools import islice
 from typing import Any, ClassVar, NamedTuple, TypeVar
 
@@ -12,8 +13,9 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Persist, Send, Step
 from paxiom.model_check.adapters import frames
 from paxiom.model_check.adapters.clock import DIGITS
+from paxiom.model_check.adapters.contents import has_finalizer
 from paxiom.model_check.adapters.differences import difference
-from paxiom.model_check.adapters.files import Directory, Durability, Files
+from paxiom.model_check.adapters.files import PATCHES, Directory, Durability, Files
 from paxiom.model_check.adapters.freezing import Freezer, Opaque, Seen
 from paxiom.model_check.adapters.isolation import Isolation
 from paxiom.model_check.adapters.replaying import BOOTS, MAX_CHOICES, MAX_RUNS, Choices, Event
@@ -165,7 +167,7 @@ class LiveObject(LiveNode):
     @classmethod
     def simulation(cls) -> AbstractContextManager[object]:
         """Replace what these nodes must not get from the standard library, within a block."""
-        return nullcontext()
+        return PATCHES.applied()
 
     @contextmanager
     def active(self) -> Iterator[None]:
@@ -323,9 +325,22 @@ class LiveObject(LiveNode):
             return difference(Step(self.frozen()), Step(state))
 
     def close(self) -> None:
-        """Delete the node's directory."""
+        """Delete the node's directory, and keep the finalizers of its objects from ever running."""
+        if self.node is not None and (self.harness.freezer.has_finalizers or not self.events):
+            seen = Seen()
+            with suppress(AdapterError), self.active():
+                self.frozen(seen)
+            for _, each in seen.values():
+                if has_finalizer(type(each)):
+                    object.__setattr__(each, "__class__", _without_finalizer(type(each)))
+        self.node = None
         if self.directory:
             self.directory.delete()
+
+
+@cache
+def _without_finalizer(kind: Any) -> Any:
+    return type(kind)(kind.__name__, (kind,), {"__slots__": (), "__del__": staticmethod(bool)})
 
 
 def require_done(handler: Any, result: object) -> None:

@@ -164,7 +164,7 @@ class Objects(Replaying[Any]):
         live, history = self._booted_for(state)
         with live.active():
             live.replay(history)
-        if self._live is LiveObject and not self._files:
+        if self._live is LiveObject and not (self._files or self._freezer.has_finalizers):
             return live.node
         node = copy.copy(live.node)  # its tasks refer to the original, and would keep that alive
         weakref.finalize(node, live.close)
@@ -272,7 +272,7 @@ class Objects(Replaying[Any]):
     def _compute(self, state: Any, event: Event) -> Results:
         history, self._reasons = self._history(state), set()
         guard = self._isolation.guarding(event.__str__)  # it must not see the patches come and go
-        with self._live.simulation(), directories.simulation(self._files), guard:
+        with self._live.simulation(), guard:
             results = explore(event, partial(self._execute, history, is_first=True))
             has_frames = not self._reasons.isdisjoint((FRAMES, UNREADABLE))
             if not has_frames or self._is_sampled():

@@ -10,7 +10,7 @@ from typing import Any
 from paxiom.model_check.adapters.running import now
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
-IMPORTERS = "threading", "queue"  # standard modules that import what is replaced by name
+IMPORTERS = "threading", "queue", "shelve"  # standard modules that import what is replaced by name
 
 
 def within_nodes(real: Callable[..., Any], fake: Callable[..., Any]) -> Callable[..., Any]:

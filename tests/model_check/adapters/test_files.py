@@ -1,6 +1,9 @@
 """A node's directory: what a crash leaves of its files, and what a check leaves of it."""
 
+import atexit
+import gc
 import os
+import pickle
 import tempfile
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -140,3 +143,42 @@ def test_each_node_has_its_own_files_and_a_disk_loss_erases_them() -> None:
 def test_a_path_outside_the_directory_is_rejected(update: Update) -> None:
     with pytest.raises(AdapterError, match=r"test_files.py, line \d+\) uses .* a relative path"):
         check(storing(update), reference=True)
+
+
+class Saving:
+    """Saves itself when it is dropped, as a shelf does."""
+
+    def __init__(self) -> None:
+        self.cycle = self
+        atexit.register(self.__del__)
+
+    def __del__(self) -> None:
+        Path("saved").touch()
+
+
+@pytest.mark.parametrize("base", [Node, AsyncNode])
+def test_a_crash_runs_no_finalizer(
+    base: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    class Keeper(base):  # type: ignore[misc]
+        def __init__(self, *_: object) -> None:
+            self.outcome, self.kept = Path("saved").exists(), Saving()
+
+    monkeypatch.chdir(tmp_path)
+    registered = atexit._ncallbacks()  # noqa: SLF001
+    exactly(model_of(Keeper, files="written", faults=Faults(crashes=1)), False)  # noqa: FBT003
+    gc.collect()
+
+    assert atexit._ncallbacks() == registered  # noqa: SLF001
+    assert not [*tmp_path.iterdir()]
+
+
+def test_a_pickle_does_not_depend_on_the_identity_of_strings() -> None:
+    class Pickling(Node):
+        def __init__(self, *_: object) -> None:
+            same, equal = ["ab"] * 2, ["ab", "".join("ab")]
+            self.outcome = pickle.dumps(same) == pickle.dumps(equal)
+            first, second = pickle.loads(pickle.dumps([same, same]))  # noqa: S301
+            assert first is second
+
+    exactly(model_of(Pickling), True)  # noqa: FBT003
