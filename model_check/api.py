@@ -460,7 +460,7 @@ def _walk_first(search: partial[Result], model: Model) -> Result:
     if unsupported:
         raise UserError(f"{UNREADABLE} For random walks, leave out {', '.join(unsupported)}")
     if result.violation:
-        return replace(result, warnings=(*result.warnings, UNREADABLE))
+        return replace(result, inexact=UNREADABLE)
     is_timed_out = result.stopped == f"reached {limit:g} seconds"
     if is_timed_out and result.walks and all(result.examples.values()):
         return replace(result, verdict=Verdict.PASSED, stopped=None)

@@ -14,12 +14,13 @@ from typing import Any, ClassVar
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.adapters import frames, threads
-from paxiom.model_check.adapters.contents import RLOCK
-from paxiom.model_check.adapters.freezing import Alias, Seen, is_typed
+from paxiom.model_check.adapters.contents import LOCK, RLOCK
+from paxiom.model_check.adapters.freezing import WAITING, Alias, Seen, is_typed
 from paxiom.model_check.adapters.loop import HOUR, MAX_SCHEDULED, Loop
 from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run, SilentRun, require_done
 from paxiom.model_check.adapters.replaying import Event
 from paxiom.model_check.adapters.running import EPOCH, Rejected, break_out, fail, now, tracing
+from paxiom.model_check.adapters.supervision import StuckError, supervised
 from paxiom.model_check.adapters.threads import Fiber, wait_until
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.model import Model
@@ -27,7 +28,8 @@ from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.iteration_order import original
 
 IDLE = "An event runs until the node is idle, unless preempt = True."
-DURATIONS = "Time passes only to just after the next deadline, or by an hour."
+HELD = "A failed task counts only once no waiting code can retrieve its exception."
+DURATIONS = "Time passes only up to the next deadline, or by an hour."
 
 
 class LiveLoop(LiveObject):
@@ -97,6 +99,7 @@ class LiveLoop(LiveObject):
         if loop.failures:
             raise loop.failures[0]
         body: Any = arguments[-1] if handler == "receive" else None
+        is_callback = False
         if handler == "fire" and (action := loop.enabled().get(arguments[0])):
             action()
         elif is_typed(body) and "$call" in body:
@@ -105,22 +108,27 @@ class LiveLoop(LiveObject):
             reply = partial(_reply, source, loop.resets[source], body.pop("$call"))
             self._start(self.node.serve, partial(serve, self.node, source, message, reply))
         elif is_typed(body) and "$to" in body:
-            self._resolve(arguments[0], *body["$to"], body["$result"])
+            self._resolve(arguments[0], body["$to"], body["$result"])
         else:
             if handler == "disconnected":
                 self._break_connection(*arguments)
             function = getattr(self.node, handler)
-            self._start(function, partial(self.current.wrap(function), *arguments))
-        loop.run(self.current)
-        if not loop.preempts and (loop.iterations > 1 or loop.started_threads):
+            is_callback = not self._start(
+                function, partial(self.current.wrap(function), *arguments)
+            )
+        if not (loop.preempts and is_callback):  # other messages may arrive in the same iteration
+            loop.run(self.current)
+        if not loop.preempts and loop.scheduled > (0 if is_callback else 1):
             self.inexact.add(IDLE)
+        loop.scheduled = 0
         loop.failures += self._unretrieved()
         # A boot cannot be a violation, so an exception waits for the next event. But if main itself
         # fails, the library is probably not even there.
         if loop.failures and (handler != "main" or _passed(loop.failures[0], self.node.main)):
             raise loop.failures[0]
 
-    def _resolve(self, peer: NodeId, boots: int, number: int, result: object) -> None:
+    def _resolve(self, peer: NodeId, call: tuple[int, int], result: object) -> None:
+        boots, number = call
         future = self.loop.calls.pop((peer, number), None) if boots == self.disk.boots else None
         if future and not future.done():
             future.set_result(result)
@@ -134,21 +142,30 @@ class LiveLoop(LiveObject):
     def _is_threaded(self, handler: object) -> bool:
         return self.is_threaded and not iscoroutinefunction(handler)
 
-    def _start(self, handler: object, body: Callable[[], Any]) -> None:
+    def _start(self, handler: object, body: Callable[[], Any]) -> bool:
+        """Run a handler; return whether it has become a task or a thread."""
         if self._is_threaded(handler):
             Fiber(partial(_handle_blocking, handler, body), handler)
         elif isawaitable(result := body()):
             asyncio.ensure_future(result)  # noqa: RUF006 - the loop keeps it
         else:
             require_done(handler, result)
+            return False
+        return True
 
     def _unretrieved(self) -> list[BaseException]:
-        """Return the exceptions of tasks, except those that a waiting one may yet retrieve."""
+        """Return the exceptions of tasks, except those that waiting code may yet retrieve."""
         tasks = self.loop.tasks = [x for x in self.loop.tasks if x._log_traceback or not x.done()]
-        seen, failed = Seen(), [each for each in tasks if each.done()]
-        if failed:
-            self.frozen(seen)
-        return [each.exception() for each in failed if id(each) not in seen.awaited]
+        if not (failed := [each for each in tasks if each.done()]):
+            return []
+        self.frozen(seen := Seen())
+        self.inexact.add(HELD)
+        blocked = [x for each in self.loop.threads for x in frames.stack(each.greenlet.gr_frame)]
+        waiting = [*blocked, *filter(None, map(frames.frame_of, seen.machinery))]
+        names = {WAITING}.union(*(frames.loaded_attributes(each.f_code) for each in waiting))
+        if any(frames.in_loop(each.f_code, each.f_lasti, ("",)) for each in blocked):
+            failed = [x for x in failed if type(x) is not threads.Job]  # its iterator is unknown
+        return [each.exception() for each in failed if names.isdisjoint(seen.holders[id(each)])]
 
     def surroundings(self) -> dict[str, object]:
         """Add the loop, and the disk, which the first call persists again."""
@@ -167,10 +184,10 @@ class LiveLoop(LiveObject):
         state = super().frozen(seen)
         self.inexact.update([DURATIONS] * seen.has_times)
         for path, each in seen.values():
-            if type(each) is RLOCK and each._is_owned():  # type: ignore[attr-defined]
+            if type(each) in (LOCK, RLOCK) and repr(each).startswith("<locked"):
                 raise AdapterError(
-                    f"{Alias(path)} is a real lock, which does not keep simulated threads apart: "
-                    "create it with threading.RLock() when the node runs"
+                    f"{Alias(path)} is a real lock, which simulated threads cannot wait for: "
+                    "let the harness replace it by a new threading.Lock() or RLock()"
                 )
         return state
 
@@ -181,13 +198,11 @@ class LiveLoop(LiveObject):
         discarded, and it is stopped if it tries real I/O.
         """
         self.loop.is_closing, self.current = True, SilentRun(self.harness.freezer, ())
-        try:
-            self._end_all()
-        except KeyboardInterrupt:
-            self._end_all()
-            raise
-        finally:
-            super().close()
+        with supervised():
+            try:
+                self._end_all()
+            finally:
+                super().close()
 
     def _end_all(self) -> None:
         isolation = self.harness.isolation
@@ -196,7 +211,7 @@ class LiveLoop(LiveObject):
                 for end in islice(_unfinished(self.loop), MAX_SCHEDULED):
                     with suppress(Exception, Rejected), tracing(sys.gettrace()):
                         isolation.profiled(end)
-                now.error = None
+                    now.error = now.error if isinstance(now.error, StuckError) else None
 
 
 def _passed(error: BaseException, function: Any) -> bool:

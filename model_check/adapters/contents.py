@@ -11,7 +11,7 @@ import weakref
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from contextvars import Context
+from contextvars import Context, ContextVar, Token
 from functools import cache, partial
 from types import CellType, FunctionType, MemberDescriptorType, SimpleNamespace
 from typing import Any, NamedTuple
@@ -66,7 +66,7 @@ def _future(future: Any) -> dict[str, Any]:
     found = {name: getattr(future, name) for name in names}
     if isinstance(future, asyncio.Task) and not future.done():
         found |= {name: getattr(future, name) for name in ("_coro", "_fut_waiter", "_must_cancel")}
-        found |= {"$cancelling": future.cancelling(), "$name": future.get_name()}
+        found |= {"$cancelling": future.cancelling()}
     return found
 
 
@@ -104,6 +104,8 @@ READERS: dict[Any, Reader] = {
     CellType: lambda it: {"$contents": tuple(gc.get_referents(it))},
     FunctionType: lambda it: {"$code": it.__code__, "$captured": (*captured_by(it),)},
     Context: lambda it: {"$items": (*sorted(((k.name, x) for k, x in it.items()), key=_first),)},
+    ContextVar: lambda it: {"$name": it.name},
+    Token: lambda it: {} if it.old_value is Token.MISSING else {"$old_value": it.old_value},
     asyncio.Future: _future,
     asyncio.Task: _future,
     **dict.fromkeys(frames.ROUTINES, frames.routine_parts),

@@ -1,12 +1,11 @@
 """Find the line at which two executions of the same events first differ."""
 
-from contextlib import closing, suppress
+from contextlib import suppress
 from pathlib import Path
 from types import FrameType, FunctionType
 from typing import Any, NamedTuple
 
 from paxiom.model_check.adapters.freezing import Seen
-from paxiom.model_check.adapters.isolation import time_limit
 from paxiom.model_check.adapters.node import LiveObject, Run
 from paxiom.model_check.adapters.replaying import BOOTS, History
 from paxiom.model_check.adapters.running import culprit, module_name, tracing
@@ -56,7 +55,7 @@ def _samples(live: LiveObject, history: History) -> list[_Sample]:
             samples.append(_Sample(before, places[frame], values))
         return trace
 
-    with suppress(Exception), time_limit(), closing(live), live.active():
+    with suppress(Exception), live.lifetime():
         for each in history:
             arguments = each, each.map_payload(freezer.thaw), Run(freezer, each.choices)
             with tracing(trace):

@@ -10,6 +10,7 @@ import io
 import os
 import pickle
 import shutil
+import signal
 import tempfile
 import weakref
 from collections.abc import Callable, Iterator
@@ -26,6 +27,7 @@ from paxiom.model_check.adapters.running import FILE, is_exempt, now, reject
 Durability = Literal["written", "synced"]
 Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; None for a directory
 
+LINK = "makes a link, which a node's directory cannot hold: replace that by a copy or a rename"
 TOKEN = os.urandom(4).hex()  # a killed process with the same id may have left its directory
 ASSUMPTIONS: dict[Durability, str] = {
     "written": "a crash keeps all writes to files, also those that were not synced",
@@ -38,10 +40,12 @@ class Directory:
 
     _mounted: ClassVar["Directory | None"] = None
 
-    def __init__(self, durability: Durability, on_change: Callable[[], None]) -> None:
+    def __init__(self, durability: Durability, on_change: Callable[..., None]) -> None:
         self.on_change, self.opened = on_change, weakref.WeakSet[io.IOBase]()
-        self._keeps_unsynced, self._synced = durability == "written", dict[int, bytes]()  # by inode
+        self.keeps_unsynced, self._synced = durability == "written", dict[int, bytes]()  # by inode
         self._home = Path(tempfile.mkdtemp(prefix="paxiom-")).resolve()
+        self._remove = weakref.finalize(self, _remove, self._home)
+        self.descriptors = dict[int, int]()  # the inode of each that os.open has returned
         self.path = self._home.with_name(f"paxiom-{os.getpid()}-{TOKEN}")
 
     @contextmanager
@@ -55,8 +59,13 @@ class Directory:
         finally:
             Directory._mounted = outer
 
-    def _entries(self) -> list[tuple[str, Path]]:
-        return sorted((x.relative_to(self.path).as_posix(), x) for x in self.path.rglob("*"))
+    def _entries(self) -> list[tuple[str, os.DirEntry[str]]]:
+        folders, found = [""], []
+        for folder in folders:
+            for each in os.scandir(f"{self.path}/{folder}"):
+                found.append((name := folder + each.name, each))
+                folders += [f"{name}/"] * each.is_dir(follow_symlinks=False)
+        return sorted(found)
 
     def read(self) -> Files:
         """Return the files as the node sees them."""
@@ -64,7 +73,7 @@ class Directory:
 
     def durable(self) -> Files:
         """Return the files as a crash would leave them."""
-        if self._keeps_unsynced:
+        if self.keeps_unsynced:
             return self.read()
         inodes = {name: None if x.is_dir() else x.stat().st_ino for name, x in self._entries()}
         self._synced = {x: data for x, data in self._synced.items() if x in inodes.values()}
@@ -88,16 +97,24 @@ class Directory:
         for _, each in self._entries():
             if each.is_file() and each.stat().st_ino == inode:
                 self._synced[inode] = _bytes(each)
-        self.on_change()
+        self.on_change(is_seen=True)
 
     def delete(self) -> None:
         """Delete the directory, and close the files that the node has left open."""
         for each in [*self.opened]:
             with suppress(OSError, ValueError):
                 each.close()
-        outer, now.node = now.node, None  # another node may be in view
-        shutil.rmtree(self._home, ignore_errors=True)
-        now.node = outer
+        for descriptor, inode in self.descriptors.items():
+            with suppress(OSError):
+                if os.fstat(descriptor).st_ino == inode:  # or else the number has been reused
+                    os.close(descriptor)
+        self._remove()
+
+
+def _remove(home: Path) -> None:
+    outer, now.node = now.node, None  # another node may be running
+    shutil.rmtree(home, ignore_errors=True)
+    now.node = outer
 
 
 @contextmanager
@@ -109,7 +126,7 @@ def _moved(source: Path, target: Path) -> Iterator[None]:
         _RENAME(target, source)
 
 
-def _bytes(path: Path) -> bytes:
+def _bytes(path: os.DirEntry[str]) -> bytes:
     with io.FileIO(path) as file:
         return file.readall()
 
@@ -129,7 +146,7 @@ def _confined(real: Callable[..., Any], paths: int, /, *arguments: Any, **keywor
     for each in (os.fsdecode(x) for x in given[:paths] if not isinstance(x, int)):
         if not directory:
             reject(FILE)
-        if not Path(each).resolve().is_relative_to(directory.path):
+        if not f"{os.path.abspath(each)}{os.sep}".startswith(f"{directory.path}{os.sep}"):  # noqa: PTH100
             reject(f"uses {each!r}, outside the node's directory: give it a relative path")
     if not directory:
         return real(*arguments, **keywords)
@@ -139,8 +156,18 @@ def _confined(real: Callable[..., Any], paths: int, /, *arguments: Any, **keywor
         directory.opened.add(result)
         raw = raw_file(result)  # the reference is weak, so that a file still closes when dropped
         vars(raw)["write"] = partial(_write, weakref.ref(raw))
-    directory.on_change()
+    directory.on_change(is_seen=True)
     return result
+
+
+def _open_descriptor(path: Any, flags: int, *arguments: Any, **keywords: Any) -> int:
+    directory = now.node.directory
+    if directory and flags & getattr(os, "O_DSYNC", 0) and not directory.keeps_unsynced:
+        reject('opens a file with O_SYNC, which is not followed: use files="written"')
+    descriptor: int = _confined(_OPEN, 1, path, flags, *arguments, **keywords)
+    if directory and not is_exempt():
+        directory.descriptors[descriptor] = os.fstat(descriptor).st_ino
+    return descriptor
 
 
 def _write(file: Callable[[], Any], data: bytes) -> Any:
@@ -157,7 +184,7 @@ class _Pickler(pickle._Pickler):  # noqa: SLF001 - only this one can be changed
 
     def memoize(self, obj: Any) -> None:
         if not isinstance(obj, str | bytes | tuple | frozenset):
-            super().memoize(obj)
+            super().memoize(obj)  # type: ignore[misc]
 
 
 def _dump(obj: object, file: Any, *arguments: Any, **keywords: Any) -> None:
@@ -169,19 +196,21 @@ def _dumps(obj: object, *arguments: Any, **keywords: Any) -> bytes:
     return file.getvalue()
 
 
-_MKDIR, _RENAME = os.mkdir, os.rename
+_OPEN, _MKDIR, _RENAME = os.open, os.mkdir, os.rename
 PATCHES = Patches()
 for _module, _names, _paths in (
     (builtins, "open", 1),
     (io, "open", 1),
-    (os, "open mkdir rmdir remove unlink truncate ftruncate write", 1),
+    (os, "mkdir rmdir remove unlink truncate ftruncate write pwrite writev", 1),
     (os, "rename replace", 2),
 ):
-    PATCHES.fake(
-        _module, **{x: partial(_confined, getattr(_module, x), _paths) for x in _names.split()}
-    )
+    for _name in filter(partial(hasattr, _module), _names.split()):
+        PATCHES.fake(_module, **{_name: partial(_confined, getattr(_module, _name), _paths)})
+PATCHES.fake(os, open=_open_descriptor)
+PATCHES.fake(os, **dict.fromkeys(("link", "symlink"), lambda *_, **__: reject(LINK)))
 PATCHES.fake(os, **{name: _sync for name in ("fsync", "fdatasync") if hasattr(os, name)})
 PATCHES.fake(tempfile, _get_candidate_names=lambda: map(str, count()))
 PATCHES.fake(pickle, dump=_dump, dumps=_dumps)
 PATCHES.replace(pickle, "Pickler", _Pickler)
 PATCHES.fake(atexit, register=lambda function, /, *_, **__: function)  # a node only ever crashes
+PATCHES.fake(signal, signal=lambda *_: signal.SIG_DFL)

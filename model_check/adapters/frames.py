@@ -22,7 +22,7 @@ ROUTINES = {CoroutineType: "cr", GeneratorType: "gi", AsyncGeneratorType: "ag"} 
 # The instructions after which the next one does not run, and those that can end a statement.
 STOPS = "RETURN_VALUE", "RETURN_CONST", "RAISE_VARARGS", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD"
 ENDS = "STORE_", "POP_TOP"
-ACCUMULATING = "LIST_APPEND", "SET_ADD", "MAP_ADD", "YIELD_VALUE"
+ACCUMULATING = "LIST_APPEND", "SET_ADD", "MAP_ADD", "YIELD_VALUE"  # as in a comprehension
 UNBOUND = "<unbound>"
 INTROSPECTION = {"locals", "vars", "eval", "exec", "super", "_getframe", "currentframe"}
 
@@ -105,14 +105,20 @@ def stack_parts(innermost: FrameType | None) -> Iterator[object]:
 
 
 @cache
-def accumulates(code: CodeType, offset: int) -> bool:
-    """Whether an offset is in a comprehension or the like, whose results so far cannot be read."""
+def loaded_attributes(code: CodeType) -> set[str]:
+    """Return the names of the attributes that a function reads."""
+    return {each.argval for each in dis.get_instructions(code) if each.opname == "LOAD_ATTR"}
+
+
+@cache
+def in_loop(code: CodeType, offset: int, opnames: tuple[str, ...]) -> bool:
+    """Whether an offset is in a ``for`` loop with an instruction that begins like one of these."""
     instructions = [*dis.get_instructions(code)]
     return any(
         loop.offset < min(offset, each.offset) and max(offset, each.offset) < loop.argval
         for loop in instructions
         for each in (instructions if loop.opname == "FOR_ITER" else ())
-        if each.opname in ACCUMULATING
+        if each.opname.startswith(opnames)
     )
 
 

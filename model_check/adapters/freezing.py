@@ -11,6 +11,7 @@ import logging
 import re
 import socket
 import weakref
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, make_dataclass
@@ -231,6 +232,10 @@ def _may_be_immutable(kind: type) -> bool:
     return issubclass(kind, kinds) or layout(kind).is_frozen
 
 
+def _last_attribute(path: Path) -> list[str]:
+    return [each for each in path if type(each) is str and each.isidentifier()][-1:]
+
+
 def is_typed(message: Any) -> bool:
     """Whether a message is a dict that is named after its "type"."""
     is_named = type(message) is dict and type(message.get("type")) is str
@@ -244,7 +249,7 @@ class Seen(dict[int, tuple[Path, Any]]):
         horizon: The age in seconds at which a time is clamped.
         surroundings: What belongs to a node but is not in it. It is frozen like more attributes.
         machinery: The tasks, futures, timers, threads and suspended frames.
-        awaited: The id() of those that other machinery refers to, and not only the node.
+        holders: For the id() of each of those, the attributes that hold it, or WAITING.
         has_times: Whether there was a time, and ``has_clamped`` whether one was clamped.
         has_frames: Whether there was a suspended frame.
         inexact: Why anything else may differ although its frozen form does not.
@@ -256,7 +261,7 @@ class Seen(dict[int, tuple[Path, Any]]):
     def __init__(self) -> None:
         self.surroundings: dict[str, object] = {}
         self.machinery: list[Any] = []
-        self.awaited: set[int] = set()
+        self.holders = defaultdict[int, set[Hashable]](set)
         self.inexact: set[str] = set()
 
 
@@ -385,8 +390,7 @@ class Freezer:
         if id(value) not in seen:
             seen[id(value)] = (len(seen.machinery),), value
             seen.machinery.append(value)
-        if WAITING in path:
-            seen.awaited.add(id(value))
+        seen.holders[id(value)].update([WAITING] if WAITING in path else _last_attribute(path))
         return self._intern(Opaque, [type(value).__name__, *seen[id(value)][0]], Opaque)
 
     def _collection(self, kind: Any, value: Any, path: Path, seen: Any) -> Any:

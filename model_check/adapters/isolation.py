@@ -9,7 +9,6 @@ import dis
 import gc
 import itertools
 import logging
-import signal
 import socket
 import sys
 import threading
@@ -38,11 +37,8 @@ from paxiom.model_check.adapters.running import (
     SECOND_LOOP,
     SOCKET,
     SUBPROCESS,
-    callers,
     is_exempt,
-    library_frame,
     module_name,
-    now,
     reject,
 )
 from paxiom.model_check.semantics.adapter import AdapterError
@@ -75,13 +71,13 @@ PROCESS_FUNCTIONS = "fork", "system", "posix_spawn", "posix_spawnp", "execv", "e
 SUSPECTS = frozenset(
     """time time_ns monotonic monotonic_ns perf_counter perf_counter_ns process_time clock_gettime
     localtime gmtime now utcnow today random getrandbits urandom getrandom start_new_thread
-    start_joinable_thread open bind connect connect_ex send sendall sendto recv""".split()  # noqa: SIM905
+    start_joinable_thread open bind connect connect_ex send sendall sendto recv
+    gethostbyname gethostbyname_ex gethostbyaddr getnameinfo""".split()  # noqa: SIM905
 ).union(PROCESS_FUNCTIONS)
 METHOD_PARTS = "__func__", "__self__", "fget", "fset"
 STATE_IN_REPR = itertools.count, LOCK, RLOCK
 LOCAL = threading.local  # that name is replaced while nodes run
 MISSING = object()
-MAX_SECONDS, TICKS = 10, 100  # of one run of one event
 MAX_RESULTS = 32  # of one memoized function that are watched; each slows down every event
 
 
@@ -348,7 +344,7 @@ class Isolation:
             raise AdapterError(
                 f"{describe_event()} changes {changed[0]}, which all nodes and states share: "
                 "keep it in an attribute of the node or, if it is a cache or a log that "
-                "cannot affect a node, list the object in caches="
+                "cannot affect a node, list the object, or else its class, in caches="
             )
 
 
@@ -377,7 +373,7 @@ def _differs(snapshot: Snapshot) -> bool:
 
 
 def _impurity(function: Any) -> str | None:
-    if isinstance(function.__self__, socket.socket):
+    if isinstance(function.__self__, socket.socket) or function.__module__ == "_socket":
         return SOCKET
     if function.__name__ in PROCESS_FUNCTIONS:
         return SUBPROCESS if isinstance(function.__self__, ModuleType) else None
@@ -386,31 +382,3 @@ def _impurity(function: Any) -> str | None:
     if function.__name__ == "open":
         return FILE if isinstance(function.__self__, ModuleType) else None
     return IMPURITIES.get(impurity_of(function) or ("", ""))
-
-
-@contextmanager
-def time_limit() -> Iterator[None]:
-    """Reject a node that runs for MAX_SECONDS. This needs the main thread, and POSIX signals."""
-    is_main = threading.get_native_id() == threading.main_thread().native_id
-    if not (is_main and hasattr(signal, "setitimer")):
-        yield
-        return
-
-    ticks = itertools.count(1)  # they do not pile up while the process is stopped
-
-    def expire(*_: object) -> None:
-        is_excused = is_exempt() or any(module_name(each) == "bdb" for each in callers())
-        if not is_excused and next(ticks) >= TICKS and now.node and library_frame():
-            reject(
-                f"has not yielded for {MAX_SECONDS} s: let it await or sleep, and replace any "
-                "real lock, queue or call that it waits for"
-            )
-
-    handler = signal.signal(signal.SIGALRM, expire)
-    outer = signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS / TICKS, MAX_SECONDS / TICKS)
-    try:
-        yield
-    finally:
-        signal.setitimer(signal.ITIMER_REAL, 0)
-        signal.signal(signal.SIGALRM, handler or signal.SIG_DFL)
-        signal.setitimer(signal.ITIMER_REAL, *outer)

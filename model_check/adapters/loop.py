@@ -14,7 +14,7 @@ from collections.abc import Callable, Hashable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
-from itertools import takewhile
+from itertools import count, takewhile
 from typing import Any, NoReturn
 
 from paxiom.model_check.adapters.clock import DIGITS, Deadline, FakeClock
@@ -33,7 +33,10 @@ from paxiom.model_check.semantics.adapter import TIME_PASSES
 
 MAX_SCHEDULED = 10_000  # callbacks and threads in one event
 HOUR = 3_600  # seconds that pass at once while no timer is set
-LATE = 10**-DIGITS  # time passes just beyond a deadline, since real timers are late
+TICK = (
+    10**-DIGITS
+)  # seconds. A timer is this late, as real ones are; time passes to just before it.
+RESOLUTION = 0.001  # timers that are this close fire together, as on a real loop
 RESUME = "resume"  # the timer that continues with the callbacks that are ready
 
 
@@ -78,7 +81,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         threads: All threads that have not ended.
         failures: The exceptions that nothing has caught or retrieved.
         preempts: Whether an event runs only one iteration, or one thread.
-        iterations: The number of iterations in this event.
+        scheduled: The number of callbacks and threads that have become ready in this event.
+        numbers: For the names of tasks and threads.
     """
 
     def __init__(self) -> None:
@@ -86,7 +90,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         self.runnable, self.paused, self.threads = list[Any](), list[Any](), list[Any]()
         self.calls, self.tasks = dict[tuple[str, int], asyncio.Future[Any]](), list[Any]()
         self.preempts = self.has_called = self.is_closing = False
-        self.iterations = self.started_threads = self._scheduled = 0
+        self.scheduled, self.numbers = 0, count(2)
+        self.executor: Any = None
         self._has_yielded = False
         self.resets = Counter[str]()
         self.failures = list[BaseException]()
@@ -96,7 +101,12 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         calls = sorted(self.calls.items(), key=lambda each: (str(each[0][0]), each[0][1]))
         timers = [(name, handle.when(), handle) for name, handle in self.timers]
         ready = *self.ready, *self.runnable, *self.paused
-        flags = self.has_called, bool(self.failures), frozenset((+self.resets).items())
+        flags = (
+            self.has_called,
+            bool(self.failures),
+            frozenset((+self.resets).items()),
+            self.executor,
+        )
         return {"ready": ready, "timers": (*timers,), "calls": (*calls,), "flags": flags}
 
     # What the checker sees.
@@ -104,49 +114,57 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
     def enabled(self) -> dict[Hashable, Callable[[], object]]:
         """Return the events that can come next, as timers with what each does."""
         if self.failures:
-            return {(RESUME, 0): bool}
+            return {RESUME: self._resume}
         found = dict[Hashable, Callable[[], object]]()
         if self.timers:
             found[self.timers[0][0]] = self._expire
-        if not self.timers or self.timers[0][1].when() >= now.seconds:
-            found[TIME_PASSES] = partial(self._pass_time, LATE * bool(self.timers))
+        if not self.timers or self.timers[0][1].when() - TICK > now.seconds:
+            found[TIME_PASSES] = self._pass_time
         if self.ready:
-            found[RESUME, 0] = bool
+            found.setdefault(RESUME, self._resume)
         counts = Counter[str]()
         for thread in self.paused:
             counts[thread.name] += 1
             found[thread.name, counts[thread.name]] = partial(self._unpause, thread)
         return found
 
-    def _pass_time(self, more: float = 0) -> None:
-        until = self.timers[0][1].when() if self.timers else now.seconds + HOUR
-        now.seconds = max(now.seconds, round(float(until) + more, DIGITS))
+    def _resume(self) -> None:
+        """Add nothing to what is ready."""
+
+    def _pass_time(self) -> None:
+        until = self.timers[0][1].when() - TICK if self.timers else now.seconds + HOUR
+        now.seconds = round(float(until), DIGITS)
 
     def _expire(self) -> None:
-        self._pass_time()
-        self.ready.append(self.timers.pop(0)[1])
+        deadlines = [handle.when() for _, handle in self.timers]
+        last = max(each for each in deadlines if each - deadlines[0] < RESOLUTION)
+        now.seconds = max(now.seconds, float(last + TICK))
+        self._take_due()
+
+    def _take_due(self) -> None:
+        while self.timers and self.timers[0][1].when() <= now.seconds:
+            self.ready.append(self.timers.pop(0)[1])
 
     def _unpause(self, thread: Any) -> None:
         self.paused.remove(thread)
         self.runnable.append(thread)
 
     def run(self, run: Any) -> None:
-        """Run until nothing is ready, or until a task yields with ``sleep(0)``."""
-        self.iterations, self._has_yielded, may_deviate = 0, False, True
+        """Run until nothing is ready, or until a task or thread yields, as with ``sleep(0)``."""
+        self._has_yielded, may_deviate = False, True
         while (self.ready or self.runnable) and not self.failures:
-            self.iterations += bool(self.ready)
+            self._take_due()
             for _ in range(len(self.ready)):
                 handle: Any = self.ready.popleft()
                 if not handle._cancelled:
                     self._call(handle._context.run, run.wrap(handle._callback), *handle._args)
             while self.runnable:  # in order, but for one choice in each event: delay bounding
-                count = len(self.runnable)
-                index = run.choose(range(count)) if may_deviate and count > 1 else 0
+                options = range(len(self.runnable))
+                index = run.choose(options) if may_deviate and len(options) > 1 else 0
                 may_deviate &= index == 0
                 self._call(self.runnable.pop(index).resume)
             if self.preempts or self._has_yielded:
                 break
-        self._scheduled = 0
 
     def _call(self, function: Callable[..., object], *arguments: object) -> None:
         try:
@@ -156,11 +174,11 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         if now.error:  # a task may have caught Rejected
             raise Rejected
 
-    def count(self) -> None:
+    def note_scheduled(self) -> None:
         """Note that something was scheduled; reject an event that never ends."""
-        self._scheduled += 1
-        if self._scheduled > MAX_SCHEDULED and (
-            library_frame() or self._scheduled > 2 * MAX_SCHEDULED
+        self.scheduled += 1
+        if self.scheduled > MAX_SCHEDULED and (
+            library_frame() or self.scheduled > 2 * MAX_SCHEDULED
         ):
             reject(
                 f"keeps the node busy: it is not idle after {MAX_SCHEDULED:,} callbacks and thread "
@@ -194,7 +212,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         return FakeClock.monotonic()
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:
-        self.count()
+        self.note_scheduled()
         if (task := getattr(callback, "__self__", None)) and isinstance(task, asyncio.Task):
             self._has_yielded |= not args and task is asyncio.current_task(self)
         self.ready.append(handle := asyncio.Handle(callback, args, self, context))
@@ -217,6 +235,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         else:  # the function of the thread or the task, such as sleep
             own = takewhile(lambda each: each.f_code is not Loop._call.__code__, callers())
             name = now.thread.name if now.thread else [*own][-1].f_code.co_name
+        self._has_yielded |= when <= now.seconds
         if when < math.inf:
             insort(self.timers, (name.strip("_<>"), handle), key=lambda each: each[1].when())
         return handle
@@ -228,14 +247,22 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         return Future(loop=self)
 
     def create_task(self, coro: Any, *, name: str | None = None, **options: Any) -> Task:
-        self.tasks.append(task := Task(coro, loop=self, name=name or "Task", **options))
+        name = name or f"Task-{next(self.numbers)}"
+        self.tasks.append(task := Task(coro, loop=self, name=name, **options))
         task._log_destroy_pending = False
         return task
 
     def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:
         return asyncio.wrap_future(
-            (executor or ThreadPoolExecutor()).submit(func, *args), loop=self
+            (executor or self.executor or ThreadPoolExecutor()).submit(func, *args), loop=self
         )
+
+    def set_default_executor(self, executor: Any) -> None:
+        self.executor = executor
+
+    def set_task_factory(self, factory: object) -> None:
+        if factory:
+            reject("sets a task factory, which is not simulated: replace that call")
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         """Note the exception of a future that was dropped before anybody had retrieved it."""

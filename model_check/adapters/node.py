@@ -16,10 +16,11 @@ from paxiom.model_check.adapters.clock import DIGITS
 from paxiom.model_check.adapters.contents import has_finalizer
 from paxiom.model_check.adapters.differences import difference
 from paxiom.model_check.adapters.files import PATCHES, Directory, Durability, Files
-from paxiom.model_check.adapters.freezing import Freezer, Opaque, Seen
+from paxiom.model_check.adapters.freezing import Freezer, Opaque, Seen, is_typed
 from paxiom.model_check.adapters.isolation import Isolation
 from paxiom.model_check.adapters.replaying import BOOTS, MAX_CHOICES, MAX_RUNS, Choices, Event
 from paxiom.model_check.adapters.running import EPOCH, fail, now, reject
+from paxiom.model_check.adapters.supervision import supervised
 from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import AdapterError, LiveEffect, LiveNode
@@ -29,6 +30,7 @@ FRAMES = (
     "Suspended coroutines, generators and threads are told apart through CPython's internals, "
     "which can go wrong."
 )
+UNSEEN = "Files were written by other means than open() and os, so no crash was tried in between."
 UNREADABLE = (
     "The frames of this version of Python cannot be read, so no states with suspended code are "
     "merged. For a search, use CPython {}.{} or older."
@@ -173,7 +175,8 @@ class LiveObject(LiveNode):
     def active(self) -> Iterator[None]:
         """Make this the running node within a block; at its end, raise what it did wrong."""
         outer, was_collecting = (now.node, now.seconds, now.error), gc.isenabled()
-        with self.simulation(), self.directory.mounted() if self.directory else nullcontext():
+        mounted = self.directory.mounted() if self.directory else nullcontext()
+        with supervised(), self.simulation(), mounted:
             try:
                 gc.disable()  # a collection would run finalizers that are not the node's code
                 now.node, now.seconds, now.error = self, self.seconds, None
@@ -188,6 +191,12 @@ class LiveObject(LiveNode):
                     gc.enable()
                 if error:
                     raise error from None
+
+    @contextmanager
+    def lifetime(self) -> Iterator[None]:
+        """Be active within a block, and then close."""
+        with supervised(), closing(self), self.active():
+            yield
 
     def replay(self, history: Iterable[Event]) -> None:
         """While active: handle events whose effects are known."""
@@ -228,6 +237,9 @@ class LiveObject(LiveNode):
 
     def dispatch(self, handler: str, arguments: tuple[Any, ...]) -> None:
         """Call a handler of the node."""
+        if handler == "receive" and is_typed(arguments[1]) and "$call" in arguments[1]:
+            remedy = "subclass AsyncNode or ThreadedNode, and define serve"
+            fail(AdapterError(f"{type(self.node).__name__} gets calls: {remedy}"))
         function = getattr(self.node, handler)
         require_done(function, self.current.wrap(function)(*arguments))
 
@@ -253,9 +265,14 @@ class LiveObject(LiveNode):
         self.disk = disk = replace(self.disk, **changes)
         self.current.emit(Persist(disk if disk.files or disk.boots else disk.record))
 
-    def save_files(self) -> None:
-        """Persist the files that would survive a crash, if they have changed."""
+    def save_files(self, *, is_seen: bool = False) -> None:
+        """Persist the files that would survive a crash, if they have changed.
+
+        ``is_seen`` says that a single, known operation has just ended.
+        """
+        is_replay = isinstance(self.current, SilentRun)
         if self.directory and (files := self.directory.durable() or None) != self.disk.files:
+            self.inexact.update([] if is_seen or is_replay else [UNSEEN])
             self.save(files=files)
 
     def surroundings(self) -> dict[str, object]:
@@ -315,7 +332,7 @@ class LiveObject(LiveNode):
                 yield self.node
             return
         twin = type(self)(self.harness, round(2 * EPOCH - self.seconds, DIGITS))
-        with closing(twin), twin.active():
+        with twin.lifetime():
             twin.replay(self.events)
             yield twin.node
 
@@ -331,9 +348,9 @@ class LiveObject(LiveNode):
             with suppress(AdapterError), self.active():
                 self.frozen(seen)
             for _, each in seen.values():
-                if has_finalizer(type(each)):
-                    object.__setattr__(each, "__class__", _without_finalizer(type(each)))
-        self.node = None
+                kind: Any = type(each)
+                if has_finalizer(kind):
+                    object.__setattr__(each, "__class__", _without_finalizer(kind))
         if self.directory:
             self.directory.delete()
 

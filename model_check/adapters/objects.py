@@ -4,7 +4,7 @@ import copy
 import math
 import weakref
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from functools import partial
 from typing import Any, get_args
 
@@ -16,7 +16,7 @@ from paxiom.model_check.adapters.differences import difference
 from paxiom.model_check.adapters.divergence import locate
 from paxiom.model_check.adapters.files import Durability
 from paxiom.model_check.adapters.freezing import Freezer, Seen
-from paxiom.model_check.adapters.isolation import Isolation, time_limit
+from paxiom.model_check.adapters.isolation import Isolation
 from paxiom.model_check.adapters.node import FRAMES, UNREADABLE, Harness, LiveObject, Node, Run
 from paxiom.model_check.adapters.reordering import reorder
 from paxiom.model_check.adapters.replaying import (
@@ -29,6 +29,7 @@ from paxiom.model_check.adapters.replaying import (
     split,
 )
 from paxiom.model_check.adapters.running import EPOCH, tracing
+from paxiom.model_check.adapters.supervision import unsupervised
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import TIME_PASSES, AdapterError
@@ -42,6 +43,7 @@ from paxiom.model_check.semantics.purity.iteration_order import (
 from paxiom.model_check.semantics.purity.user_code import raised_at
 
 OTHER_EPOCH = EPOCH + 12_345.678  # repeated runs use it, to expose a dependence on absolute time
+SETS = "Sets keep one order, which can depend on PYTHONHASHSEED."
 OUTSIDE = (
     "the absolute time, id(), or state outside the node: keep times as readings of FakeClock plus "
     "durations, and all state in attributes"
@@ -174,7 +176,7 @@ class Objects(Replaying[Any]):
     def viewing(self, state: Any) -> Iterator[Any]:
         """Yield a new instance of the node, with its clock and its files."""
         live, history = self._booted_for(state)
-        with closing(live), live.active():
+        with live.lifetime():
             live.replay(history)
             yield live.node
 
@@ -195,7 +197,11 @@ class Objects(Replaying[Any]):
         state, event = split(handler, arguments)
         history, choices = self._history(state), self.choices(handler, arguments, step)
         # From Python 3.12, a thread gives no trace events if it blocked while there was no tracer.
-        with closing(live := self._live(self._harness)), live.active(), tracing(lambda *_: None):
+        with (
+            unsupervised(),
+            (live := self._live(self._harness)).lifetime(),
+            tracing(lambda *_: None),
+        ):
             live.replay(history)
             live.trace_threads()
             yield partial(live.replay, [event._replace(choices=(*choices,))])
@@ -236,7 +242,7 @@ class Objects(Replaying[Any]):
         """Return the events that lead to a state. For a renamed one, check that they do."""
         if state in self._known.histories or not (history := self._renamed_history(state)):
             return super()._history(state)
-        with closing(live := self._live(self._harness)), live.active():
+        with (live := self._live(self._harness)).lifetime():
             failed = Invocation(live.replay, (history,), lambda _: None)()
             problem = difference(failed or Step(live.frozen()), Step(state))
         if problem:
@@ -275,6 +281,8 @@ class Objects(Replaying[Any]):
         with self._live.simulation(), guard:
             results = explore(event, partial(self._execute, history, is_first=True))
             has_frames = not self._reasons.isdisjoint((FRAMES, UNREADABLE))
+            if has_frames and (self._isolation.builds_sets or self._freezer.has_sets):
+                self._reasons.add(SETS)
             if not has_frames or self._is_sampled():
                 self._require_determinism(history, event, results, varies=not has_frames)
         while self._freezer.classes:
@@ -334,7 +342,7 @@ class Objects(Replaying[Any]):
     ) -> Execution:
         """Run an event: the first time under the profile function, and later perhaps rotated."""
         live, run = self._live(self._harness, boot), Run(self._freezer, event.choices, wrap)
-        with time_limit(), closing(live), live.active():
+        with live.lifetime():
             if failed := Invocation(live.replay, (history,), lambda _: None)():
                 raise AdapterError(
                     f"a replay of {', '.join(map(str, history))} raises "

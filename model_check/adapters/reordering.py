@@ -16,7 +16,7 @@ from paxiom.model_check.semantics.purity.iteration_order import (
 
 class _Reordered:
     def __iter__(self: Any) -> Iterator[Any]:
-        return iter(rotated_members({*STANDS_FOR[type(self)].__iter__(self)}))
+        yield from rotated_members({*STANDS_FOR[type(self)].__iter__(self)})
 
     def __repr__(self: Any) -> str:
         plain = repr(STANDS_FOR[type(self)]([None]) if self else STANDS_FOR[type(self)]())

@@ -32,12 +32,14 @@ class Now(threading.local):
         node: The LiveObject that is running, if any.
         thread: Its simulated thread that is running, if any.
         seconds: Its time.
+        is_supervised: Whether an outer block has decided on the time limit.
         error: The first thing that it did wrong. The node may have caught the exception.
     """
 
     node: Any = None
     thread: Any = None
     seconds = EPOCH
+    is_supervised = False
     error: AdapterError | None = None
 
 

@@ -47,13 +47,13 @@ class Fiber(int, Machinery):
 
     Attributes:
         name: The name of its function, and so of its timer while it is paused.
+        ident: What ``threading.get_ident()`` returns: itself, unless it continues another thread.
         thread: What ``threading.current_thread()`` returns, once that is known.
     """
 
     def __new__(cls, *_: object, **__: object) -> Self:
         """Take the next identifier."""
-        now.node.loop.started_threads += 1
-        return super().__new__(cls, LOOP_IDENT + now.node.loop.started_threads)
+        return super().__new__(cls, next(now.node.loop.numbers))
 
     def __init__(
         self, body: Callable[[], object], function: object, *, pauses: bool = False
@@ -67,6 +67,7 @@ class Fiber(int, Machinery):
             is_context = getattr(function.func, "__qualname__", "") == "Context.run"
             function = function.args[0] if is_context else function.func
         self.name = getattr(function, "__name__", "thread").strip("_<>")
+        self.ident = self
         self.thread: threading.Thread | None = None
         self.greenlet: Any = greenlet(body)
         self._body, self._joining = body, list[Fiber]()
@@ -93,7 +94,7 @@ class Fiber(int, Machinery):
         """After an event: let the events that ran a comprehension stand in for its results."""
         if self._has_run:
             stack = frames.stack(self.greenlet.gr_frame)
-            is_within = any(frames.accumulates(each.f_code, each.f_lasti) for each in stack)
+            is_within = any(frames.in_loop(x.f_code, x.f_lasti, frames.ACCUMULATING) for x in stack)
             step = repr(event) if self._trail else "start"
             self._has_run, self._trail = False, [*self._trail, step][-MAX_TRAIL:] * is_within
 
@@ -106,7 +107,7 @@ class Fiber(int, Machinery):
         """Make it ready to run, if it is blocked."""
         if self._is_blocked:
             self._is_blocked, loop = False, self._loop
-            loop.count()
+            loop.note_scheduled()
             (loop.paused if pauses or loop.preempts else loop.runnable).append(self)
 
     def resume(self, *, throws: bool = False) -> None:
@@ -247,13 +248,17 @@ def _is_alive(self: Any) -> bool:
 
 
 def _current_thread() -> threading.Thread:
-    if (fiber := now.thread) is None:
+    if (fiber := now.thread and now.thread.ident) is None:
         return threading.main_thread()
     if fiber.thread is None:
         fiber.thread = threading.main_thread()  # the constructor asks for it
         fiber.thread = threading.Thread()
     thread: threading.Thread = fiber.thread
     return thread
+
+
+def _enumerate() -> list[threading.Thread]:
+    return [threading.main_thread(), *(x.thread for x in now.node.loop.threads if x.thread)]
 
 
 # --- the methods of ThreadPoolExecutor -----------------------------------------------------------
@@ -305,7 +310,9 @@ def _submit(self: Any, function: Any, /, *arguments: Any, **keywords: Any) -> Jo
 
 def _start_job(pool: Any, entry: tuple[Job, Any]) -> None:
     """Start a worker. Beside an event loop it is an event of its own, and so may be slow."""
-    Fiber(partial(_work, pool, entry), entry[1], pauses=not now.node.is_threaded)
+    fiber = Fiber(partial(_work, pool, entry), entry[1], pauses=not now.node.is_threaded)
+    if pool._max_workers == 1:
+        fiber.ident = vars(pool).setdefault("_ident", fiber)
 
 
 def _work(pool: Any, entry: tuple[Job, Any]) -> None:
@@ -337,7 +344,9 @@ PATCHES = Patches()
 PATCHES.fake(time, sleep=FakeClock.sleep)
 PATCHES.fake(time, **dict.fromkeys(("time", "monotonic", "perf_counter"), FakeClock.monotonic))
 PATCHES.fake(threading, Lock=Lock, _allocate_lock=Lock, current_thread=_current_thread)
-PATCHES.fake(threading, get_ident=lambda: now.thread or LOOP_IDENT, _newname=lambda _: "Thread")
+PATCHES.fake(threading, get_ident=lambda: now.thread.ident if now.thread else LOOP_IDENT)
+PATCHES.fake(threading, _newname=lambda template: template % next(now.node.loop.numbers))
+PATCHES.fake(threading, enumerate=_enumerate, active_count=lambda: len(_enumerate()))
 PATCHES.fake(threading.Thread, start=_start, join=_join, is_alive=_is_alive, __hash__=lambda _: 0)
 PATCHES.fake(
     concurrent.futures.ThreadPoolExecutor, __init__=_init_pool, submit=_submit, shutdown=_shutdown

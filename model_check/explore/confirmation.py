@@ -23,6 +23,7 @@ from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics.adapter import (
+    TIME_PASSES,
     Adapter,
     AdapterError,
     LiveEffect,
@@ -30,16 +31,19 @@ from paxiom.model_check.semantics.adapter import (
     LiveState,
     adapters,
 )
+from paxiom.model_check.semantics.budgets import Submission
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.environment import (
     Deliver,
     Envelope,
+    Fire,
     HandlerCall,
     LocalState,
     Outcome,
     Recover,
     handler_call_for,
     in_order,
+    local_events,
     sort_concurrent,
 )
 from paxiom.model_check.semantics.global_state import GlobalState, Transition, boots_of
@@ -50,7 +54,7 @@ MIN_AUDIT_BUDGET = 3_000  # checks; a larger search gets as many as it made hand
 HANDLERS = "start", "recover", "receive", "fire", "request", "tick", "disconnected"
 REMEDY = (
     "The nodes are nondeterministic, or their stored states leave something out. Capture all of a "
-    "node's state, and route its clocks, random numbers and I/O through the harness"
+    "node's state, check caches=, and route its clocks, random numbers and I/O through the harness"
 )
 
 
@@ -58,13 +62,18 @@ def vetted(model: Model, result: Result, handler_calls: int) -> Result:
     """Confirm the violation of a search, or audit a complete one; raise AdapterError on failure.
 
     If stored states were inexact, HOLDS becomes PASSED. The violation of a temporal property then
-    makes the search INCOMPLETE, since real nodes need not return to the same state.
+    makes the search INCOMPLETE, since real nodes need not return to the same state. A deadlock is
+    reported as usual.
     """
     if inexact := pop_inexactness(model):
         verdict = Verdict.PASSED if result.verdict is Verdict.HOLDS else result.verdict
         result = replace(result, verdict=verdict, inexact=inexact)
         temporal = {each.name for each in model.all_properties if each.kind.is_temporal}
-        if result.violation and result.violation.name in temporal:
+        if (
+            result.violation
+            and result.violation.name in temporal
+            and _may_go_on(model, result.violation.trace)
+        ):
             stopped = f"found a counterexample to {result.violation.name!r} that may not be real"
             return replace(
                 result, verdict=Verdict.INCOMPLETE, violation=None, liveness=None, stopped=stopped
@@ -75,6 +84,16 @@ def vetted(model: Model, result: Result, handler_calls: int) -> Result:
     start, budget = now(), max(MIN_AUDIT_BUDGET, handler_calls)
     checks = sum(each.audit(budget) for each in adapters(model))
     return replace(result, audit_checks=checks, seconds=result.seconds + now() - start)
+
+
+def _may_go_on(model: Model, trace: Trace) -> bool:
+    """Whether a trace has a cycle, or ends where an event may change a real node."""
+    left = {op for op, _ in trace.end.budgets.left}
+    requests = (x.per_node is None or Submission(n) in left for n, x in model.requests_at.items())
+    events = (event for local in trace.end.locals for event in local_events(model, local))
+    timers = (isinstance(each, Fire) and each.timer != TIME_PASSES for each in events)
+    has_cycle = trace.cycle_start not in (None, len(trace))
+    return has_cycle or bool(trace.end.flight) or any(requests) or any(timers)
 
 
 def pop_inexactness(model: Model) -> str:

@@ -169,7 +169,7 @@ def _rows(
             yield "note", f"this trace may not be the shortest{remedy}"
     elif result.deadlock is not None:
         yield "deadlock", "this shortest trace leads to a state with no enabled step"
-    if result.inexact and not result.violation:
+    if result.inexact and (isinstance(result, RandomWalkResult) or not result.violation):
         yield "inexact", result.inexact
     if isinstance(result, SweepResult) and not trace:
         yield from bounds.fixed_rows(summary, result.sweep)

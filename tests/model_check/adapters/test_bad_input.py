@@ -2,7 +2,7 @@
 
 import pytest
 
-from paxiom.model_check.adapters import isolation, loop
+from paxiom.model_check.adapters import loop, supervision
 from support.command import Run, refused, write
 
 LIBRARY = """\
@@ -76,7 +76,7 @@ def test_the_error_has_the_line_and_a_remedy(
 def test_code_that_never_yields_is_stopped(
     paxiom: Run, monkeypatch: pytest.MonkeyPatch, kind: dict[str, str]
 ) -> None:
-    monkeypatch.setattr(isolation, "MAX_SECONDS", 0.05)
+    monkeypatch.setattr(supervision, "MAX_SECONDS", 0.05)
 
     error = error_of(paxiom, kind, "while node: pass")
 

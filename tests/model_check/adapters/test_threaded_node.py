@@ -133,7 +133,7 @@ def measures(_: object) -> float:
     start = time.time()
     time.sleep(1)
     sleep(2)
-    return time.time() - start
+    return round(time.time() - start, 3)
 
 
 def calls(node: Any) -> object:

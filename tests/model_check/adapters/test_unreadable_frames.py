@@ -93,7 +93,7 @@ class TestSuspendedCode:
 
         assert report.violated == "never done"
         assert "confirmed" in dict(report.rows)
-        assert UNREADABLE in report.warnings
+        assert UNREADABLE in dict(report.rows)["inexact"]
 
     def test_a_run_and_the_state_machine_work(self, kind: type[Node]) -> None:
         run = Run(model(kind))

@@ -1,0 +1,77 @@
+"""Limit the time of an event, and keep Ctrl-C from interrupting it halfway."""
+
+import signal
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from itertools import count
+from signal import signal as install  # a node gets a stand-in
+
+from paxiom.model_check.adapters.running import (
+    callers,
+    culprit,
+    fail,
+    is_exempt,
+    library_frame,
+    module_name,
+    now,
+)
+from paxiom.model_check.semantics.adapter import AdapterError
+
+MAX_SECONDS = 10  # of one run of one event, with the replay before it
+TICKS = 100  # in that time. Unlike seconds, they do not pile up while the process is stopped.
+
+
+class StuckError(AdapterError):
+    """A node has run for too long."""
+
+
+@contextmanager
+def supervised() -> Iterator[None]:
+    """Stop a node after MAX_SECONDS or Ctrl-C; raise KeyboardInterrupt only at the block's end.
+
+    An exception at an arbitrary point could be caught by the node, or leave its tasks, its
+    directory or the patches behind. This needs the main thread, and POSIX signals.
+    """
+    is_main = threading.get_native_id() == threading.main_thread().native_id
+    if now.is_supervised or not (is_main and hasattr(signal, "setitimer")):
+        yield
+        return
+    ticks, interrupts = count(1), list[int]()
+
+    def tick(*_: object) -> None:
+        is_excused = is_exempt() or any(module_name(each) == "bdb" for each in callers())
+        is_over = not is_excused and (next(ticks) >= TICKS or interrupts)
+        if is_over and now.node and library_frame():
+            problem = (
+                f"has not yielded for {MAX_SECONDS} s: let it await or sleep, and replace any real "
+                "lock, queue or call that it waits for"
+            )
+            fail(StuckError(f"{culprit()} {problem}"))
+
+    is_default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
+    if is_default:
+        install(signal.SIGINT, lambda number, _: interrupts.append(number))
+    on_alarm, now.is_supervised = install(signal.SIGALRM, tick), True
+    alarm = signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS / TICKS, MAX_SECONDS / TICKS)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        install(signal.SIGALRM, on_alarm or signal.SIG_DFL)
+        signal.setitimer(signal.ITIMER_REAL, *alarm)
+        now.is_supervised = False
+        if is_default:
+            install(signal.SIGINT, signal.default_int_handler)
+        if interrupts:
+            raise KeyboardInterrupt from None
+
+
+@contextmanager
+def unsupervised() -> Iterator[None]:
+    """Leave signals alone within a block, as a debugger needs."""
+    outer, now.is_supervised = now.is_supervised, True
+    try:
+        yield
+    finally:
+        now.is_supervised = outer
