@@ -72,7 +72,7 @@ SUSPECTS = frozenset(
     """time time_ns monotonic monotonic_ns perf_counter perf_counter_ns process_time clock_gettime
     localtime gmtime now utcnow today random getrandbits urandom getrandom start_new_thread
     start_joinable_thread open bind connect connect_ex send sendall sendto recv
-    gethostbyname gethostbyname_ex gethostbyaddr getnameinfo""".split()  # noqa: SIM905
+    gethostbyname gethostbyname_ex gethostbyaddr getnameinfo select poll""".split()  # noqa: SIM905
 ).union(PROCESS_FUNCTIONS)
 METHOD_PARTS = "__func__", "__self__", "fget", "fset"
 STATE_IN_REPR = itertools.count, LOCK, RLOCK
@@ -373,7 +373,7 @@ def _differs(snapshot: Snapshot) -> bool:
 
 
 def _impurity(function: Any) -> str | None:
-    if isinstance(function.__self__, socket.socket) or function.__module__ == "_socket":
+    if isinstance(function.__self__, socket.socket) or function.__module__ in ("_socket", "select"):
         return SOCKET
     if function.__name__ in PROCESS_FUNCTIONS:
         return SUBPROCESS if isinstance(function.__self__, ModuleType) else None

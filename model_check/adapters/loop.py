@@ -109,6 +109,10 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         )
         return {"ready": ready, "timers": (*timers,), "calls": (*calls,), "flags": flags}
 
+    def place(self) -> str:
+        """Say where the threads wait, also those that nothing can wake."""
+        return ", ".join(sorted(each.waits_at() for each in self.threads))
+
     # What the checker sees.
 
     def enabled(self) -> dict[Hashable, Callable[[], object]]:

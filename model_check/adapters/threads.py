@@ -98,10 +98,10 @@ class Fiber(int, Machinery):
             step = repr(event) if self._trail else "start"
             self._has_run, self._trail = False, [*self._trail, step][-MAX_TRAIL:] * is_within
 
-    def place(self) -> str:
+    def waits_at(self) -> str:
         """Name its innermost function in the library."""
         own = (x for x in frames.stack(self.greenlet.gr_frame) if not is_standard(module_name(x)))
-        return next(map(frames.place, own), "" if self.greenlet.dead else self.name)
+        return next(map(frames.place, own), self.name)
 
     def wake(self, *, pauses: bool = False) -> None:
         """Make it ready to run, if it is blocked."""
