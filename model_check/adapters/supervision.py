@@ -1,11 +1,11 @@
 """Limit the time of an event, and keep Ctrl-C from interrupting it halfway."""
 
 import signal
-import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count
 from signal import signal as install  # a node gets a stand-in
+from threading import get_ident, main_thread
 
 from paxiom.model_check.adapters.running import (
     callers,
@@ -33,7 +33,7 @@ def supervised() -> Iterator[None]:
     An exception at an arbitrary point could be caught by the node, or leave its tasks, its
     directory or the patches behind. This needs the main thread, and POSIX signals.
     """
-    is_main = threading.get_native_id() == threading.main_thread().native_id
+    is_main = get_ident() == main_thread().ident
     if now.is_supervised or not (is_main and hasattr(signal, "setitimer")):
         yield
         return
