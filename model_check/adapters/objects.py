@@ -29,7 +29,7 @@ from paxiom.model_check.adapters.replaying import (
     split,
 )
 from paxiom.model_check.adapters.running import EPOCH, tracing
-from paxiom.model_check.adapters.supervision import unsupervised
+from paxiom.model_check.adapters.supervision import supervised, unsupervised
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import TIME_PASSES, AdapterError
@@ -175,10 +175,11 @@ class Objects(Replaying[Any]):
     @contextmanager
     def viewing(self, state: Any) -> Iterator[Any]:
         """Yield a new instance of the node, with its clock and its files."""
-        live, history = self._booted_for(state)
-        with live.lifetime():
-            live.replay(history)
-            yield live.node
+        with supervised():
+            live, history = self._booted_for(state)
+            with live.lifetime():
+                live.replay(history)
+                yield live.node
 
     def _booted_for(self, state: Any) -> tuple[LiveObject, History]:
         """Return the history of a state, and a node whose clock will show EPOCH at its end."""
@@ -278,7 +279,7 @@ class Objects(Replaying[Any]):
     def _compute(self, state: Any, event: Event) -> Results:
         history, self._reasons = self._history(state), set()
         guard = self._isolation.guarding(event.__str__)  # it must not see the patches come and go
-        with self._live.simulation(), guard:
+        with supervised(), self._live.simulation(), guard:
             results = explore(event, partial(self._execute, history, is_first=True))
             has_frames = not self._reasons.isdisjoint((FRAMES, UNREADABLE))
             if has_frames and (self._isolation.builds_sets or self._freezer.has_sets):

@@ -33,13 +33,14 @@ class Now(threading.local):
         thread: Its simulated thread that is running, if any.
         seconds: Its time.
         is_supervised: Whether an outer block has decided on the time limit.
+        ticks: How much of that limit is used.
         error: The first thing that it did wrong. The node may have caught the exception.
     """
 
     node: Any = None
     thread: Any = None
     seconds = EPOCH
-    is_supervised = False
+    is_supervised, ticks = False, 0
     error: AdapterError | None = None
 
 

@@ -3,7 +3,6 @@
 import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
-from itertools import count
 from signal import signal as install  # a node gets a stand-in
 from threading import get_ident, main_thread
 
@@ -31,17 +30,20 @@ def supervised() -> Iterator[None]:
     """Stop a node after MAX_SECONDS or Ctrl-C; raise KeyboardInterrupt only at the block's end.
 
     An exception at an arbitrary point could be caught by the node, or leave its tasks, its
-    directory or the patches behind. This needs the main thread, and POSIX signals.
+    directory or the patches behind. This needs the main thread, and POSIX signals. A nested block
+    starts the time again.
     """
+    now.ticks = 0
     is_main = get_ident() == main_thread().ident
     if now.is_supervised or not (is_main and hasattr(signal, "setitimer")):
         yield
         return
-    ticks, interrupts = count(1), list[int]()
+    interrupts = list[int]()
 
     def tick(*_: object) -> None:
         is_excused = is_exempt() or any(module_name(each) == "bdb" for each in callers())
-        is_over = not is_excused and (next(ticks) >= TICKS or interrupts)
+        now.ticks += not is_excused
+        is_over = not is_excused and (now.ticks >= TICKS or interrupts)
         if is_over and now.node and library_frame():
             problem = (
                 f"has not yielded for {MAX_SECONDS} s: let it await or sleep, and replace any real "
