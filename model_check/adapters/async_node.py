@@ -99,7 +99,7 @@ class LiveLoop(LiveObject):
         if loop.failures:
             raise loop.failures[0]
         body: Any = arguments[-1] if handler == "receive" else None
-        is_callback = False
+        is_callback = may_share = False
         if handler == "fire" and (action := loop.enabled().get(arguments[0])):
             action()
         elif is_typed(body) and "$call" in body:
@@ -116,7 +116,8 @@ class LiveLoop(LiveObject):
             is_callback = not self._start(
                 function, partial(self.current.wrap(function), *arguments)
             )
-        if not (loop.preempts and is_callback):  # other messages may arrive in the same iteration
+            may_share = is_callback or handler != "main"
+        if not (loop.preempts and may_share):  # other messages may arrive in the same iteration
             loop.run(self.current)
         if not loop.preempts and loop.scheduled > (0 if is_callback else 1):
             self.inexact.add(IDLE)
