@@ -163,7 +163,8 @@ class LiveLoop(LiveObject):
         self.inexact.add(HELD)
         blocked = [x for each in self.loop.threads for x in frames.stack(each.greenlet.gr_frame)]
         waiting = [*blocked, *filter(None, map(frames.frame_of, seen.machinery))]
-        names = {WAITING}.union(*(frames.loaded_attributes(each.f_code) for each in waiting))
+        loaded = (frames.loaded_attributes(each.f_code) for each in waiting)
+        names = {WAITING}.union(seen.borrowed, *loaded)
         if any(frames.in_loop(each.f_code, each.f_lasti, ("",)) for each in blocked):
             failed = [x for x in failed if type(x) is not threads.Job]  # its iterator is unknown
         return [each.exception() for each in failed if names.isdisjoint(seen.holders[id(each)])]

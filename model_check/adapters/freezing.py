@@ -250,6 +250,7 @@ class Seen(dict[int, tuple[Path, Any]]):
         surroundings: What belongs to a node but is not in it. It is frozen like more attributes.
         machinery: The tasks, futures, timers, threads and suspended frames.
         holders: For the id() of each of those, the attributes that hold it, or WAITING.
+        borrowed: The attributes whose values the machinery refers to as well.
         has_times: Whether there was a time, and ``has_clamped`` whether one was clamped.
         has_frames: Whether there was a suspended frame.
         inexact: Why anything else may differ although its frozen form does not.
@@ -262,6 +263,7 @@ class Seen(dict[int, tuple[Path, Any]]):
         self.surroundings: dict[str, object] = {}
         self.machinery: list[Any] = []
         self.holders = defaultdict[int, set[Hashable]](set)
+        self.borrowed: set[str] = set()
         self.inexact: set[str] = set()
 
 
@@ -376,6 +378,7 @@ class Freezer:
                 return self._instance(value, path, seen)
         if id(value) in seen:
             first = seen[id(value)][0]  # its text tells labels from strings, and 1 from True
+            seen.borrowed.update(_last_attribute(first) if WAITING in path else ())
             return self._intern((Alias, first), [repr(first)], lambda _: Alias(first))
         if MEMBER in path:
             remedy = "if its instances never change, list the class in values="
