@@ -99,15 +99,22 @@ class Directory:
                 self._synced[inode] = _bytes(each)
         self.on_change(is_seen=True)
 
+    def open_descriptors(self) -> list[int]:
+        """Return those from ``os.open`` that the node has not closed."""
+        found = list[int]()
+        for descriptor, inode in self.descriptors.items():
+            with suppress(OSError):
+                if os.fstat(descriptor).st_ino == inode:  # or else the number has been reused
+                    found.append(descriptor)
+        return found
+
     def delete(self) -> None:
         """Delete the directory, and close the files that the node has left open."""
         for each in [*self.opened]:
             with suppress(OSError, ValueError):
                 each.close()
-        for descriptor, inode in self.descriptors.items():
-            with suppress(OSError):
-                if os.fstat(descriptor).st_ino == inode:  # or else the number has been reused
-                    os.close(descriptor)
+        for descriptor in self.open_descriptors():
+            os.close(descriptor)
         self._remove()
 
 

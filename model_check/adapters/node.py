@@ -296,6 +296,8 @@ class LiveObject(LiveNode):
                 f"Stored times were clamped to horizon={horizon:g}, which can hide a longer "
                 "timeout. Raise horizon=, or remove it and bound the timers with timer_budgets=."
             )
+        if self.directory and self.directory.open_descriptors():
+            self.inexact.add("The offset of a descriptor from os.open is not part of the state.")
         self.inexact |= seen.inexact
         if seen.has_frames and not frames.are_readable():
             self.inexact.add(UNREADABLE)
