@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import AsyncNode, Delivery, Faults, ModelError, Network, Run, StepError, check
+from paxiom import AsyncNode, Delivery, Faults, ModelError, Network, Requests, Run, StepError, check
 from support.waiting import N1, N2, Program, exactly, inexactness, model_of, node_of, raised
 
 VARIABLE = ContextVar("variable", default="unset")
@@ -125,6 +125,29 @@ async def generates(log: list[Any]) -> None:
         log += await anext(source), VARIABLE.get(), await anext(source), VARIABLE.get()
 
 
+async def overdue(log: list[Any]) -> None:
+    asyncio.get_running_loop().call_later(0, log.append, "due")
+    await yields(log)
+
+
+async def ties(log: list[Any]) -> None:
+    loop = asyncio.get_running_loop()
+    loop.call_at(deadline := loop.time() + 1, loop.call_soon, log.append, "soon")
+    loop.call_at(deadline, log.append, "tied")
+    await sleep(2)
+
+
+async def tokens(log: list[Any]) -> None:
+    token = VARIABLE.set("set")
+    await sleep(1)
+    VARIABLE.reset(token)
+    log.append(VARIABLE.get())
+
+
+async def names(log: list[Any]) -> None:
+    log.append(len({create_task(sleep(0)).get_name() for _ in "ab"}))
+
+
 class Impatient(asyncio.SelectorEventLoop):
     """The loop of asyncio, which skips the time that it would wait."""
 
@@ -142,7 +165,10 @@ class Impatient(asyncio.SelectorEventLoop):
 
 @pytest.mark.parametrize(
     "program",
-    [futures, yields, gathers, locks, conditions, queues, timeouts, groups, cancels, generates],
+    [
+        *(futures, yields, gathers, locks, conditions, queues, timeouts, groups, cancels),
+        *(generates, overdue, ties, tokens, names),
+    ],
 )
 def test_events_come_in_the_order_of_asyncios_own_loop(program: Program) -> None:
     async def logged(_: object) -> Hashable:
@@ -177,6 +203,12 @@ async def slow_reply(node: Any) -> str:
     return "timeout"
 
 
+async def oversleeps(_: object) -> bool:
+    deadline = time.monotonic() + 1
+    await sleep(1)
+    return time.monotonic() > deadline
+
+
 async def retries(node: Any) -> object:
     with suppress(TimeoutError):
         await node.call(N1, "first", timeout=1)
@@ -196,6 +228,7 @@ async def typed(node: Any) -> object:
     [
         (lease, ["valid", "expired"]),
         (slow_reply, ["fast", "slow", "timeout"]),
+        (oversleeps, [True]),
         (retries, ["second"]),
         (concurrent, [("a", "b")]),
         (typed, [("vote", 1)]),
@@ -271,11 +304,15 @@ def test_only_the_earliest_timer_fires_and_is_named_after_its_function() -> None
         run.fire("n1", "guard")
 
 
-def test_a_loop_that_sleeps_forever_has_few_states() -> None:
-    async def blinks(node: Any) -> None:
+@pytest.mark.parametrize("periods", [[1], [1, 3]])
+def test_loops_that_sleep_forever_have_few_states(periods: list[int]) -> None:
+    async def blink(node: Any, seconds: int) -> None:
         while True:
             for node.outcome in "on", "off":
-                await sleep(1)
+                await sleep(seconds)
+
+    async def blinks(node: Any) -> None:
+        await asyncio.gather(*(blink(node, each) for each in periods))
 
     exactly(model_of(node_of(blinks)), "on", "off")
 
@@ -305,12 +342,41 @@ def test_a_message_can_come_between_two_steps_of_a_task(
     assert "lost" in outcomes or "preempt = True" in inexactness(report)
 
 
+def batches(node: Any, command: str) -> None:
+    if not node.batch:
+        asyncio.get_running_loop().call_soon(flush, node)
+    node.batch += command
+
+
+async def batches_in_a_task(node: Any, command: str) -> None:
+    batches(node, command)
+
+
+def flush(node: Any) -> None:
+    node.outcome, node.batch = node.batch, ""
+
+
+@pytest.mark.parametrize("handler", [batches, batches_in_a_task])
+@pytest.mark.parametrize("preempt", [False, True])
+def test_two_requests_can_come_in_one_iteration(handler: Any, *, preempt: bool) -> None:
+    kind = type("Batching", (AsyncNode,), {"request": handler, "batch": "", "preempt": preempt})
+    model = model_of(kind, requests=Requests(nodes=(N1,), commands=("x",), per_node=2))
+
+    report = exactly(model, "x", *["xx"] * preempt)
+
+    assert preempt or "preempt = True" in inexactness(report)
+
+
 # --- exceptions ----------------------------------------------------------------------------------
 
 
 async def fails(seconds: float = 1) -> None:
     await sleep(seconds)
     raise LookupError
+
+
+async def pops() -> None:
+    list[int]().pop()
 
 
 async def in_main(_: object) -> None:
@@ -335,6 +401,15 @@ async def in_a_task_that_is_dropped_later(_: object) -> None:
     task = create_task(fails())
     await sleep(2)
     assert task.done()
+
+
+async def in_a_task_during_the_boot(node: Any) -> None:
+    node.task = create_task(pops())
+
+
+async def in_a_task_beside_one_that_is_awaited(node: Any) -> None:
+    node.forgotten, node.task = create_task(fails()), create_task(asyncio.Event().wait())
+    await node.task
 
 
 async def in_a_callback(_: object) -> None:
@@ -382,3 +457,21 @@ def test_an_exception_may_be_retrieved_later(*, is_attribute: bool) -> None:
         return "retrieved"
 
     exactly(model_of(node_of(waits)), "retrieved")
+
+
+@pytest.mark.parametrize("is_variable", [False, True])
+def test_the_tasks_in_an_attribute_may_be_awaited_in_turn(*, is_variable: bool) -> None:
+    async def reads(node: Any) -> str:
+        node.tasks = [create_task(sleep(2)), create_task(fails())]
+        for task in node.tasks:
+            with suppress(LookupError):
+                await task
+        return "retrieved"
+
+    async def shares(node: Any) -> str:
+        node.tasks = tasks = [create_task(fails())]
+        await sleep(2)
+        await asyncio.gather(*tasks, return_exceptions=True)
+        return "retrieved"
+
+    exactly(model_of(node_of(shares if is_variable else reads)), "retrieved")

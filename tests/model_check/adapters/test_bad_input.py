@@ -7,7 +7,7 @@ from support.command import Run, refused, write
 
 LIBRARY = """\
 import asyncio, concurrent.futures, multiprocessing, os, random, socket, subprocess
-import threading, time
+import select, threading, time
 from paxiom import AsyncNode, Model, Objects, ThreadedNode, node_ids
 POOL, RUNS = concurrent.futures.ThreadPoolExecutor(), []
 {prefix}def library(node):
@@ -29,6 +29,8 @@ BOTH = {
     "socket.socket()": SOCKET,
     "socket.create_connection(('localhost', 1))": SOCKET,
     "socket.socketpair()": SOCKET,
+    "socket.gethostbyname('localhost')": SOCKET,
+    "select.select([], [], [], 0)": SOCKET,
     "subprocess.run(['true'])": PROCESS,
     "os.system('true')": PROCESS,
     "multiprocessing.Process(target=int).start()": PROCESS,
@@ -46,6 +48,7 @@ CASES = [
     (ASYNC, "await asyncio.open_connection('localhost', 1)", SOCKET),
     (ASYNC, "await asyncio.start_server(print, port=1)", SOCKET),
     (ASYNC, "await asyncio.create_subprocess_exec('true')", PROCESS),
+    (ASYNC, "asyncio.get_running_loop().set_task_factory(print)", "sets a task factory"),
     (ASYNC, "threading.Event().wait()", "would block, but not in a simulated thread"),
     (ASYNC, "while True: asyncio.get_running_loop().call_soon(int)", BUSY),
     (THREADED, "while True: (t := threading.Thread()).start(); t.join()", BUSY),
@@ -82,6 +85,15 @@ def test_code_that_never_yields_is_stopped(
 
     assert "(library.py, line " in error
     assert "has not yielded for 0.05 s: let it await or sleep" in error
+
+
+def test_a_cleanup_that_never_yields_is_stopped(
+    paxiom: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(supervision, "MAX_SECONDS", 0.05)
+    lines = "try: await asyncio.sleep(1); node = None", "finally:", "    while node: pass"
+
+    assert "has not yielded" in error_of(paxiom, ASYNC, "\n        ".join(lines))
 
 
 @pytest.mark.parametrize("kind", [ASYNC, THREADED])

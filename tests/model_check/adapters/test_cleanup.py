@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 from greenlet import getcurrent
 
-from paxiom import Faults, Run, check
+from paxiom import Faults, Run, Verdict, check
 from support.waiting import N1, Program, exactly, model_of, never, node_of
 
 STARTED = list[Any]()  # coroutines and greenlets
@@ -125,10 +125,10 @@ def throw_interrupt(_: object) -> None:
 def process_state() -> object:
     modules = asyncio.tasks, time, threading, queue, os, builtins, Thread, ThreadPoolExecutor
     hooks = sys.gettrace(), sys.getprofile(), sys.get_asyncgen_hooks()
-    alarm = signal.getsignal(signal.SIGALRM)
+    signals = [*map(signal.getsignal, (signal.SIGALRM, signal.SIGINT))]
     with pytest.raises(RuntimeError, match="no running event loop"):
         asyncio.get_running_loop()
-    return [dict(vars(each)) for each in modules], hooks, alarm, threading.enumerate(), Path.cwd()
+    return [dict(vars(x)) for x in modules], hooks, signals, threading.enumerate(), Path.cwd()
 
 
 @pytest.mark.thorough(after=6)
@@ -169,3 +169,23 @@ def test_a_check_may_run_inside_an_event_loop(program: Program) -> None:
         assert asyncio.all_tasks() == {task} == {asyncio.current_task()}
 
     asyncio.run(notebook())
+
+
+def test_an_interrupt_that_a_node_swallows_makes_the_search_incomplete() -> None:
+    def swallows(_: object) -> None:
+        time.sleep(1)
+        with suppress(BaseException):
+            signal.raise_signal(signal.SIGINT)
+
+    model, before = model_of(node_of(swallows), files="written"), process_state()
+
+    assert check(model, reference=True).verdict is Verdict.INCOMPLETE
+    assert process_state() == before
+
+
+def test_a_node_cannot_handle_signals() -> None:
+    kind = node_of(lambda _: signal.signal(signal.SIGUSR1, print))
+    before = signal.getsignal(signal.SIGUSR1)
+
+    assert check(model_of(kind), reference=True)
+    assert signal.getsignal(signal.SIGUSR1) == before

@@ -2,6 +2,7 @@
 
 import atexit
 import gc
+import io
 import os
 import pickle
 import tempfile
@@ -13,7 +14,7 @@ from typing import Any
 import pytest
 
 from paxiom import AdapterError, AsyncNode, Faults, Node, NodeId, Requests, Run, ThreadedNode, check
-from support.waiting import N1, N2, exactly, model_of, never
+from support.waiting import N1, N2, exactly, inexactness, model_of, never
 
 FILE = Path("data", "vote")
 ONCE = Requests(nodes=(N1,), commands=("update",))
@@ -48,6 +49,13 @@ def append(steps: int, node: Any) -> None:
         step()
 
 
+def overwrite(write_at: Callable[[int, bytes, int], object], _: object) -> None:
+    descriptor = os.open(FILE, os.O_WRONLY)
+    write_at(descriptor, b"a", 0)
+    write_at(descriptor, b"b", 1)
+    os.close(descriptor)
+
+
 def storing(update: Update, base: Any = Node, files: str = "written", **options: Any) -> Any:
     """Return a model whose node stores "old", updates that once, and reads it after a crash."""
 
@@ -74,6 +82,8 @@ UPDATES: dict[str, tuple[Update, list[str], list[str]]] = {  # what else than "o
     "rename": (lambda _: rename(syncs=False), ["new"], [""]),
     "sync and rename": (lambda _: rename(syncs=True), ["new"], ["new"]),
     "remove": (lambda _: FILE.unlink(missing_ok=True), ["missing"], ["missing"]),
+    "pwrite": (partial(overwrite, lambda *x: os.pwrite(*x)), ["ald", "abd"], []),  # noqa: PLW0108
+    "writev": (partial(overwrite, lambda fd, x, _: os.writev(fd, [x])), ["ald", "abd"], []),
     "held open": (partial(append, 1), [], []),
     "held open and flushed": (partial(append, 2), ["older"], []),
     "held open and synced": (partial(append, 3), ["older"], ["older"]),
@@ -143,6 +153,35 @@ def test_each_node_has_its_own_files_and_a_disk_loss_erases_them() -> None:
 def test_a_path_outside_the_directory_is_rejected(update: Update) -> None:
     with pytest.raises(AdapterError, match=r"test_files.py, line \d+\) uses .* a relative path"):
         check(storing(update), reference=True)
+
+
+@pytest.mark.parametrize(
+    ("update", "error"),
+    [
+        (lambda _: os.link(FILE, "link"), "makes a link"),
+        (lambda _: Path("link").symlink_to(FILE), "makes a link"),
+        (lambda _: os.open(FILE, os.O_WRONLY | os.O_SYNC), "O_SYNC"),
+    ],
+)
+def test_what_a_directory_cannot_follow_is_rejected(update: Update, error: str) -> None:
+    with pytest.raises(AdapterError, match=error):
+        check(storing(update, files="synced"), reference=True)
+
+
+def test_nothing_holds_after_a_write_that_was_not_seen() -> None:
+    def update(_: object) -> None:
+        with io.FileIO(FILE, "w") as file:
+            file.write(b"new")
+
+    assert "by other means" in inexactness(check(storing(update), reference=True))
+
+
+def test_a_descriptor_that_is_left_open_is_inexact_and_is_closed() -> None:
+    model = storing(lambda _: os.open(FILE, os.O_RDONLY))
+    before = len([*Path("/dev/fd").iterdir()])
+
+    assert "offset of a descriptor" in inexactness(check(model, reference=True))
+    assert len([*Path("/dev/fd").iterdir()]) <= before
 
 
 class Saving:

@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import AdapterError, Delivery, Network, check
+from paxiom import AdapterError, Delivery, Network, Subject, at_terminal_states, check
 from support.waiting import N1, N2, Program, exactly, inexactness, model_of, node_of, raised
 
 
@@ -129,6 +129,33 @@ def retrieves(_: object) -> str:
     return type(job.exception()).__name__
 
 
+def iterates(_: object) -> object:
+    pool: Any = ThreadPoolExecutor()
+    errors = list[str]()
+    for job in [pool.submit(sleep, 1), pool.submit(list[int]().pop)]:
+        errors.append(type(job.exception()).__name__)
+    return errors[1]
+
+
+def one_worker(_: object) -> int:
+    pool = ThreadPoolExecutor(1)
+    return len({pool.submit(threading.get_ident).result() for _ in "ab"})
+
+
+def enumerates(_: object) -> int:
+    for each in (threads := [Thread(target=sleep, args=[1]) for _ in "ab"]):
+        each.start()
+    return len({each.name for each in threading.enumerate() if each in threads})
+
+
+def tallies(node: Any) -> int:
+    def vote() -> Any:
+        sleep(1)
+        return node.choose([0, 1])
+
+    return sum([vote() for _ in range(2)])
+
+
 def measures(_: object) -> float:
     start = time.time()
     time.sleep(1)
@@ -147,6 +174,11 @@ async def to_thread(_: object) -> str:
     job = asyncio.get_running_loop().run_in_executor(None, log.append, "a")
     await asyncio.gather(job, asyncio.to_thread(log.append, "b"))
     return "".join(log)
+
+
+async def default_executor(node: object) -> str:
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+    return await to_thread(node)
 
 
 async def slow_job(_: object) -> str:
@@ -171,9 +203,14 @@ CASES: dict[str, tuple[Any, ...]] = {
     "two workers": (partial(pools, 2), "ab", "ba"),
     "as_completed": (completes, (1, 2, 2, 1)),
     "retrieved": (retrieves, "IndexError"),
+    "iterated": (iterates, "IndexError"),
+    "ident of one worker": (one_worker, 1),
+    "enumerate and names": (enumerates, 2),
+    "comprehension": (tallies, 0, 1, 2),
     "sleep": (measures, 3),
     "call": (calls, "first", "second"),
     "to_thread": (to_thread, "ab", "ba"),
+    "default executor": (default_executor, "ab"),
     "slow job": (slow_job, "done", "timeout"),
 }
 
@@ -227,6 +264,23 @@ def test_an_exception_that_ends_a_thread_is_a_violation(program: Program) -> Non
         program(node)
 
     assert "IndexError" in raised(model_of(node_of(fails)))
+
+
+def test_a_deadlock_is_a_violation_that_shows_where_threads_wait() -> None:
+    def takes(first: Any, second: Any) -> None:
+        with first:
+            sleep(1)
+            second.acquire()
+
+    def crosses(_: object) -> None:
+        one, other = Lock(), Lock()
+        together(partial(takes, one, other), partial(takes, other, one))
+
+    model = model_of(node_of(crosses), properties=(at_terminal_states(Subject.NODE)(bool),))
+    report, line = check(model, reference=True), takes.__code__.co_firstlineno + 3
+
+    assert report.violated
+    assert f"takes:{line}, takes:{line}" in " ".join(str(report).split())
 
 
 def test_a_threading_local_is_rejected_since_simulated_threads_would_share_it() -> None:

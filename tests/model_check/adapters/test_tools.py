@@ -11,9 +11,11 @@ import pytest
 from hypothesis import settings
 
 from paxiom import (
+    AdapterError,
     AsyncNode,
     Faults,
     Model,
+    Node,
     NodeId,
     Objects,
     Requests,
@@ -176,3 +178,15 @@ def test_a_role_calls_one_of_another_kind(kind: type) -> None:
     roles = Roles(first=role(kind, N1), second=role(AsyncVoter, N2))
 
     assert check(replace(election(kind), protocol=roles), reference=True).violated == "one leader"
+
+
+def test_a_call_to_a_plain_node_is_rejected(kind: type) -> None:
+    class Caller(kind):  # type: ignore[misc]
+        def __init__(self, *_: object) -> None:
+            self.name, self.nodes = N1, (N1, N2)
+
+    roles = Roles(caller=Objects(Caller, (N1,)), plain=Objects(Node, (N2,)))
+    requests = Requests(nodes=(N1,), commands=("stand",))
+
+    with pytest.raises(AdapterError, match="Node gets calls: subclass AsyncNode"):
+        check(Model(protocol=roles, properties=(), requests=requests), reference=True)

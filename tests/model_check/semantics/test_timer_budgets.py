@@ -70,6 +70,21 @@ def test_each_node_has_its_own_budget(explore: Explore, budget: int) -> None:
     assert (result.verdict, result.states) == (Verdict.HOLDS, (budget + 1) ** 2)
 
 
+@both_explorers
+def test_a_timer_without_a_budget_never_runs_and_gives_no_warning(explore: Explore) -> None:
+    fired = list[object]()
+
+    class Spied(Beating):
+        def fire(self, state: int, timer: Hashable) -> Step[int]:
+            fired.append(timer)
+            return Step(state)
+
+    result = explore(beating(0, protocol=Spied(node_ids(1))))
+
+    assert (result.verdict, fired) == (Verdict.HOLDS, [])
+    assert "heartbeat" not in " ".join(result.warnings)
+
+
 def test_symmetry_permutes_the_budgets() -> None:
     """The states are the multisets of two counts from 0 to 2."""
     assert search(beating(symmetry=(node_ids(2),)), reduce=False).states == 6
