@@ -28,7 +28,8 @@ from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.iteration_order import original
 
 IDLE = "An event runs until the node is idle, unless preempt = True."
-HELD = "A failed task counts only once no waiting code can retrieve its exception."
+HELD = "A task has raised {}, which is no violation as long as the node can retrieve it."
+HANDLERS = "serve", "receive", "request", "fire", "disconnected"
 DURATIONS = "Time passes only up to the next deadline, or by an hour."
 
 
@@ -155,16 +156,19 @@ class LiveLoop(LiveObject):
         return True
 
     def _unretrieved(self) -> list[BaseException]:
-        """Return the exceptions of tasks, except those that waiting code may yet retrieve."""
+        """Return the exceptions of tasks, except those that the node may yet retrieve."""
         tasks = self.loop.tasks = [x for x in self.loop.tasks if x._log_traceback or not x.done()]
         if not (failed := [each for each in tasks if each.done()]):
             return []
         self.frozen(seen := Seen())
-        self.inexact.add(HELD)
         blocked = [x for each in self.loop.threads for x in frames.stack(each.greenlet.gr_frame)]
         waiting = [*blocked, *filter(None, map(frames.frame_of, seen.machinery))]
-        loaded = (frames.loaded_attributes(each.f_code) for each in waiting)
-        names = {WAITING}.union(seen.borrowed, *loaded)
+        handlers = (getattr(self.node, each) for each in HANDLERS)
+        roots = [(each.f_code, each.f_globals) for each in waiting]
+        roots += [(x.__code__, x.__globals__) for x in handlers if hasattr(x, "__code__")]
+        classes = {type(each) for _, each in seen.values()}
+        names = {WAITING, *seen.borrowed, *frames.readable_names(roots, classes)}
+        self.inexact |= {HELD.format(type(each._exception).__name__) for each in failed}
         if any(frames.in_loop(each.f_code, each.f_lasti, ("",)) for each in blocked):
             failed = [x for x in failed if type(x) is not threads.Job]  # its iterator is unknown
         return [each.exception() for each in failed if names.isdisjoint(seen.holders[id(each)])]

@@ -174,11 +174,10 @@ class LiveObject(LiveNode):
     @contextmanager
     def active(self) -> Iterator[None]:
         """Make this the running node within a block; at its end, raise what it did wrong."""
-        outer, was_collecting = (now.node, now.seconds, now.error), gc.isenabled()
+        outer = now.node, now.seconds, now.error
         mounted = self.directory.mounted() if self.directory else nullcontext()
-        with supervised(), self.simulation(), mounted:
+        with supervised(), _without_gc(), self.simulation(), mounted:
             try:
-                gc.disable()  # a collection would run finalizers that are not the node's code
                 now.node, now.seconds, now.error = self, self.seconds, None
                 yield
             except KeyboardInterrupt:
@@ -187,15 +186,13 @@ class LiveObject(LiveNode):
             finally:
                 self.seconds, error = now.seconds, now.error
                 now.node, now.seconds, now.error = outer
-                if was_collecting:
-                    gc.enable()
                 if error:
                     raise error from None
 
     @contextmanager
     def lifetime(self) -> Iterator[None]:
         """Be active within a block, and then close."""
-        with supervised(), closing(self), self.active():
+        with supervised(), _without_gc(), self.simulation(), closing(self), self.active():
             yield
 
     def replay(self, history: Iterable[Event]) -> None:
@@ -347,14 +344,29 @@ class LiveObject(LiveNode):
         """Delete the node's directory, and keep the finalizers of its objects from ever running."""
         if self.node is not None and (self.harness.freezer.has_finalizers or not self.events):
             seen = Seen()
+            self.current = SilentRun(self.harness.freezer, ())
             with suppress(AdapterError), self.active():
+                gc.collect(0)  # what the node has dropped is finalized here, and not for real
                 self.frozen(seen)
             for _, each in seen.values():
                 kind: Any = type(each)
-                if has_finalizer(kind):
-                    object.__setattr__(each, "__class__", _without_finalizer(kind))
+                with suppress(TypeError):  # the class may refuse a subclass
+                    if has_finalizer(kind):
+                        object.__setattr__(each, "__class__", _without_finalizer(kind))
         if self.directory:
             self.directory.delete()
+
+
+@contextmanager
+def _without_gc() -> Iterator[None]:
+    """Collect no garbage within a block, since that runs finalizers which are not the node's."""
+    was_collecting = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_collecting:
+            gc.enable()
 
 
 @cache

@@ -459,6 +459,50 @@ def test_an_exception_may_be_retrieved_later(*, is_attribute: bool) -> None:
     exactly(model_of(node_of(waits)), "retrieved")
 
 
+async def reap(node: Any) -> str:
+    await asyncio.gather(*node.held, return_exceptions=True)
+    return "retrieved"
+
+
+async def by_a_helper(node: Any) -> str:
+    node.held = [create_task(fails())]
+    await sleep(2)
+    return await reap(node)
+
+
+async def from_a_queue(node: Any) -> str:
+    node.queue = asyncio.Queue()
+    node.queue.put_nowait(create_task(fails()))
+    await sleep(2)
+    await asyncio.gather(await node.queue.get(), return_exceptions=True)
+    return "retrieved"
+
+
+async def by_a_handler(node: Any) -> str:
+    node.held = [create_task(fails())]
+    return "retrieved"
+
+
+@pytest.mark.parametrize("program", [by_a_helper, from_a_queue, by_a_handler])
+def test_code_that_has_not_begun_may_retrieve_an_exception(program: Program) -> None:
+    handlers = {"request": lambda node, _: reap(node)} if program is by_a_handler else {}
+    report = exactly(model_of(node_of(program, **handlers)), "retrieved")
+
+    assert "LookupError" in inexactness(report)
+
+
+def test_keeping_and_cancelling_a_task_does_not_retrieve_its_exception() -> None:
+    async def keeps(node: Any) -> None:
+        node.held = set()
+        node.held.add(create_task(fails()))
+        node.task = create_task(sleep(3))
+        await sleep(2)
+        node.task.cancel()
+        await asyncio.Event().wait()
+
+    assert "LookupError" in raised(model_of(node_of(keeps, stop=reap)))
+
+
 @pytest.mark.parametrize("is_variable", [False, True])
 def test_the_tasks_in_an_attribute_may_be_awaited_in_turn(*, is_variable: bool) -> None:
     async def reads(node: Any) -> str:
