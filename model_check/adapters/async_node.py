@@ -114,9 +114,8 @@ class LiveLoop(LiveObject):
             if handler == "disconnected":
                 self._break_connection(*arguments)
             function = getattr(self.node, handler)
-            is_callback = not self._start(
-                function, partial(self.current.wrap(function), *arguments)
-            )
+            call = partial(self.current.wrap(function), *arguments)
+            is_callback = not self._start(function, call)
             may_share = is_callback or handler != "main"
         if not (loop.preempts and may_share):  # other messages may arrive in the same iteration
             loop.run(self.current)

@@ -1,7 +1,8 @@
 """A real directory for each live node, whose files are stored as part of the node's record.
 
 While a node runs, its directory is the working directory, and has the same path for all nodes. A
-node without one is rejected if it uses a file.
+node without one is rejected if it uses a file. PATCHES has what all kinds of node get in place of
+the standard library.
 """
 
 import atexit

@@ -33,10 +33,10 @@ from paxiom.model_check.semantics.adapter import TIME_PASSES
 
 MAX_SCHEDULED = 10_000  # callbacks and threads in one event
 HOUR = 3_600  # seconds that pass at once while no timer is set
-TICK = (
-    10**-DIGITS
-)  # seconds. A timer is this late, as real ones are; time passes to just before it.
+# A timer is this many seconds late, as real ones are. Time passes until this much before it.
+TICK = 10**-DIGITS
 RESOLUTION = 0.001  # timers that are this close fire together, as on a real loop
+MAX_POINTS = 32  # of an event, at which a thread may jump the queue
 RESUME = "resume"  # the timer that continues with the callbacks that are ready
 
 
@@ -101,13 +101,9 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         calls = sorted(self.calls.items(), key=lambda each: (str(each[0][0]), each[0][1]))
         timers = [(name, handle.when(), handle) for name, handle in self.timers]
         ready = *self.ready, *self.runnable, *self.paused
-        flags = (
-            self.has_called,
-            bool(self.failures),
-            frozenset((+self.resets).items()),
-            self.executor,
-        )
-        return {"ready": ready, "timers": (*timers,), "calls": (*calls,), "flags": flags}
+        counters = self.has_called, bool(self.failures), frozenset((+self.resets).items())
+        found = {"ready": ready, "timers": (*timers,), "calls": (*calls,), "counters": counters}
+        return found | {"executor": self.executor}
 
     def place(self) -> str:
         """Say where the threads wait, also those that nothing can wake."""
@@ -155,7 +151,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
 
     def run(self, run: Any) -> None:
         """Run until nothing is ready, or until a task or thread yields, as with ``sleep(0)``."""
-        self._has_yielded, may_deviate = False, True
+        self._has_yielded, points = False, MAX_POINTS
         while (self.ready or self.runnable) and not self.failures:
             self._take_due()
             for _ in range(len(self.ready)):
@@ -163,9 +159,10 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
                 if not handle._cancelled:
                     self._call(handle._context.run, run.wrap(handle._callback), *handle._args)
             while self.runnable:  # in order, but for one choice in each event: delay bounding
-                options = range(len(self.runnable))
-                index = run.choose(options) if may_deviate and len(options) > 1 else 0
-                may_deviate &= index == 0
+                index = 0
+                if points and len(self.runnable) > 1:
+                    index = run.choose(range(len(self.runnable)))
+                    points = 0 if index else points - 1
                 self._call(self.runnable.pop(index).resume)
             if self.preempts or self._has_yielded:
                 break
@@ -257,9 +254,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         return task
 
     def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:
-        return asyncio.wrap_future(
-            (executor or self.executor or ThreadPoolExecutor()).submit(func, *args), loop=self
-        )
+        pool = executor or self.executor or ThreadPoolExecutor()
+        return asyncio.wrap_future(pool.submit(func, *args), loop=self)
 
     def set_default_executor(self, executor: Any) -> None:
         self.executor = executor

@@ -1,7 +1,7 @@
 """A mutable node, and the live object that gives it one event after another."""
 
 import gc
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Hashable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
 from copy import deepcopy
 from dataclasses import dataclass, replace
@@ -350,8 +350,8 @@ class LiveObject(LiveNode):
                 self.frozen(seen)
             for _, each in seen.values():
                 kind: Any = type(each)
-                with suppress(TypeError):  # the class may refuse a subclass
-                    if has_finalizer(kind):
+                if has_finalizer(kind):
+                    with suppress(TypeError):  # the class may refuse a subclass
                         object.__setattr__(each, "__class__", _without_finalizer(kind))
         if self.directory:
             self.directory.delete()
@@ -371,13 +371,14 @@ def _without_gc() -> Iterator[None]:
 
 @cache
 def _without_finalizer(kind: Any) -> Any:
-    return type(kind)(kind.__name__, (kind,), {"__slots__": (), "__del__": staticmethod(bool)})
+    return type(kind)(kind.__name__, (kind,), {"__slots__": (), "__del__": lambda _: None})
 
 
 def require_done(handler: Any, result: object) -> None:
     """Reject the result of a handler if it stands for work that nothing would do."""
     if isinstance(result, Step | Iterator) or hasattr(result, "__await__"):
-        getattr(result, "close", bool)()
+        if isinstance(result, Coroutine):
+            result.close()  # or else Python would warn of it too
         fail(
             AdapterError(
                 f"{handler.__qualname__} returns a {type(result).__name__}, which would be "

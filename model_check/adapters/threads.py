@@ -317,7 +317,7 @@ def _start_job(pool: Any, entry: tuple[Job, Any]) -> None:
 
 def _work(pool: Any, entry: tuple[Job, Any]) -> None:
     job, function = entry
-    finish: Callable[[], object] = bool
+    finish: Callable[[], object] | None = None  # once the worker is free
     if job.set_running_or_notify_cancel():
         try:
             finish = partial(job.set_result, function())
@@ -326,7 +326,8 @@ def _work(pool: Any, entry: tuple[Job, Any]) -> None:
     pool._jobs.remove(entry)
     if len(pool._jobs) >= pool._max_workers:
         _start_job(pool, pool._jobs[pool._max_workers - 1])
-    finish()
+    if finish:
+        finish()
 
 
 def _shutdown(self: Any, wait: bool = True, *, cancel_futures: bool = False) -> None:  # noqa: FBT001, FBT002

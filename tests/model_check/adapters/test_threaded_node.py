@@ -292,3 +292,19 @@ def test_threads_need_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "greenlet", None)
     with pytest.raises(AdapterError, match=r"threads need greenlet.*pip install"):
         check(model_of(node_of(measures)), reference=True)
+
+
+@pytest.mark.thorough
+def test_threads_may_switch_more_often_than_an_event_may_choose() -> None:
+    def meets(_: object) -> str:
+        barrier = threading.Barrier(3)
+        threads = [
+            threading.Thread(target=lambda: [barrier.wait() for _ in range(110)]) for _ in range(3)
+        ]
+        for each in threads:
+            each.start()
+        for each in threads:
+            each.join()
+        return "met"
+
+    exactly(model_of(node_of(meets)), "met")
