@@ -35,9 +35,9 @@ class Machinery:
         """Return its state. Its attributes are not read."""
         raise NotImplementedError
 
-    def place(self) -> str:
-        """Say where it waits, if it runs code."""
-        return ""
+    def places(self) -> list[str]:
+        """Say where the code that it runs is waiting."""
+        return []
 
 
 def captured_by(function: FunctionType) -> list[Any]:

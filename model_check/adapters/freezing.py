@@ -11,7 +11,7 @@ import logging
 import re
 import socket
 import weakref
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, make_dataclass
@@ -232,6 +232,15 @@ def _may_be_immutable(kind: type) -> bool:
     return issubclass(kind, kinds) or layout(kind).is_frozen
 
 
+def _places(machinery: list[Any]) -> str:
+    """Say where tasks and threads wait, as in "run:12, ask:30 (2)"."""
+    counts = Counter[str]()
+    for each in machinery:
+        counts.update(each.places() if isinstance(each, Machinery) else [frames.waiting_at(each)])
+    texts = (place + f" ({n})" * (n > 1) for place, n in sorted(counts.items()) if place)
+    return ", ".join(texts) or "nothing"
+
+
 def _last_attribute(path: Path) -> list[str]:
     return [each for each in path if type(each) is str and each.isidentifier()][-1:]
 
@@ -331,11 +340,7 @@ class Freezer:
             self._instance(each, (*path, WAITING, (number,)), seen)
             for number, each in enumerate(seen.machinery)
         ]
-        places = (
-            each.place() if isinstance(each, Machinery) else frames.waiting_at(each)
-            for each in seen.machinery
-        )
-        text = ", ".join(sorted(filter(None, places))) or "nothing"
+        text = _places(seen.machinery)
         more |= {WAITING: self._intern(Opaque, [text, *hidden], Opaque)} if hidden else {}
         record = record_class(kind, (*names, *more))
         return self._intern(record, [*_parts(frozen), *more.values()], lambda x: record(*x))

@@ -105,9 +105,9 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         found = {"ready": ready, "timers": (*timers,), "calls": (*calls,), "counters": counters}
         return found | {"executor": self.executor}
 
-    def place(self) -> str:
+    def places(self) -> list[str]:
         """Say where the threads wait, also those that nothing can wake."""
-        return ", ".join(sorted(each.waits_at() for each in self.threads))
+        return [each.waits_at() for each in self.threads]
 
     # What the checker sees.
 

@@ -280,7 +280,7 @@ def test_a_deadlock_is_a_violation_that_shows_where_threads_wait() -> None:
     report, line = check(model, reference=True), takes.__code__.co_firstlineno + 3
 
     assert report.violated
-    assert f"takes:{line}, takes:{line}" in " ".join(str(report).split())
+    assert f"takes:{line} (2)" in " ".join(str(report).split())
 
 
 def test_a_threading_local_is_rejected_since_simulated_threads_would_share_it() -> None:
