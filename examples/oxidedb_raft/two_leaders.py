@@ -14,8 +14,8 @@ from oxidedb.raft.node import MemoryRaftNode, NodeState
 from oxidedb.raft.state_machine import MVCCStateMachine
 
 SLOW, FAST, VOTER = 1, 2, 3
-TIMEOUTS = {SLOW: 1_000, FAST: 150, VOTER: 3_600_000}  # of elections, in milliseconds
-PATIENCE = 10  # seconds
+ELECTION_TIMEOUTS = {SLOW: 1_000, FAST: 150, VOTER: 3_600_000}  # milliseconds
+TIMEOUT = 10  # seconds, for each step of the schedule
 
 nodes = {}
 voted, released = threading.Event(), threading.Event()
@@ -45,10 +45,10 @@ def start(name):
     """Start a node."""
     nodes[name] = MemoryRaftNode(
         name,
-        [each for each in TIMEOUTS if each != name],
+        [each for each in ELECTION_TIMEOUTS if each != name],
         MVCCStateMachine(),
-        election_timeout_min=TIMEOUTS[name],
-        election_timeout_max=TIMEOUTS[name],
+        election_timeout_min=ELECTION_TIMEOUTS[name],
+        election_timeout_max=ELECTION_TIMEOUTS[name],
         network_client=Client(),
     )
     return nodes[name]
@@ -56,7 +56,7 @@ def start(name):
 
 def wait_until(condition):
     """Wait for a step of the schedule, or exit."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT
     while not condition():
         if time.monotonic() > deadline:
             sys.exit("The schedule was missed; run it again.")
