@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from contextvars import Context, ContextVar, Token
 from functools import cache, partial
+from operator import itemgetter
 from types import CellType, FunctionType, MemberDescriptorType, SimpleNamespace
 from typing import Any, NamedTuple
 
@@ -61,6 +62,18 @@ def reduced(value: Any) -> dict[str, Any] | None:
     return {"$reduced": (*recipe[:3], *(None if x is None else [*x] for x in recipe[3:5]))}
 
 
+def _cell(cell: CellType) -> dict[str, Any]:
+    try:
+        return {"$contents": (cell.cell_contents,)}
+    except ValueError:  # it is empty
+        return {"$contents": ()}
+
+
+def _context(context: Context) -> dict[str, Any]:
+    items = ((variable.name, value) for variable, value in context.items())
+    return {"$items": tuple(sorted(items, key=itemgetter(0)))}
+
+
 def _future(future: Any) -> dict[str, Any]:
     names = "_state", "_result", "_exception", "_log_traceback", "_callbacks"
     found = {name: getattr(future, name) for name in names}
@@ -77,7 +90,8 @@ def has_finalizer(kind: type) -> bool:
 
 def raw_file(file: Any) -> Any:
     """Return the unbuffered file within an open file."""
-    return getattr(getattr(file, "buffer", file), "raw", getattr(file, "buffer", file))
+    binary = getattr(file, "buffer", file)
+    return getattr(binary, "raw", binary)
 
 
 def _file(file: Any) -> dict[str, Any]:
@@ -101,9 +115,9 @@ READERS: dict[Any, Reader] = {
     RLOCK: lambda it: {"$count": int(repr(it).partition("count=")[2].split()[0])},
     itertools.count: lambda it: {"$next": repr(it)},
     weakref.ref: lambda it: {"$referent": it()},
-    CellType: lambda it: {"$contents": tuple(gc.get_referents(it))},
+    CellType: _cell,
     FunctionType: lambda it: {"$code": it.__code__, "$captured": (*captured_by(it),)},
-    Context: lambda it: {"$items": (*sorted(((k.name, x) for k, x in it.items()), key=_first),)},
+    Context: _context,
     ContextVar: lambda it: {"$name": it.name},
     Token: lambda it: {} if it.old_value is Token.MISSING else {"$old_value": it.old_value},
     asyncio.Future: _future,
@@ -131,10 +145,6 @@ OMITTED: dict[type, set[str]] = {
     threading.Condition: {"acquire", "release", "_release_save", "_acquire_restore", "_is_owned"},
     threading.Thread: vars(threading.Thread()).keys() - HIDDEN[threading.Thread],
 }
-
-
-def _first(pair: tuple[str, object]) -> str:
-    return pair[0]
 
 
 class Layout(NamedTuple):
