@@ -25,6 +25,7 @@ from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import AdapterError, LiveEffect, LiveNode
 from paxiom.model_check.semantics.environment import checked_timers
+from paxiom.model_check.semantics.purity.calls import without_gc
 
 FRAMES = (
     "Suspended coroutines, generators and threads are told apart through CPython's internals, "
@@ -176,7 +177,7 @@ class LiveObject(LiveNode):
         """Make this the running node within a block; at its end, raise what it did wrong."""
         outer = now.node, now.seconds, now.error
         mounted = self.directory.mounted() if self.directory else nullcontext()
-        with supervised(), _without_gc(), self.simulation(), mounted:
+        with supervised(), without_gc(), self.simulation(), mounted:
             try:
                 now.node, now.seconds, now.error = self, self.seconds, None
                 yield
@@ -192,7 +193,7 @@ class LiveObject(LiveNode):
     @contextmanager
     def lifetime(self) -> Iterator[None]:
         """Be active within a block, and then close."""
-        with supervised(), _without_gc(), self.simulation(), closing(self), self.active():
+        with supervised(), without_gc(), self.simulation(), closing(self), self.active():
             yield
 
     def replay(self, history: Iterable[Event]) -> None:
@@ -355,18 +356,6 @@ class LiveObject(LiveNode):
                         object.__setattr__(each, "__class__", _without_finalizer(kind))
         if self.directory:
             self.directory.delete()
-
-
-@contextmanager
-def _without_gc() -> Iterator[None]:
-    """Collect no garbage within a block, since that runs finalizers which are not the node's."""
-    was_collecting = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if was_collecting:
-            gc.enable()
 
 
 @cache

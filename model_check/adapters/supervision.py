@@ -1,4 +1,4 @@
-"""Limit the time of an event, and keep Ctrl-C from interrupting it halfway."""
+"""Limit the time of an event, and keep interrupts from ending it halfway."""
 
 import signal
 from collections.abc import Iterator
@@ -16,6 +16,7 @@ from paxiom.model_check.adapters.running import (
     now,
 )
 from paxiom.model_check.semantics.adapter import AdapterError
+from paxiom.model_check.semantics.purity.calls import Interrupt, interrupted, polling
 
 MAX_SECONDS = 10  # of one run of one event, with the replay before it
 TICKS = 100  # in that time. Unlike seconds, they do not pile up while the process is stopped.
@@ -27,14 +28,14 @@ class StuckError(AdapterError):
 
 @contextmanager
 def supervised() -> Iterator[None]:
-    """Stop a node after MAX_SECONDS or Ctrl-C; raise KeyboardInterrupt only at the block's end.
+    """Stop a node after MAX_SECONDS, Ctrl-C or an Interrupt; raise these two only at the end.
 
     An exception at an arbitrary point could be caught by the node, or leave its tasks, its
     directory or the patches behind. This needs the main thread, and POSIX signals. A nested block
     starts the time again.
     """
     now.ticks = 0
-    is_main = get_ident() == main_thread().ident
+    is_main = (thread := get_ident()) == main_thread().ident
     if now.is_supervised or not (is_main and hasattr(signal, "setitimer")):
         yield
         return
@@ -43,7 +44,7 @@ def supervised() -> Iterator[None]:
     def tick(*_: object) -> None:
         is_excused = is_exempt() or any(module_name(each) == "bdb" for each in callers())
         now.ticks += not is_excused
-        is_over = not is_excused and (now.ticks >= TICKS or interrupts)
+        is_over = not is_excused and (now.ticks >= TICKS or interrupts or thread in interrupted)
         if is_over and now.node and library_frame():
             problem = (
                 f"has not yielded for {MAX_SECONDS} s: let it await or sleep, and replace any real "
@@ -51,6 +52,7 @@ def supervised() -> Iterator[None]:
             )
             fail(StuckError(f"{culprit()} {problem}"))
 
+    polling.add(thread)
     is_default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
     if is_default:
         install(signal.SIGINT, lambda number, _: interrupts.append(number))
@@ -65,8 +67,9 @@ def supervised() -> Iterator[None]:
         now.is_supervised = False
         if is_default:
             install(signal.SIGINT, signal.default_int_handler)
-        if interrupts:
-            raise KeyboardInterrupt from None
+        polling.discard(thread)
+        if interrupts or thread in interrupted:
+            raise (KeyboardInterrupt if interrupts else Interrupt) from None
 
 
 @contextmanager

@@ -1,5 +1,6 @@
 """Run-time checks of a model's contract: pure handlers, immutable values and well-formed steps."""
 
+import gc
 from collections.abc import Callable, Collection, Generator, Hashable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
@@ -41,7 +42,20 @@ class Interrupt(KeyboardInterrupt):
     """Ends a call that takes too long. It is not turned into a violation or an error."""
 
 
-interrupted = set[int]()  # the threads to which an Interrupt has been sent
+interrupted = set[int]()  # the threads whose call must end
+polling = set[int]()  # the threads that watch that set themselves, and so are not sent an Interrupt
+
+
+@contextmanager
+def without_gc() -> Iterator[None]:
+    """Collect no garbage within a block. That can take seconds, and runs unrelated finalizers."""
+    was_collecting = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_collecting:
+            gc.enable()
 
 
 def describe_error(error: BaseException) -> str:

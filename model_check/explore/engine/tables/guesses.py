@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.semantics.purity.calls import Interrupt, interrupted
+from paxiom.model_check.semantics.purity.calls import Interrupt, interrupted, polling, without_gc
 
 MAX_SECONDS = 1.0  # of CPU time, for one call
 MAX_TIMEOUTS = 8  # after this many, every speculative call fails at once
@@ -30,6 +30,7 @@ class Guesses:
         # The thread of the current call, by the call's number. Whoever removes it ends the call.
         self._running = dict[int, int]()
 
+    @without_gc()  # a finalizer would swallow the interrupt
     def call(self, function: Callable[..., Any], *arguments: Any) -> Any:
         """Call ``function``; raise GuessTimeoutError if it takes too long."""
         if self.timeouts < MAX_TIMEOUTS:
@@ -73,7 +74,8 @@ class Guesses:
                 call, since = self._calls, now
             elif now - since >= MAX_SECONDS and (thread := self._running.pop(call, None)):
                 interrupted.add(thread)
-                ctypes.pythonapi.PyThreadState_SetAsyncExc(
-                    ctypes.c_ulong(thread), ctypes.py_object(Interrupt)
-                )
+                if thread not in polling:
+                    ctypes.pythonapi.PyThreadState_SetAsyncExc(
+                        ctypes.c_ulong(thread), ctypes.py_object(Interrupt)
+                    )
                 self._interrupted = call

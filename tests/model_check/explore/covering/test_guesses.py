@@ -1,8 +1,11 @@
 """A call in a state that cannot be reached never rejects a model, and never hangs."""
 
+import gc
 import sys
 import threading
 import time
+import weakref
+from collections import UserList
 from collections.abc import Callable, Hashable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -17,7 +20,9 @@ from paxiom import (
     Model,
     ModelError,
     Network,
+    Node,
     NodeId,
+    Objects,
     Protocol,
     Requests,
     Send,
@@ -26,6 +31,7 @@ from paxiom import (
     Verdict,
     values,
 )
+from paxiom.model_check.adapters import supervision
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.tables import guesses
@@ -276,16 +282,105 @@ def test_the_covering_search_gives_up_after_many_timeouts(
     assert "too long" in result.unreduced_reason
 
 
+def outlast_the_limit(*_: object) -> None:
+    end = time.process_time() + 3 * guesses.MAX_SECONDS
+    while time.process_time() < end:
+        pass
+
+
 @pytest.mark.thorough
 def test_only_speculative_calls_are_interrupted() -> None:
     limited = guesses.Guesses()
     with limited.watched():
         limited.call(int)
-        end = time.process_time() + 3 * guesses.MAX_SECONDS
-        while time.process_time() < end:
-            pass
+        outlast_the_limit()
 
     assert limited.timeouts == 0
+
+
+class Finalized(list[object]):
+    __del__ = outlast_the_limit
+
+
+def with_a_finalizer() -> None:
+    garbage = Finalized()
+    garbage.append(garbage)
+
+
+def with_a_weak_reference() -> None:
+    garbage = UserList[object]()
+    garbage.append(garbage)
+    weakref.finalize(garbage, outlast_the_limit)
+
+
+def with_a_callback() -> None:
+    def once(*_: object) -> None:
+        gc.callbacks.remove(once)
+        outlast_the_limit()
+
+    gc.callbacks.append(once)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("slow_down", [with_a_finalizer, with_a_weak_reference, with_a_callback])
+def test_a_slow_garbage_collection_is_neither_counted_nor_interrupted(
+    slow_down: Callable[[], None],
+) -> None:
+    def allocate() -> int:
+        slow_down()
+        return len([[] for _ in range(100_000)])
+
+    limited = guesses.Guesses()
+    with limited.watched():
+        assert limited.call(allocate) == 100_000
+        gc.collect(0)
+
+    assert (limited.timeouts, gc.isenabled()) == (0, True)
+
+
+@pytest.mark.thorough
+def test_an_adapter_is_not_interrupted_while_it_cleans_up() -> None:
+    done = list[str]()
+
+    def handle() -> None:
+        with supervision.supervised():
+            outlast_the_limit()
+            done.append("cleanup")
+        done.append("the rest")
+
+    limited = guesses.Guesses()
+    with limited.watched(), pytest.raises(guesses.GuessTimeoutError):
+        limited.call(handle)
+
+    assert done == ["cleanup"]
+
+
+class Doubting(Node):
+    """Like Echo, but it never ends if the answer comes after a second request."""
+
+    requests = 0
+
+    def request(self, command: str) -> None:
+        self.requests += 1
+        if self.requests == 1:
+            self.send(N1, "ask")
+
+    def receive(self, source: NodeId, message: str) -> None:
+        if message == "ask":
+            self.send(N2, "answer")
+        elif self.requests > 1:
+            noted(endless)
+
+
+@pytest.mark.thorough
+def test_the_limit_also_stops_a_node_of_an_adapter(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(supervision, "TICKS", 10**9)
+    monkeypatch.setattr(supervision, "MAX_SECONDS", 10**8)
+    protocol = Objects(Doubting, (N1, N2), caches=[CALLERS])
+    model = replace(echo(endless), protocol=protocol, network=Network())
+
+    assert engine.explore(model, workers=1).verdict is Verdict.HOLDS
+    assert CALLERS
 
 
 @pytest.mark.thorough
