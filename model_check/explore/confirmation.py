@@ -51,6 +51,7 @@ from paxiom.model_check.semantics.purity.calls import collect, describe_error, o
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 
 MIN_AUDIT_BUDGET = 3_000  # checks; a larger search gets as many as it made handler calls
+IDLE_HOURS = 100  # for which the live nodes of a deadlock must stay as they are
 HANDLERS = "start", "recover", "receive", "fire", "request", "tick", "disconnected"
 REMEDY = (
     "The nodes are nondeterministic, or their stored states leave something out. Capture all of a "
@@ -68,10 +69,9 @@ def vetted(model: Model, result: Result, handler_calls: int) -> Result:
     if inexact := pop_inexactness(model):
         verdict = Verdict.PASSED if result.verdict is Verdict.HOLDS else result.verdict
         result = replace(result, verdict=verdict, inexact=inexact)
-        temporal = {each.name for each in model.all_properties if each.kind.is_temporal}
         if (
             result.violation
-            and result.violation.name in temporal
+            and _is_temporal(model, result.violation)
             and _may_go_on(model, result.violation.trace)
         ):
             stopped = f"found a counterexample to {result.violation.name!r} that may not be real"
@@ -84,6 +84,10 @@ def vetted(model: Model, result: Result, handler_calls: int) -> Result:
     start, budget = now(), max(MIN_AUDIT_BUDGET, handler_calls)
     checks = sum(each.audit(budget) for each in adapters(model))
     return replace(result, audit_checks=checks, seconds=result.seconds + now() - start)
+
+
+def _is_temporal(model: Model, violation: Violation) -> bool:
+    return any(x.kind.is_temporal and x.name == violation.name for x in model.all_properties)
 
 
 def _may_go_on(model: Model, trace: Trace) -> bool:
@@ -116,6 +120,8 @@ def confirm(model: Model, violation: Violation | None) -> None:
         states = [cluster.boot(trace.initial), *map(cluster.take, trace.steps)]
         for step in () if trace.cycle_start is None else trace.steps[trace.cycle_start :]:
             cluster.take(step)  # a second round shows that the cycle can repeat
+        if _is_temporal(model, violation) and not _may_go_on(model, trace):
+            cluster.idle()
     if not _violates(model, violation, states):
         cluster.reject("at its end", "the property holds on the live nodes")
     confirmed[id(violation)] = violation
@@ -191,6 +197,18 @@ class _Cluster:
             self.disks.pop(node, None)
         self.state = step.target or self.state
         return self._locals()
+
+    def idle(self) -> None:
+        """Let time pass in a deadlock: a timer may wait for an age that stored states clamp."""
+        for node, (live, _) in self.nodes.items():
+            timers = {*live.timers()}
+            for _ in range(IDLE_HOURS if TIME_PASSES in timers else 0):
+                live.handle("fire", (TIME_PASSES,))
+                for timer in in_order(self.model, {*live.timers()} - timers):
+                    raise AdapterError(
+                        f"model {self.model.name!r}: the search has found a deadlock, but {node} "
+                        f"has the timer {timer!r} once more time has passed. Raise horizon="
+                    )
 
     def _locals(self) -> tuple[LocalState, ...]:
         return tuple(

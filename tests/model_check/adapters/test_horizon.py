@@ -1,6 +1,7 @@
 """A search in which a stored time was clamped to the horizon is PASSED, and never HOLDS."""
 
 import json
+import math
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any
@@ -9,6 +10,7 @@ import pytest
 
 from paxiom import (
     AdapterError,
+    AsyncNode,
     Bound,
     FakeClock,
     Model,
@@ -20,6 +22,7 @@ from paxiom import (
     Verdict,
     after_gst,
     always,
+    at_terminal_states,
     check,
     eventually,
     node_ids,
@@ -197,3 +200,38 @@ def test_the_command_gives_the_reason_and_the_remedy(paxiom: Run, tmp_path: Path
     assert "Raise horizon=" in " ".join(ran.out.split())
     assert (record["verdict"], "horizon=1" in dict(record["rows"])["inexact"]) == ("PASSED", True)
     assert "clamped to horizon=1" in (tmp_path / "junit.xml").read_text()
+
+
+def patient(seconds: float, horizon: float) -> Model:
+    """Return a model whose node is done only after a timer that the harness sets so late."""
+
+    class Patient(AsyncNode):
+        is_done = False
+
+        def main(self, disk: Any) -> None:
+            self.since = FakeClock.monotonic()
+
+        def timers(self) -> list[str]:
+            return ["wake"] * (not self.is_done and FakeClock.monotonic() - self.since > seconds)
+
+        def fire(self, timer: str) -> None:
+            self.is_done = True
+
+    return Model(
+        protocol=Objects(Patient, node_ids(1), horizon=horizon),
+        observe=lambda node: node.is_done,
+        properties=(at_terminal_states(Subject.NODE)(bool),),
+    )
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize(("seconds", "horizon"), [(5, 0), (4_000, 1), (86_400, 3_600)])
+def test_a_node_that_waits_beyond_the_horizon_is_no_deadlock(seconds: int, horizon: int) -> None:
+    with pytest.raises(AdapterError, match=r"n1 has the timer 'wake' once .* Raise horizon="):
+        check(patient(seconds, horizon), reference=True)
+
+
+@pytest.mark.thorough
+def test_a_longer_horizon_tells_waiting_from_a_deadlock() -> None:
+    assert check(patient(86_400, 90_000), reference=True).verdict is Verdict.PASSED
+    assert check(patient(math.inf, 0), reference=True).verdict is Verdict.VIOLATED
