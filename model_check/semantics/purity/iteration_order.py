@@ -20,7 +20,16 @@ from copy import copy, deepcopy
 from functools import cache, cached_property, lru_cache, partial, reduce, singledispatchmethod
 from inspect import getattr_static
 from operator import is_
-from types import BuiltinFunctionType, CellType, CodeType, FunctionType, MethodType
+from types import (
+    BuiltinFunctionType,
+    CellType,
+    CodeType,
+    FunctionType,
+    MethodDescriptorType,
+    MethodType,
+    MethodWrapperType,
+    WrapperDescriptorType,
+)
 from typing import Any
 
 from paxiom.impl.protocol import Protocol
@@ -195,6 +204,10 @@ def rotating(function: Any) -> Any:
         return _memoized_copy(function, rotation.offset)
     if kind is partial:
         return partial(rotating(function.func), *function.args, **function.keywords)
+    if kind is MethodDescriptorType or kind is WrapperDescriptorType:  # such as set.pop
+        return partial(_call_unbound, function)
+    if kind is MethodWrapperType and function.__name__ == "__iter__" and _is_set(function.__self__):
+        return partial(_iterate, iter, function.__self__)
     if kind is BuiltinFunctionType:
         if function.__name__ == "pop" and isinstance(function.__self__, set):
             return partial(_pop, function.__self__)
@@ -245,6 +258,10 @@ def _construct(kind: Any, /, *arguments: Any, **keywords: Any) -> Any:
     instance = object.__new__(kind)
     rotating(kind.__init__)(instance, *arguments, **keywords)
     return instance
+
+
+def _call_unbound(method: Any, owner: object, /, *arguments: Any, **keywords: Any) -> Any:
+    return rotating(method.__get__(owner, type(owner)))(*arguments, **keywords)
 
 
 def _dispatch(generic: Any, owner: tuple[object, ...], /, *arguments: Any, **keywords: Any) -> Any:
