@@ -24,6 +24,7 @@ Reader = Callable[[Any], dict[str, Any] | None]  # None if it cannot read this o
 
 IMMUTABLE_TYPE = 1 << 8  # the flag of classes that are implemented in C
 LOCK, RLOCK = type(threading.Lock()), type(threading.RLock())
+FILE_WRITERS = {"write", "truncate"}  # a node's open files have stand-ins for these methods
 # The built-in classes whose only state is what they refer to.
 WRAPPERS = """FutureIter TaskStepMethWrapper coroutine_wrapper async_generator_asend mappingproxy
     async_generator_athrow method-wrapper dict_keys dict_values dict_items""".split()  # noqa: SIM905
@@ -141,7 +142,7 @@ HIDDEN: dict[type, set[str]] = {
 OMITTED: dict[type, set[str]] = {
     asyncio.mixins._LoopBoundMixin: {"_loop"},  # noqa: SLF001
     asyncio.Handle: {"_loop", "_source_traceback", "_repr", "_scheduled", "_when"},
-    io.FileIO: {"write"},
+    io.FileIO: FILE_WRITERS,
     threading.Condition: {"acquire", "release", "_release_save", "_acquire_restore", "_is_owned"},
     threading.Thread: vars(threading.Thread()).keys() - HIDDEN[threading.Thread],
 }

@@ -21,7 +21,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any, ClassVar, Literal
 
-from paxiom.model_check.adapters.contents import raw_file
+from paxiom.model_check.adapters.contents import FILE_WRITERS, raw_file
 from paxiom.model_check.adapters.patching import Patches
 from paxiom.model_check.adapters.running import FILE, is_exempt, now, reject
 
@@ -29,6 +29,7 @@ Durability = Literal["written", "synced"]
 Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; None for a directory
 
 LINK = "makes a link, which a node's directory cannot hold: replace that by a copy or a rename"
+UNWRITTEN = 10**9  # a modification time that no write gives a file
 TOKEN = os.urandom(4).hex()  # a killed process with the same id may have left its directory
 ASSUMPTIONS: dict[Durability, str] = {
     "written": "a crash keeps all writes to files, also those that were not synced",
@@ -82,6 +83,14 @@ class Directory:
             k: None if x is None else _text(self._synced.get(x, b"")) for k, x in inodes.items()
         }
 
+    def pop_written(self) -> bool:
+        """Whether a write since the last call would survive a crash, even if it changed nothing."""
+        entries = self._entries() if self.keeps_unsynced else ()
+        written = [x for _, x in entries if x.is_file() and x.stat().st_mtime != UNWRITTEN]
+        for each in written:
+            os.utime(each, (UNWRITTEN, UNWRITTEN))
+        return bool(written)
+
     def restore(self, files: Files) -> None:
         """Fill the new directory."""
         for name, content in files.items():
@@ -91,6 +100,7 @@ class Directory:
             with io.FileIO(self.path / name, "w") as file:
                 file.write(data := content.encode() if isinstance(content, str) else content)
                 self._synced[os.fstat(file.fileno()).st_ino] = data
+        self.pop_written()
 
     def sync(self, file: Any) -> None:
         """Note the contents of a file, given its descriptor. The real disk is spared."""
@@ -163,7 +173,8 @@ def _confined(real: Callable[..., Any], paths: int, /, *arguments: Any, **keywor
     if isinstance(result, io.IOBase):
         directory.opened.add(result)
         raw = raw_file(result)  # the reference is weak, so that a file still closes when dropped
-        vars(raw)["write"] = partial(_write, weakref.ref(raw))
+        for name in FILE_WRITERS:
+            vars(raw)[name] = partial(_write, getattr(io.FileIO, name), weakref.ref(raw))
     directory.on_change(is_seen=True)
     return result
 
@@ -178,8 +189,8 @@ def _open_descriptor(path: Any, flags: int, *arguments: Any, **keywords: Any) ->
     return descriptor
 
 
-def _write(file: Callable[[], Any], data: bytes) -> Any:
-    return _confined(partial(io.FileIO.write, file(), data), 0)
+def _write(method: Callable[..., Any], file: Callable[[], Any], *arguments: Any) -> Any:
+    return _confined(partial(method, file(), *arguments), 0)
 
 
 def _sync(file: Any) -> None:

@@ -255,6 +255,7 @@ class Seen(dict[int, tuple[Path, Any]]):
     """The mutable objects that one freezing has met, with their paths, by id().
 
     Attributes:
+        is_node: Whether the root is a node. That becomes a Record, even if it looks immutable.
         horizon: The age in seconds at which a time is clamped.
         surroundings: What belongs to a node but is not in it. It is frozen like more attributes.
         machinery: The tasks, futures, timers, threads and suspended frames.
@@ -266,7 +267,7 @@ class Seen(dict[int, tuple[Path, Any]]):
     """
 
     horizon = float("inf")
-    has_times = has_clamped = has_frames = False
+    is_node = has_times = has_clamped = has_frames = False
 
     def __init__(self) -> None:
         self.surroundings: dict[str, object] = {}
@@ -330,7 +331,9 @@ class Freezer:
             record = record_class(items["type"], tuple(items))
             del items["type"]
             return self._intern(record, self._attributes(items, path, seen), lambda x: record(*x))
-        frozen = self._freeze(value, path, seen)
+        if seen.is_node:
+            seen[id(value)] = path, value
+        frozen = (self._instance if seen.is_node else self._freeze)(value, path, seen)
         if not isinstance(frozen, Record) or not (seen.machinery or seen.surroundings):
             return frozen
         kind, names = frozen.__layout__

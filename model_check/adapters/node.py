@@ -268,9 +268,13 @@ class LiveObject(LiveNode):
 
         ``is_seen`` says that a single, known operation has just ended.
         """
-        is_replay = isinstance(self.current, SilentRun)
-        if self.directory and (files := self.directory.durable() or None) != self.disk.files:
-            self.inexact.update([] if is_seen or is_replay else [UNSEEN])
+        if not self.directory:
+            return
+        is_written, files = self.directory.pop_written(), self.directory.durable() or None
+        is_changed = files != self.disk.files
+        if (is_written or is_changed) and not (is_seen or isinstance(self.current, SilentRun)):
+            self.inexact.add(UNSEEN)
+        if is_changed:
             self.save(files=files)
 
     def surroundings(self) -> dict[str, object]:
@@ -287,7 +291,7 @@ class LiveObject(LiveNode):
         """While active: return the stored state that represents the node."""
         horizon = self.harness.horizon
         seen = Seen() if seen is None else seen
-        seen.horizon, seen.surroundings = horizon, self.surroundings()
+        seen.is_node, seen.horizon, seen.surroundings = True, horizon, self.surroundings()
         state = self.harness.freezer.freeze(self.node, "self", seen)
         if seen.has_clamped:
             self.inexact.add(

@@ -6,14 +6,27 @@ import io
 import os
 import pickle
 import tempfile
+from collections import namedtuple
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 import pytest
 
-from paxiom import AdapterError, AsyncNode, Faults, Node, NodeId, Requests, Run, ThreadedNode, check
+from paxiom import (
+    AdapterError,
+    AsyncNode,
+    Faults,
+    Node,
+    NodeId,
+    Requests,
+    Run,
+    ThreadedNode,
+    Verdict,
+    check,
+)
 from support.waiting import N1, N2, exactly, inexactness, model_of, never
 
 FILE = Path("data", "vote")
@@ -168,12 +181,33 @@ def test_what_a_directory_cannot_follow_is_rejected(update: Update, error: str) 
         check(storing(update, files="synced"), reference=True)
 
 
-def test_nothing_holds_after_a_write_that_was_not_seen() -> None:
-    def update(_: object) -> None:
-        with io.FileIO(FILE, "w") as file:
-            file.write(b"new")
+def write_raw(data: bytes, _: object) -> None:
+    with io.FileIO(FILE, "w") as file:
+        file.write(data)
 
+
+def write_and_undo(_: object) -> None:
+    with io.FileIO(FILE, "r+") as file:
+        for data in b"new", b"old":
+            file.seek(0)
+            file.write(data)
+
+
+@pytest.mark.parametrize(
+    "update", [partial(write_raw, b"new"), partial(write_raw, b"old"), write_and_undo]
+)
+def test_nothing_holds_after_a_write_that_was_not_seen(update: Update) -> None:
     assert "by other means" in inexactness(check(storing(update), reference=True))
+
+
+@pytest.mark.parametrize(("text", "outcomes"), [("old", ()), ("x", ("xld", "x"))])
+def test_a_truncation_is_seen(text: str, outcomes: tuple[str, ...]) -> None:
+    def update(_: object) -> None:
+        with FILE.open("r+") as file:
+            file.write(text)
+            file.truncate()
+
+    assert exactly(storing(update), "old", *outcomes).verdict is Verdict.HOLDS
 
 
 def test_a_descriptor_that_is_left_open_is_inexact_and_is_closed() -> None:
@@ -221,3 +255,42 @@ def test_a_pickle_does_not_depend_on_the_identity_of_strings() -> None:
             assert first is second
 
     exactly(model_of(Pickling), True)  # noqa: FBT003
+
+
+class Tally(Node):
+    """Keeps its whole state in a file."""
+
+    def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
+        pass
+
+    def request(self, command: str) -> None:
+        with Path("tally").open("a") as file:
+            file.write("x")
+
+    @property
+    def outcome(self) -> int:
+        return len(Path("tally").read_text()) if Path("tally").exists() else 0
+
+
+@dataclass(frozen=True, init=False)
+class FrozenTally(Tally):
+    """The same as a frozen dataclass."""
+
+
+class NumberTally(Tally, int):
+    """The same as a number."""
+
+    def __new__(cls, *_: object) -> Self:
+        return super().__new__(cls)
+
+
+class TupleTally(Tally, namedtuple("Empty", "")):  # noqa: PYI024 - it must be a base
+    """The same as a named tuple."""
+
+    def __new__(cls, *_: object) -> Self:
+        return super().__new__(cls)
+
+
+@pytest.mark.parametrize("kind", [Tally, FrozenTally, NumberTally, TupleTally])
+def test_files_are_part_of_the_state_of_a_node_that_looks_immutable(kind: type) -> None:
+    exactly(model_of(kind, files="synced", requests=replace(ONCE, per_node=2)), 0, 1, 2)

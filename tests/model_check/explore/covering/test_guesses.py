@@ -299,6 +299,8 @@ def test_only_speculative_calls_are_interrupted() -> None:
 
 
 class Finalized(list[object]):
+    """Takes long to collect."""
+
     __del__ = outlast_the_limit
 
 
