@@ -19,7 +19,15 @@ from paxiom.model_check.adapters.freezing import WAITING, Alias, Seen, is_typed
 from paxiom.model_check.adapters.loop import HOUR, MAX_SCHEDULED, Loop
 from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run, SilentRun, require_done
 from paxiom.model_check.adapters.replaying import Event
-from paxiom.model_check.adapters.running import EPOCH, Rejected, break_out, fail, now, tracing
+from paxiom.model_check.adapters.running import (
+    EPOCH,
+    Rejected,
+    break_out,
+    fail,
+    now,
+    stack,
+    tracing,
+)
 from paxiom.model_check.adapters.supervision import StuckError, supervised
 from paxiom.model_check.adapters.threads import Fiber, wait_until
 from paxiom.model_check.model.environment import Delivery
@@ -160,7 +168,7 @@ class LiveLoop(LiveObject):
         if not (failed := [each for each in tasks if each.done()]):
             return []
         self.frozen(seen := Seen())
-        blocked = [x for each in self.loop.threads for x in frames.stack(each.greenlet.gr_frame)]
+        blocked = [x for each in self.loop.threads for x in stack(each.greenlet.gr_frame)]
         waiting = [*blocked, *filter(None, map(frames.frame_of, seen.machinery))]
         handlers = (getattr(self.node, each) for each in HANDLERS)
         roots = [(each.f_code, each.f_globals) for each in waiting]
@@ -179,7 +187,7 @@ class LiveLoop(LiveObject):
     def trace_threads(self) -> None:
         """Give each of their frames a trace function."""
         for thread in self.loop.threads:
-            for frame in frames.stack(thread.greenlet.gr_frame):
+            for frame in stack(thread.greenlet.gr_frame):
                 frame.f_trace = frames.trace_resumed
 
     def frozen(self, seen: Seen | None = None) -> Any:

@@ -21,7 +21,7 @@ from types import (
 )
 from typing import Any
 
-from paxiom.model_check.adapters.running import module_name
+from paxiom.model_check.adapters.running import module_name, stack
 from paxiom.model_check.semantics.purity.user_code import is_standard, nested_code
 
 NEWEST = 3, 14  # the last version whose frames are tested
@@ -88,13 +88,6 @@ def routine_parts(routine: object) -> dict[str, Any]:
     live = _live_variables(code)[frame.f_lasti]
     own = {name: each for name, each in own.items() if name in live}
     return {"$position": frame.f_lasti, **own, "$stack": tuple(rest)}
-
-
-def stack(frame: FrameType | None) -> Iterator[FrameType]:
-    """Yield a frame and its callers."""
-    while frame:
-        yield frame
-        frame = frame.f_back
 
 
 def trace_resumed(frame: FrameType, event: str, argument: object) -> Any:

@@ -17,13 +17,11 @@ class KnownSteps(Generic[Event]):
     Attributes:
         results: For each state and event, a Step, or any other value if no state follows.
         histories: For each state, the events that first led to it, beginning with a boot.
-        order: The states other than None, oldest first.
     """
 
     def __init__(self) -> None:
         self.results: dict[Any, dict[Event, object]] = {None: {}}
         self.histories: dict[Any, tuple[Event, ...]] = {None: ()}
-        self.order: list[Any] = []
 
     def add(self, state: Any, event: Event, result: object) -> None:
         """Record the result of an event, including its choices, in a known state."""
@@ -35,7 +33,6 @@ class KnownSteps(Generic[Event]):
         """Record a state, unless it is known."""
         if state not in self.results:
             self.histories[state], self.results[state] = history, {}
-            self.order.append(state)
 
     def checks(self) -> Iterator[tuple[tuple[Event, ...], Any, Event]]:
         """Yield each known step followed by each known event: a history, its state, and the event.

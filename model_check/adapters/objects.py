@@ -6,6 +6,7 @@ import weakref
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
+from itertools import islice
 from typing import Any, get_args
 
 from paxiom.impl.names import NodeId
@@ -218,7 +219,7 @@ class Objects(Replaying[Any]):
     def use_symmetry(self, generators: Sequence[Callable[[Any], Any]]) -> None:
         """Restore a renamed state by the renamed history of its original."""
         self._generators, self._renamed = generators, dict[Any, History]()
-        self._unrenamed, self._listed = list[Any](), 0
+        self._unrenamed, self._listed = list[Any](), 1  # the state None has no images
 
     def pop_inexactness(self) -> str:
         """Report clamped times, suspended frames, and the schedules that were not tried."""
@@ -259,8 +260,8 @@ class Objects(Replaying[Any]):
     def _renamed_history(self, state: Any) -> History | None:
         """Rename the known states, and then their images, until one becomes ``state``."""
         known, renamed = self._known.histories, self._renamed
-        self._unrenamed += self._known.order[self._listed :]
-        self._listed = len(self._known.order)
+        self._unrenamed += [*islice(reversed(known), len(known) - self._listed)][::-1]
+        self._listed = len(known)
         while state not in renamed and self._unrenamed:
             source = self._unrenamed.pop()
             for rename in self._generators:

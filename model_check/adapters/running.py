@@ -69,12 +69,16 @@ def module_name(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__"))
 
 
-def callers() -> Iterator[FrameType]:
-    """Yield the frames of an event, or of a simulated thread, innermost first."""
-    frame: FrameType | None = sys._getframe()  # noqa: SLF001 - documented
+def stack(frame: FrameType | None) -> Iterator[FrameType]:
+    """Yield a frame and its callers, up to the start of the event or the simulated thread."""
     while frame and frame.f_code.co_qualname not in ENTRIES:
         yield frame
         frame = frame.f_back
+
+
+def callers() -> Iterator[FrameType]:
+    """Return the running frames of an event, innermost first."""
+    return stack(sys._getframe(1))  # noqa: SLF001 - documented
 
 
 def library_frame() -> FrameType | None:

@@ -32,6 +32,7 @@ from paxiom.model_check.adapters.running import (
     module_name,
     now,
     reject,
+    stack,
 )
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.user_code import is_standard
@@ -81,10 +82,10 @@ class Fiber(int, Machinery):
         """Return its stack or, before it starts, its function."""
         if self.greenlet.dead:
             return {}
-        stack = (*frames.stack_parts(self.greenlet.gr_frame),) or self._body
+        position = (*frames.stack_parts(self.greenlet.gr_frame),) or self._body
         context = self.greenlet.gr_context or None
         return {
-            "$position": stack,
+            "$position": position,
             "context": context,
             "joining": (*self._joining,),
             "trail": (*self._trail,),
@@ -93,14 +94,16 @@ class Fiber(int, Machinery):
     def note(self, event: object) -> None:
         """After an event: let the events that ran a comprehension stand in for its results."""
         if self._has_run:
-            stack = frames.stack(self.greenlet.gr_frame)
-            is_within = any(frames.in_loop(x.f_code, x.f_lasti, frames.ACCUMULATING) for x in stack)
+            blocked = stack(self.greenlet.gr_frame)
+            is_within = any(
+                frames.in_loop(x.f_code, x.f_lasti, frames.ACCUMULATING) for x in blocked
+            )
             step = repr(event) if self._trail else "start"
             self._has_run, self._trail = False, [*self._trail, step][-MAX_TRAIL:] * is_within
 
     def waits_at(self) -> str:
         """Name its innermost function in the library."""
-        own = (x for x in frames.stack(self.greenlet.gr_frame) if not is_standard(module_name(x)))
+        own = (x for x in stack(self.greenlet.gr_frame) if not is_standard(module_name(x)))
         return next(map(frames.place, own), self.name)
 
     def wake(self, *, pauses: bool = False) -> None:
