@@ -36,6 +36,7 @@ from paxiom.spec.property import Kind
 
 # If a change replaces a value longer than this many characters, only its class name is shown.
 ABBREVIATION_THRESHOLD = 40
+MAX_RESTARTED = 200  # characters. Lanes show a longer state by how it differs from the initial one.
 NODE_STYLE = "bold cyan"
 BAD = "bold red"
 DIM = "dim"
@@ -197,7 +198,7 @@ def _lane_lines(
         zip(document.steps, analysis.causal_steps, strict=True),
         _notes(document, analysis),
     )
-    prop = document.property
+    prop, starts = document.property, {each.node: each.state for each in document.initial.nodes}
     all_sends = view.detail is Detail.ALL or not prop
     all_sends |= bool(prop and (prop.kind.is_temporal or prop.subject.reads_messages))
     for is_relevant, group in groupby(
@@ -207,7 +208,9 @@ def _lane_lines(
             for step, _ in group:
                 if note := notes.get(step.number):
                     yield from lanes.note(note)
-                lines = _step_lines(step, analysis, lanes.text_width, all_sends=all_sends)
+                lines = _step_lines(
+                    step, analysis, starts[step.node], lanes.text_width, all_sends=all_sends
+                )
                 yield from lanes.step(step, lines)
         else:
             numbers = [causal_step.number for _, causal_step in group]
@@ -223,7 +226,7 @@ def _omitted(numbers: list[int]) -> Text:
 
 
 def _step_lines(
-    step: StepRecord, analysis: CausalAnalysis, width: int, *, all_sends: bool
+    step: StepRecord, analysis: CausalAnalysis, start: Json, width: int, *, all_sends: bool
 ) -> Iterator[Text]:
     """Describe a step, its changes and its messages."""
     causal_step = analysis.causal_steps[step.number - 1]
@@ -236,7 +239,7 @@ def _step_lines(
         if kind[0] not in ("send", "Persist"):
             yield from _effect(effects)
     yield from _sends(causal_step, analysis, all_sends=all_sends)
-    yield from _outcome(step)
+    yield from _outcome(step, start)
     for name in step.violates:
         yield Text.assemble(("violates ", BAD), (plain(name), BAD))
 
@@ -383,8 +386,8 @@ def _persist(disk: Json, record: Json, reported_changes: list[tuple[str, Json]])
     return Text.assemble(verb, ", ".join(parts))
 
 
-def _outcome(step: StepRecord) -> Iterator[Text]:
-    """Describe the node after an exception, a fault or a restart."""
+def _outcome(step: StepRecord, start: Json = None) -> Iterator[Text]:
+    """Describe the node after an exception, a fault or a restart; ``start`` is its first state."""
     if step.error is not None:
         yield Text(plain(step.error), BAD)
         if step.raised_at:
@@ -395,7 +398,13 @@ def _outcome(step: StepRecord) -> Iterator[Text]:
         disk = step.after.disk
         yield Text.assemble(("left on disk: ", DIM), "nothing" if disk is None else short(disk))
     elif step.after.status is Status.UP and step.event.get("$") == "Recover":
-        yield Text.assemble(("now: ", DIM), short(step.after.state))
+        state = short(step.after.state)
+        if start is None or len(state) <= MAX_RESTARTED:
+            yield Text.assemble(("now: ", DIM), state)
+        else:
+            differences = changes(start, step.after.state)
+            yield Text("now as at its start" + ", except:" * bool(differences), DIM)
+            yield from map(_change, differences)
 
 
 def _change(change: Change) -> Text:

@@ -294,3 +294,17 @@ class TupleTally(Tally, namedtuple("Empty", "")):  # noqa: PYI024 - it must be a
 @pytest.mark.parametrize("kind", [Tally, FrozenTally, NumberTally, TupleTally])
 def test_files_are_part_of_the_state_of_a_node_that_looks_immutable(kind: type) -> None:
     exactly(model_of(kind, files="synced", requests=replace(ONCE, per_node=2)), 0, 1, 2)
+
+
+@pytest.mark.parametrize("size", [10, 300])
+def test_a_trace_shows_a_large_node_after_a_restart_by_what_differs(size: int) -> None:
+    class Configured(Node):
+        def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
+            self.configuration, self.outcome = "x" * size, disk or "new"
+            self.persist("used")
+
+    model = model_of(Configured, faults=Faults(crashes=1), properties=(never("used"),))
+    text = str(check(model, reference=True))
+
+    assert ("xxx" in text) == (size == 10)
+    assert ("as at its start, except:" in text) == ("outcome: new -> used" in text) == (size == 300)
