@@ -14,23 +14,29 @@ import shutil
 import signal
 import tempfile
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import chdir, contextmanager, nullcontext, suppress
 from functools import partial
-from itertools import count
+from itertools import chain, count
 from pathlib import Path
-from typing import Any, ClassVar, Literal
+from typing import Any, ClassVar, Literal, Self
 
 from paxiom.model_check.adapters.contents import FILE_WRITERS, raw_file
 from paxiom.model_check.adapters.patching import Patches
-from paxiom.model_check.adapters.running import FILE, is_exempt, now, reject
+from paxiom.model_check.adapters.running import FILE, LISTINGS, fail, is_exempt, now, reject
+from paxiom.model_check.semantics.adapter import AdapterError
 
 Durability = Literal["written", "synced"]
 Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; None for a directory
 
 LINK = "makes a link, which a node's directory cannot hold: replace that by a copy or a rename"
+SEVERAL = (
+    "with files=, only one node can be looked at at a time: for a property of several nodes or "
+    "states, give the model an observe="
+)
 UNWRITTEN = 10**9  # a modification time that no write gives a file
 TOKEN = os.urandom(4).hex()  # a killed process with the same id may have left its directory
+FIRST_BOOT = "no crash interrupts a node's first boot"
 ASSUMPTIONS: dict[Durability, str] = {
     "written": "a crash keeps all writes to files, also those that were not synced",
     "synced": "a crash keeps the names of files, but loses all writes that were not synced",
@@ -43,11 +49,14 @@ class Directory:
     _mounted: ClassVar["Directory | None"] = None
 
     def __init__(self, durability: Durability, on_change: Callable[..., None]) -> None:
+        if now.node and now.node.directory:
+            fail(AdapterError(SEVERAL))
         self.on_change, self.opened = on_change, weakref.WeakSet[io.IOBase]()
         self.keeps_unsynced, self._synced = durability == "written", dict[int, bytes]()  # by inode
         self._home = Path(tempfile.mkdtemp(prefix="paxiom-")).resolve()
         self._remove = weakref.finalize(self, _remove, self._home)
         self.descriptors = dict[int, int]()  # the inode of each that os.open has returned
+        self.is_descending: bool | None = None  # the order of listings, chosen once in an event
         self.path = self._home.with_name(f"paxiom-{os.getpid()}-{TOKEN}")
 
     @contextmanager
@@ -64,7 +73,7 @@ class Directory:
     def _entries(self) -> list[tuple[str, os.DirEntry[str]]]:
         folders, found = [""], []
         for folder in folders:
-            for each in os.scandir(f"{self.path}/{folder}"):
+            for each in _SCANDIR(f"{self.path}/{folder}"):
                 found.append((name := folder + each.name, each))
                 folders += [f"{name}/"] * each.is_dir(follow_symlinks=False)
         return sorted(found)
@@ -193,6 +202,29 @@ def _write(method: Callable[..., Any], file: Callable[[], Any], *arguments: Any)
     return _confined(partial(method, file(), *arguments), 0)
 
 
+def _listed(entries: Iterable[Any]) -> list[Any]:
+    """Order the entries of a directory, which a real file system may list in any order."""
+    live, ordered = now.node, sorted(entries, key=os.fspath)
+    if not (live.directory and live.current and len(ordered) > 1) or is_exempt():
+        return ordered
+    live.inexact.add(LISTINGS)
+    if live.directory.is_descending is None:
+        live.directory.is_descending = live.current.choose([False, True])
+    return ordered[::-1] if live.directory.is_descending else ordered
+
+
+class _Scan(chain[Any]):
+    """What ``os.scandir`` returns."""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def close(self, *_: object) -> None:
+        """Release nothing."""
+
+    __exit__ = close
+
+
 def _sync(file: Any) -> None:
     if now.node.directory:
         now.node.directory.sync(file)
@@ -215,7 +247,7 @@ def _dumps(obj: object, *arguments: Any, **keywords: Any) -> bytes:
     return file.getvalue()
 
 
-_OPEN, _MKDIR, _RENAME = os.open, os.mkdir, os.rename
+_OPEN, _MKDIR, _RENAME, _LISTDIR, _SCANDIR = os.open, os.mkdir, os.rename, os.listdir, os.scandir
 PATCHES = Patches()
 for _module, _names, _paths in (
     (builtins, "open", 1),
@@ -226,6 +258,8 @@ for _module, _names, _paths in (
     for _name in filter(partial(hasattr, _module), _names.split()):
         PATCHES.fake(_module, **{_name: partial(_confined, getattr(_module, _name), _paths)})
 PATCHES.fake(os, open=_open_descriptor)
+PATCHES.fake(os, listdir=lambda path=None: _listed(_LISTDIR(path)))
+PATCHES.fake(os, scandir=lambda path=None: _Scan(_listed(_SCANDIR(path))))
 PATCHES.fake(os, **dict.fromkeys(("link", "symlink"), lambda *_, **__: reject(LINK)))
 PATCHES.fake(os, **{name: _sync for name in ("fsync", "fdatasync") if hasattr(os, name)})
 PATCHES.fake(tempfile, _get_candidate_names=lambda: map(str, count()))

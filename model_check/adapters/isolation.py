@@ -34,11 +34,13 @@ from paxiom.model_check.adapters.contents import LOCK, RLOCK, attributes_of, cap
 from paxiom.model_check.adapters.freezing import ATOMS, SCALARS
 from paxiom.model_check.adapters.running import (
     FILE,
+    LISTINGS,
     SECOND_LOOP,
     SOCKET,
     SUBPROCESS,
     is_exempt,
     module_name,
+    now,
     reject,
 )
 from paxiom.model_check.semantics.adapter import AdapterError
@@ -67,13 +69,14 @@ FORBIDDEN = {
     "asyncio.events.new_event_loop": SECOND_LOOP,
 }
 PROCESS_FUNCTIONS = "fork", "system", "posix_spawn", "posix_spawnp", "execv", "execve"
-# The names of the built-in functions that _impurity() can object to.
+LISTING_FUNCTIONS = "listdir", "scandir"
+# The names of the built-in functions that _check_built_in() can object to.
 SUSPECTS = frozenset(
     """time time_ns monotonic monotonic_ns perf_counter perf_counter_ns process_time clock_gettime
     localtime gmtime now utcnow today random getrandbits urandom getrandom start_new_thread
     start_joinable_thread open bind connect connect_ex send sendall sendto recv
     gethostbyname gethostbyname_ex gethostbyaddr getnameinfo select poll""".split()  # noqa: SIM905
-).union(PROCESS_FUNCTIONS)
+).union(PROCESS_FUNCTIONS, LISTING_FUNCTIONS)
 METHOD_PARTS = "__func__", "__self__", "fget", "fset"
 STATE_IN_REPR = itertools.count, LOCK, RLOCK
 LOCAL = threading.local  # that name is replaced while nodes run
@@ -99,7 +102,7 @@ class Snapshot:
 
     def undo(self) -> list[str]:
         """Undo the changes since the snapshot, and return the names of the changed variables."""
-        now: Any = self.read()
+        current: Any = self.read()
         saved, owner = self.saved, self.owner
         if not self.is_namespace:
             if isinstance(owner, CONTAINERS):
@@ -108,9 +111,11 @@ class Snapshot:
             return [self.name]
         changed = [
             name
-            for name in saved | now
-            if now.get(name, MISSING) is not saved.get(name, MISSING)
-            if not (name.endswith("__") or isinstance(now.get(name), ModuleType))  # Python's own
+            for name in saved | current
+            if current.get(name, MISSING) is not saved.get(name, MISSING)
+            if not (
+                name.endswith("__") or isinstance(current.get(name), ModuleType)
+            )  # Python's own
         ]
         for name in changed:
             if isinstance(owner, dict):
@@ -279,9 +284,7 @@ class Isolation:
                 with self._watching():
                     self.watch(function, f"a cached result of {frame.f_code.co_qualname}")
         elif event == "c_call" and function.__name__ in SUSPECTS:
-            is_ours = module_name(frame).startswith(__package__)
-            if (problem := _impurity(function)) and not (is_ours or is_exempt()):
-                reject(problem)
+            _check_built_in(frame, function)
 
     def _forbidden(self, frame: FrameType) -> str | None:
         """Say what is wrong with calling the function of a frame, if anything."""
@@ -348,6 +351,14 @@ class Isolation:
             )
 
 
+def _check_built_in(caller: FrameType, function: Any) -> None:
+    problem, is_listing = _impurity(function), function.__name__ in LISTING_FUNCTIONS
+    if (problem or is_listing) and not (module_name(caller).startswith(__package__) or is_exempt()):
+        if problem:
+            reject(problem)
+        now.node.inexact.add(LISTINGS)  # the caller has a reference to the real function
+
+
 def _has_defaults(value: object) -> bool:
     return isinstance(value, FunctionType) and bool(value.__defaults__ or value.__kwdefaults__)
 
@@ -365,9 +376,9 @@ def _imported(code: CodeType, namespace: dict[str, Any]) -> Iterator[ModuleType]
 
 def _differs(snapshot: Snapshot) -> bool:
     try:
-        now, saved = snapshot.read(), snapshot.saved
-        is_ordered = not snapshot.is_namespace and isinstance(now, dict)
-        return bool(now != saved or (is_ordered and [*now] != [*saved]))
+        current, saved = snapshot.read(), snapshot.saved
+        is_ordered = not snapshot.is_namespace and isinstance(current, dict)
+        return bool(current != saved or (is_ordered and [*current] != [*saved]))
     except ValueError:  # a NumPy array was replaced
         return True
 

@@ -209,6 +209,8 @@ class LiveObject(LiveNode):
         For the event "timers", return the timers.
         """
         self.current = run
+        if self.directory:
+            self.directory.is_descending = None
         if event.handler == "timers":
             return self.enabled()
         if event.handler in BOOTS:

@@ -128,7 +128,7 @@ class Objects(Replaying[Any]):
             "nodes with equal attributes behave alike",
             *["the objects in caches= do not affect them"] * bool(self._caches),
             *[f"past times need not age beyond {self._horizon:g} s"] * math.isfinite(self._horizon),
-            *([directories.ASSUMPTIONS[files]] if files else []),
+            *([directories.ASSUMPTIONS[files], directories.FIRST_BOOT] if files else []),
         )
         self.__setstate__({})
 

@@ -7,7 +7,7 @@ import os
 import pickle
 import tempfile
 from collections import namedtuple
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -19,12 +19,16 @@ from paxiom import (
     AdapterError,
     AsyncNode,
     Faults,
+    Model,
     Node,
     NodeId,
+    Objects,
     Requests,
     Run,
+    Subject,
     ThreadedNode,
     Verdict,
+    always,
     check,
 )
 from support.waiting import N1, N2, exactly, inexactness, model_of, never
@@ -308,3 +312,53 @@ def test_a_trace_shows_a_large_node_after_a_restart_by_what_differs(size: int) -
 
     assert ("xxx" in text) == (size == 10)
     assert ("as at its start, except:" in text) == ("outcome: new -> used" in text) == (size == 300)
+
+
+LISTINGS: list[Callable[[], list[str]]] = [
+    lambda: os.listdir(),  # noqa: PLW0108, PTH208 - looked up late
+    lambda: [each.name for each in Path().iterdir()],
+    lambda: next(os.walk("."))[2],
+]
+
+
+@pytest.mark.parametrize("listing", LISTINGS)
+def test_a_directory_is_listed_in_both_orders(listing: Callable[[], list[str]]) -> None:
+    class Segments(Node):
+        def request(self, command: str) -> None:
+            for name in "ab":
+                Path(name).touch()
+            self.outcome = "".join(listing())
+
+    report = exactly(model_of(Segments, files="written", requests=ONCE), "ab", "ba")
+
+    assert "Not all orders" in inexactness(report)
+
+
+@pytest.mark.parametrize("listing", [partial(Path().glob, "*"), lambda real=os.listdir: real()])
+def test_nothing_holds_after_any_listing(listing: Callable[[], Iterable[object]]) -> None:
+    def update(node: Any) -> None:
+        Path("other").touch()
+        node.outcome = len([*listing()])
+
+    assert "Not all orders" in inexactness(check(storing(update), reference=True))
+
+
+def test_the_report_says_that_the_first_boot_is_not_interrupted() -> None:
+    class Torn(Node):
+        def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
+            if not Path("term").exists():
+                Path("term").write_text("0")
+            self.outcome = Path("term").read_text()
+
+    report = exactly(model_of(Torn, files="written", faults=Faults(crashes=1)), "0")
+
+    assert "first boot" in dict(report.rows)["assumed"]
+    exactly(model_of(Torn, files="written", faults=Faults(crashes=1, disk_losses=1)), "0", "")
+
+
+def test_a_property_cannot_read_the_files_of_several_nodes() -> None:
+    same = always(Subject.PAIR)(lambda one, other: one.outcome == other.outcome)
+    protocol = Objects(Tally, (N1, N2), files="written")
+
+    with pytest.raises(AdapterError, match="give the model an observe="):
+        check(Model(protocol=protocol, properties=(same,), requests=ONCE), reference=True)
