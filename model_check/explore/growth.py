@@ -18,10 +18,12 @@ def growth_warnings(
     """Report what grew with the search depth: the messages in flight, or a field of a state."""
     threshold = max(GROWTH_THRESHOLD, result.depth // 3)
     if result.max_multiplicity > threshold and result.states_after_gst:
+        remedy = "if they are retransmissions, pass after_gst(..., backlog=1)"
+        if model.after_gst and model.after_gst.backlog is not None:
+            remedy = "if they go to a node that is down, use a FIFO network"
         yield (
-            f"up to {result.max_multiplicity} messages pile up after GST: "
-            "if they are retransmissions, pass after_gst(..., backlog=1); otherwise bound them "
-            "with after_gst(..., network=Network(..., capacity=...))"
+            f"up to {result.max_multiplicity} messages pile up after GST: {remedy}; otherwise "
+            "bound them with after_gst(..., network=Network(..., capacity=...))"
         )
     elif result.max_multiplicity > threshold and model.network.capacity is None:
         if model.network.delivery is Delivery.FIFO:

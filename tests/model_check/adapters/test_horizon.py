@@ -1,5 +1,6 @@
 """A search in which a stored time was clamped to the horizon is PASSED, and never HOLDS."""
 
+import asyncio
 import json
 import math
 from dataclasses import replace
@@ -12,11 +13,15 @@ from paxiom import (
     AdapterError,
     AsyncNode,
     Bound,
+    Delivery,
     FakeClock,
+    Faults,
     Model,
+    Network,
     Node,
     NodeId,
     Objects,
+    Report,
     Subject,
     Vary,
     Verdict,
@@ -200,6 +205,36 @@ def test_the_command_gives_the_reason_and_the_remedy(paxiom: Run, tmp_path: Path
     assert "Raise horizon=" in " ".join(ran.out.split())
     assert (record["verdict"], "horizon=1" in dict(record["rows"])["inexact"]) == ("PASSED", True)
     assert "clamped to horizon=1" in (tmp_path / "junit.xml").read_text()
+
+
+@pytest.mark.thorough
+def test_retries_to_a_node_that_is_down_after_gst_need_a_fifo_network() -> None:
+    class Retrying(AsyncNode):
+        is_answered = False
+
+        async def main(self, disk: Any) -> None:
+            while self.name == "n1" and not self.is_answered:
+                self.send(self.nodes[1], "ping")
+                await asyncio.sleep(1)
+
+        def receive(self, source: NodeId, message: str) -> None:
+            self.is_answered = True
+            if message == "ping":
+                self.send(source, "pong")
+
+    def checked(delivery: Delivery) -> Report:
+        model = Model(
+            protocol=Objects(Retrying, node_ids(2)),
+            observe=lambda node: node.is_answered,
+            properties=(),
+            network=Network(delivery=delivery, capacity=1),
+            faults=Faults(crashes=1),
+        )
+        model = after_gst(model, eventually(Subject.NODES)(any), heartbeats=())
+        return check(model, max_states=500, workers=1)
+
+    assert "use a FIFO network" in " ".join(str(checked(Delivery.ONCE)).split())
+    assert checked(Delivery.FIFO).verdict is Verdict.PASSED
 
 
 def patient(seconds: float, horizon: float) -> Model:
