@@ -15,9 +15,10 @@ from typing import Any, ClassVar
 from paxiom.impl.names import NodeId
 from paxiom.model_check.adapters import frames, threads
 from paxiom.model_check.adapters.contents import LOCK, RLOCK
-from paxiom.model_check.adapters.freezing import WAITING, Alias, Seen, is_typed
+from paxiom.model_check.adapters.freezing import Alias, Seen, is_typed
 from paxiom.model_check.adapters.loop import HOUR, MAX_SCHEDULED, Loop
 from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run, SilentRun, require_done
+from paxiom.model_check.adapters.reachability import Reachable
 from paxiom.model_check.adapters.replaying import Event
 from paxiom.model_check.adapters.running import (
     EPOCH,
@@ -154,7 +155,9 @@ class LiveLoop(LiveObject):
     def _start(self, handler: object, body: Callable[[], Any]) -> bool:
         """Run a handler; return whether it has become a task or a thread."""
         if self._is_threaded(handler):
-            Fiber(partial(_handle_blocking, handler, body), handler)
+            thread = Fiber(partial(_handle_blocking, handler, body), handler)
+            if self.loop.preempts and not self.events:  # no event may come before main has begun
+                self.loop.unpause(thread)
         elif isawaitable(result := body()):
             asyncio.ensure_future(result)  # noqa: RUF006 - the loop keeps it
         else:
@@ -167,18 +170,10 @@ class LiveLoop(LiveObject):
         tasks = self.loop.tasks = [x for x in self.loop.tasks if x._log_traceback or not x.done()]
         if not (failed := [each for each in tasks if each.done()]):
             return []
-        self.frozen(seen := Seen())
-        blocked = [x for each in self.loop.threads for x in stack(each.greenlet.gr_frame)]
-        waiting = [*blocked, *filter(None, map(frames.frame_of, seen.machinery))]
-        handlers = (getattr(self.node, each) for each in HANDLERS)
-        roots = [(each.f_code, each.f_globals) for each in waiting]
-        roots += [(x.__code__, x.__globals__) for x in handlers if hasattr(x, "__code__")]
-        classes = {type(each) for _, each in seen.values()}
-        names = {WAITING, *seen.borrowed, *frames.readable_names(roots, classes)}
-        self.inexact |= {HELD.format(type(each._exception).__name__) for each in failed}
-        if any(frames.in_loop(each.f_code, each.f_lasti, ("",)) for each in blocked):
-            failed = [x for x in failed if type(x) is not threads.Job]  # its iterator is unknown
-        return [each.exception() for each in failed if names.isdisjoint(seen.holders[id(each)])]
+        blocked = (frame for each in self.loop.threads for frame in stack(each.greenlet.gr_frame))
+        waiting = *(each for each in tasks if not each.done()), *self.loop.threads, *blocked
+        reachable = Reachable((self.node, self.loop, *waiting), HANDLERS)
+        return [each.exception() for each in failed if id(each) not in reachable]
 
     def surroundings(self) -> dict[str, object]:
         """Add the loop, and the disk, which the first call persists again."""
@@ -196,6 +191,9 @@ class LiveLoop(LiveObject):
         seen.has_frames = bool(self.loop.tasks or self.loop.threads)  # even if nothing wakes them
         state = super().frozen(seen)
         self.inexact.update([DURATIONS] * seen.has_times)
+        for each in (*self.loop.tasks, *seen.machinery):
+            if isinstance(each, asyncio.Future) and each._log_traceback:
+                self.inexact.add(HELD.format(type(each._exception).__name__))
         for path, each in seen.values():
             if type(each) in (LOCK, RLOCK) and repr(each).startswith("<locked"):
                 raise AdapterError(

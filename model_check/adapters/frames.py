@@ -8,7 +8,7 @@ import dis
 import gc
 import re
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from functools import cache
 from itertools import pairwise
 from types import (
@@ -16,13 +16,12 @@ from types import (
     CodeType,
     CoroutineType,
     FrameType,
-    FunctionType,
     GeneratorType,
 )
 from typing import Any
 
 from paxiom.model_check.adapters.running import module_name, stack
-from paxiom.model_check.semantics.purity.user_code import is_standard, nested_code
+from paxiom.model_check.semantics.purity.user_code import is_standard
 
 NEWEST = 3, 14  # the last version whose frames are tested
 ROUTINES = {CoroutineType: "cr", GeneratorType: "gi", AsyncGeneratorType: "ag"}  # their prefixes
@@ -30,7 +29,6 @@ ROUTINES = {CoroutineType: "cr", GeneratorType: "gi", AsyncGeneratorType: "ag"} 
 STOPS = "RETURN_VALUE", "RETURN_CONST", "RAISE_VARARGS", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD"
 ENDS = "STORE_", "POP_TOP"
 ACCUMULATING = "LIST_APPEND", "SET_ADD", "MAP_ADD", "YIELD_VALUE"  # as in a comprehension
-BOOKKEEPING = "add", "append", "discard", "remove", "cancel", "done"  # these retrieve nothing
 UNBOUND = "<unbound>"
 INTROSPECTION = {"locals", "vars", "eval", "exec", "super", "_getframe", "currentframe"}
 
@@ -105,45 +103,15 @@ def stack_parts(innermost: FrameType | None) -> Iterator[object]:
         yield from (code, position, *(variables.get(name, UNBOUND) for name in names))
 
 
-def readable_names(
-    roots: Iterable[tuple[CodeType, dict[str, Any]]], classes: Iterable[type]
-) -> set[str]:
-    """Return the attributes that some code, with its globals, or anything that it calls may read.
-
-    A call is taken to reach every function, and every method of ``classes``, with that name.
-    """
-    namespaces = [*map(vars, {base for each in classes for base in each.__mro__})]
-    names, pending = set[str](), {id(code): (code, scope) for code, scope in roots}
-    for code, scope in (queue := [*pending.values()]):
-        names |= (read := _names_read(code))
-        for found in (each.get(name) for name in read for each in (scope, *namespaces)):
-            function = getattr(found, "fget", None) or getattr(found, "__func__", found)
-            if isinstance(function, FunctionType) and id(function.__code__) not in pending:
-                pending[id(function.__code__)] = function.__code__, function.__globals__
-                queue.append(pending[id(function.__code__)])
-    return names
-
-
 @cache
-def _names_read(code: CodeType) -> set[str]:
-    return {
-        each.argval
-        for nested in nested_code(code)
-        for each, following in pairwise(dis.get_instructions(nested))
-        if each.opname in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL")
-        if not (following.opname.startswith("LOAD_") and following.argval in BOOKKEEPING)
-    }
-
-
-@cache
-def in_loop(code: CodeType, offset: int, opnames: tuple[str, ...]) -> bool:
-    """Whether an offset is in a ``for`` loop with an instruction that begins like one of these."""
+def is_accumulating(code: CodeType, offset: int) -> bool:
+    """Whether an offset is in a ``for`` loop that builds a result, as a comprehension does."""
     instructions = [*dis.get_instructions(code)]
     return any(
         loop.offset < min(offset, each.offset) and max(offset, each.offset) < loop.argval
         for loop in instructions
         for each in (instructions if loop.opname == "FOR_ITER" else ())
-        if each.opname.startswith(opnames)
+        if each.opname.startswith(ACCUMULATING)
     )
 
 

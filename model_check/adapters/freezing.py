@@ -11,7 +11,7 @@ import logging
 import re
 import socket
 import weakref
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, make_dataclass
@@ -22,6 +22,7 @@ from functools import cache, partial
 from keyword import iskeyword
 from pathlib import PurePath
 from pkgutil import resolve_name
+from threading import Thread
 from types import (
     BuiltinFunctionType,
     CodeType,
@@ -241,10 +242,6 @@ def _places(machinery: list[Any]) -> str:
     return ", ".join(texts) or "nothing"
 
 
-def _last_attribute(path: Path) -> list[str]:
-    return [each for each in path if type(each) is str and each.isidentifier()][-1:]
-
-
 def is_typed(message: Any) -> bool:
     """Whether a message is a dict that is named after its "type"."""
     is_named = type(message) is dict and type(message.get("type")) is str
@@ -259,8 +256,6 @@ class Seen(dict[int, tuple[Path, Any]]):
         horizon: The age in seconds at which a time is clamped.
         surroundings: What belongs to a node but is not in it. It is frozen like more attributes.
         machinery: The tasks, futures, timers, threads and suspended frames.
-        holders: For the id() of each of those, the attributes that hold it, or WAITING.
-        borrowed: The attributes whose values the machinery refers to as well.
         has_times: Whether there was a time, and ``has_clamped`` whether one was clamped.
         has_frames: Whether there was a suspended frame.
         inexact: Why anything else may differ although its frozen form does not.
@@ -272,8 +267,6 @@ class Seen(dict[int, tuple[Path, Any]]):
     def __init__(self) -> None:
         self.surroundings: dict[str, object] = {}
         self.machinery: list[Any] = []
-        self.holders = defaultdict[int, set[Hashable]](set)
-        self.borrowed: set[str] = set()
         self.inexact: set[str] = set()
 
 
@@ -375,7 +368,8 @@ class Freezer:
             return self.constant(*self._variables[id(value)], key=("variable", id(value)))
         is_collection = kind is list or kind is dict or kind is set
         if not is_collection:
-            if layout(kind).is_machinery and path[0] == "self":
+            is_pathless = isinstance(value, Thread) and MEMBER in path and id(value) not in seen
+            if (layout(kind).is_machinery or is_pathless) and path[0] == "self":
                 return self._reference(value, path, seen)
             if (
                 _may_be_immutable(kind)
@@ -386,7 +380,6 @@ class Freezer:
                 return self._instance(value, path, seen)
         if id(value) in seen:
             first = seen[id(value)][0]  # its text tells labels from strings, and 1 from True
-            seen.borrowed.update(_last_attribute(first) if WAITING in path else ())
             return self._intern((Alias, first), [repr(first)], lambda _: Alias(first))
         if MEMBER in path:
             remedy = "if its instances never change, list the class in values="
@@ -401,7 +394,6 @@ class Freezer:
         if id(value) not in seen:
             seen[id(value)] = (len(seen.machinery),), value
             seen.machinery.append(value)
-        seen.holders[id(value)].update([WAITING] if WAITING in path else _last_attribute(path))
         return self._intern(Opaque, [type(value).__name__, *seen[id(value)][0]], Opaque)
 
     def _collection(self, kind: Any, value: Any, path: Path, seen: Any) -> Any:

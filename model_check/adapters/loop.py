@@ -77,7 +77,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         runnable: The threads that run in this event, and ``paused`` those that await their own.
         calls: The future of each unanswered call, by peer and number.
         resets: How often the connection to each peer has broken.
-        tasks: The tasks and jobs that are not done, and futures with an unretrieved exception.
+        tasks: The tasks that are not done, and futures with an unretrieved exception.
         threads: All threads that have not ended.
         failures: The exceptions that nothing has caught or retrieved.
         preempts: Whether an event runs only one iteration, or one thread.
@@ -125,7 +125,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         counts = Counter[str]()
         for thread in self.paused:
             counts[thread.name] += 1
-            found[thread.name, counts[thread.name]] = partial(self._unpause, thread)
+            found[thread.name, counts[thread.name]] = partial(self.unpause, thread)
         return found
 
     def _resume(self) -> None:
@@ -145,7 +145,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         while self.timers and self.timers[0][1].when() <= now.seconds:
             self.ready.append(self.timers.pop(0)[1])
 
-    def _unpause(self, thread: Any) -> None:
+    def unpause(self, thread: Any) -> None:
+        """Let a paused thread run in this event."""
         self.paused.remove(thread)
         self.runnable.append(thread)
 

@@ -40,6 +40,7 @@ from paxiom.model_check.semantics.purity.user_code import is_standard
 LOOP_IDENT = 1  # what get_ident() returns outside the simulated threads
 MAX_TRAIL = 8  # events; a thread that goes from one comprehension to the next must not age forever
 LOCAL = "makes a threading.local, which all simulated threads would share: replace it"
+FAILED_JOB = "A job of a pool has raised {}, which only its future reports."
 RACES = "Threads switch only where they block, so races between two such points are not explored."
 
 
@@ -95,9 +96,7 @@ class Fiber(int, Machinery):
         """After an event: let the events that ran a comprehension stand in for its results."""
         if self._has_run:
             blocked = stack(self.greenlet.gr_frame)
-            is_within = any(
-                frames.in_loop(x.f_code, x.f_lasti, frames.ACCUMULATING) for x in blocked
-            )
+            is_within = any(frames.is_accumulating(x.f_code, x.f_lasti) for x in blocked)
             step = repr(event) if self._trail else "start"
             self._has_run, self._trail = False, [*self._trail, step][-MAX_TRAIL:] * is_within
 
@@ -268,23 +267,10 @@ def _enumerate() -> list[threading.Thread]:
 
 
 class Job(concurrent.futures.Future[Any]):
-    """The future of a pool. Like a task, it knows whether its exception has been retrieved."""
-
-    _log_traceback = False
+    """The future of a pool, whose place in a set does not depend on its address."""
 
     def __hash__(self) -> int:
         return 0
-
-    def result(self, timeout: float | None = None) -> Any:
-        """Wait for the result."""
-        self.exception(timeout)
-        return super().result()
-
-    def exception(self, timeout: float | None = None) -> BaseException | None:
-        """Wait for the exception, and so retrieve it."""
-        error = super().exception(timeout)
-        self._log_traceback = False
-        return error
 
 
 def _init_pool(
@@ -305,7 +291,6 @@ def _submit(self: Any, function: Any, /, *arguments: Any, **keywords: Any) -> Jo
     if self._shutdown:
         raise RuntimeError("a pool takes no jobs after its shutdown")
     self._jobs.append(entry := (Job(), partial(function, *arguments, **keywords)))
-    now.node.loop.tasks.append(entry[0])
     if len(self._jobs) <= self._max_workers:
         _start_job(self, entry)
     return entry[0]
@@ -324,8 +309,9 @@ def _work(pool: Any, entry: tuple[Job, Any]) -> None:
     if job.set_running_or_notify_cancel():
         try:
             finish = partial(job.set_result, function())
-        except Exception as error:  # noqa: BLE001 - it belongs to the future
-            finish, job._log_traceback = partial(job.set_exception, error), True
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - it belongs to the future
+            finish = partial(job.set_exception, error)
+            now.node.inexact.add(FAILED_JOB.format(type(error).__name__))
     pool._jobs.remove(entry)
     if len(pool._jobs) >= pool._max_workers:
         _start_job(pool, pool._jobs[pool._max_workers - 1])

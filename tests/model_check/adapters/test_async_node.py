@@ -6,6 +6,8 @@ from asyncio import create_task, sleep
 from collections.abc import AsyncIterator, Hashable
 from contextlib import aclosing, suppress
 from contextvars import ContextVar
+from functools import wraps
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -487,6 +489,96 @@ async def by_a_handler(node: Any) -> str:
 def test_code_that_has_not_begun_may_retrieve_an_exception(program: Program) -> None:
     handlers = {"request": lambda node, _: reap(node)} if program is by_a_handler else {}
     report = exactly(model_of(node_of(program, **handlers)), "retrieved")
+
+    assert "LookupError" in inexactness(report)
+
+
+def logged(function: Any) -> Any:
+    @wraps(function)
+    def wrapper(*arguments: object) -> Any:
+        return function(*arguments)
+
+    return wrapper
+
+
+class Owner:
+    """Holds a task that fails, and has many ways to get at it."""
+
+    def __init__(self) -> None:
+        self.failing = create_task(fails())
+
+    def look(self, *_: object) -> None:
+        self.failing.exception()
+
+    @logged
+    def decorated(self) -> None:
+        self.look()
+
+
+class Scope:
+    """Looks at the task in a special method."""
+
+    def __init__(self, owner: Owner) -> None:
+        self.owner = owner
+
+    def __call__(self) -> None:
+        self.owner.look()
+
+
+class Visitor:
+    """Has no instance while the task fails."""
+
+    def visit(self, owner: Owner) -> None:
+        owner.look()
+
+
+TABLE = {"stop": Owner.look}
+# What a node does at once, and what it does with the result two seconds later.
+RETRIEVALS: dict[str, tuple[Any, Any]] = {
+    "decorator": (lambda it: it, lambda it: it.decorated()),
+    "special method": (Scope, lambda it: it()),
+    "new instance": (lambda it: it, lambda it: Visitor().visit(it)),
+    "table": (lambda it: it, lambda it: TABLE["stop"](it, "now")),
+    "getattr": (lambda it: it, lambda it: getattr(it, "LOOK".lower())()),
+    "stored method": (lambda it: it.look, lambda it: it()),
+    "built-in method": (lambda it: it.failing.exception, lambda it: it()),
+    "alias": (lambda it: SimpleNamespace(a=it, b=it), lambda it: it.b.look()),
+    "timer": (lambda it: asyncio.get_running_loop().call_later(2, it.look), bool),
+    "callback": (lambda it: create_task(sleep(2)).add_done_callback(it.look), bool),
+}
+
+
+@pytest.mark.thorough(after=3)
+@pytest.mark.parametrize("name", ["nothing", *RETRIEVALS])
+def test_an_exception_may_be_retrieved_indirectly(name: str) -> None:
+    first, later = RETRIEVALS.get(name, (lambda it: it, bool))
+
+    def start(node: Any) -> None:
+        node.owner = Owner()
+        node.kept = first(node.owner)
+
+    async def finish(node: Any) -> None:
+        await sleep(2)
+        later(node.kept)
+        node.outcome = "retrieved"
+
+    def main(node: Any, _: object) -> Any:
+        start(node)
+        return finish(node)
+
+    model = model_of(type("Case", (AsyncNode,), {"main": main}))
+    if name == "nothing":
+        assert "LookupError" in raised(model)
+    else:
+        exactly(model, "retrieved")
+
+
+def test_nothing_holds_while_a_plain_future_keeps_an_exception() -> None:
+    def main(node: Any, _: object) -> None:
+        node.future = asyncio.Future()
+        node.future.set_exception(LookupError())
+
+    report = check(model_of(type("Case", (AsyncNode,), {"main": main})), reference=True)
 
     assert "LookupError" in inexactness(report)
 

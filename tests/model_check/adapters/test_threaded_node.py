@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import AdapterError, Delivery, Network, Subject, at_terminal_states, check
+from paxiom import AdapterError, Delivery, Network, Subject, ThreadedNode, at_terminal_states, check
 from support.waiting import N1, N2, Program, exactly, inexactness, model_of, node_of, raised
 
 
@@ -137,6 +137,34 @@ def iterates(_: object) -> object:
     return errors[1]
 
 
+def maps(_: object) -> str:
+    with suppress(IndexError):
+        list(ThreadPoolExecutor().map(list.pop, [[], []]))
+    return "caught one"
+
+
+def gives_up(_: object) -> str:
+    def late() -> None:
+        sleep(2)
+        raise IndexError
+
+    with suppress(TimeoutError):
+        ThreadPoolExecutor().submit(late).result(1)
+    return "gave up"
+
+
+def exits(_: object) -> str:
+    return type(ThreadPoolExecutor().submit(sys.exit).exception()).__name__
+
+
+def keeps_a_set(node: Any) -> int:
+    node.threads = {Thread(target=sleep, args=[seconds]) for seconds in (1, 2)}
+    for action in Thread.start, Thread.join:
+        for each in node.threads:
+            action(each)
+    return sum(each.is_alive() for each in node.threads)
+
+
 def one_worker(_: object) -> int:
     pool = ThreadPoolExecutor(1)
     return len({pool.submit(threading.get_ident).result() for _ in "ab"})
@@ -204,6 +232,10 @@ CASES: dict[str, tuple[Any, ...]] = {
     "as_completed": (completes, (1, 2, 2, 1)),
     "retrieved": (retrieves, "IndexError"),
     "iterated": (iterates, "IndexError"),
+    "map": (maps, "caught one"),
+    "abandoned": (gives_up, "gave up"),
+    "exit": (exits, "SystemExit"),
+    "set of threads": (keeps_a_set, 0),
     "ident of one worker": (one_worker, 1),
     "enumerate and names": (enumerates, 2),
     "comprehension": (tallies, 0, 1, 2),
@@ -255,7 +287,7 @@ def test_a_reset_fails_a_blocking_call() -> None:
         lambda _: [].pop(),
         lambda _: together([].pop),
         lambda _: threading.Timer(1, [].pop).start(),
-        lambda _: ThreadPoolExecutor().submit([].pop),
+        lambda _: ThreadPoolExecutor().submit([].pop).result(),
     ],
 )
 def test_an_exception_that_ends_a_thread_is_a_violation(program: Program) -> None:
@@ -264,6 +296,26 @@ def test_an_exception_that_ends_a_thread_is_a_violation(program: Program) -> Non
         program(node)
 
     assert "IndexError" in raised(model_of(node_of(fails)))
+
+
+def test_the_report_names_the_exception_of_a_job_that_nobody_asks_for() -> None:
+    model = model_of(node_of(lambda _: bool(ThreadPoolExecutor().submit(list[int]().pop))))
+
+    assert "has raised IndexError" in inexactness(exactly(model, True))  # noqa: FBT003
+
+
+def test_main_begins_before_any_event_also_with_preemption() -> None:
+    class Server(ThreadedNode):
+        preempt = True
+
+        def main(self, disk: Any) -> None:
+            self.greeting = "hello"
+            self.outcome = self.call(N2, "greet") if self.name == N1 else None
+
+        def serve(self, source: str, message: str) -> str:
+            return self.greeting
+
+    exactly(model_of(Server, (N1, N2)), "hello")
 
 
 def test_a_deadlock_is_a_violation_that_shows_where_threads_wait() -> None:
