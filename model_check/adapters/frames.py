@@ -108,7 +108,7 @@ def is_accumulating(code: CodeType, offset: int) -> bool:
     """Whether an offset is in a ``for`` loop that builds a result, as a comprehension does."""
     instructions = [*dis.get_instructions(code)]
     return any(
-        loop.offset < min(offset, each.offset) and max(offset, each.offset) < loop.argval
+        loop.offset <= min(offset, each.offset) and max(offset, each.offset) < loop.argval
         for loop in instructions
         for each in (instructions if loop.opname == "FOR_ITER" else ())
         if each.opname.startswith(ACCUMULATING)

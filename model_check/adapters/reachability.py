@@ -8,6 +8,7 @@ calls keeps nothing within reach. In doubt, an object counts as reachable.
 import dis
 import gc
 import logging
+import re
 import weakref
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
@@ -22,6 +23,7 @@ from paxiom.model_check.semantics.purity.user_code import is_standard, module_of
 
 BOOKKEEPING = "add", "append", "discard", "remove", "cancel", "done"  # these retrieve nothing
 REFLECTION = {"getattr", "vars", "__dict__", "attrgetter", "methodcaller", "getmembers"}
+SPECIAL = re.compile(r"__(?!annotate)\w+__")  # the methods that operators and statements call
 
 
 class Reachable(dict[int, object]):
@@ -68,7 +70,7 @@ class Reachable(dict[int, object]):
 
     def _offer(self, attributes: Mapping[str, object]) -> None:
         for name, each in attributes.items():
-            is_special = name.endswith("__") and isinstance(each, FunctionType)
+            is_special = type(each) is FunctionType and SPECIAL.fullmatch(name)
             is_read = is_special or self._reads_all or name in self._names
             (self._pending if is_read else self._unread[name]).append(each)
 
