@@ -34,7 +34,6 @@ SEVERAL = (
     "with files=, only one node can be looked at at a time: for a property of several nodes or "
     "states, give the model an observe="
 )
-UNWRITTEN = 10**9  # a modification time that no write gives a file
 TOKEN = os.urandom(4).hex()  # a killed process with the same id may have left its directory
 FIRST_BOOT = "no crash interrupts a node's first boot"
 ASSUMPTIONS: dict[Durability, str] = {
@@ -57,6 +56,7 @@ class Directory:
         self._remove = weakref.finalize(self, _remove, self._home)
         self.descriptors = dict[int, int]()  # the inode of each that os.open has returned
         self.is_descending: bool | None = None  # the order of listings, chosen once in an event
+        self._times = dict[int, int]()  # of the last modification, by inode
         self.path = self._home.with_name(f"paxiom-{os.getpid()}-{TOKEN}")
 
     @contextmanager
@@ -95,9 +95,13 @@ class Directory:
     def pop_written(self) -> bool:
         """Whether a write since the last call would survive a crash, even if it changed nothing."""
         entries = self._entries() if self.keeps_unsynced else ()
-        written = [x for _, x in entries if x.is_file() and x.stat().st_mtime != UNWRITTEN]
-        for each in written:
-            os.utime(each, (UNWRITTEN, UNWRITTEN))
+        files = (each for _, each in entries if each.is_file())
+        written = [x for x in files if x.stat().st_mtime_ns != self._times.get(x.inode())]
+        for (
+            each
+        ) in written:  # the clock of files is coarse, so go back to a time that it has passed
+            _UTIME(each, ns=(each.stat().st_atime_ns, each.stat().st_mtime_ns - 1))
+            self._times[each.inode()] = Path(each).stat().st_mtime_ns
         return bool(written)
 
     def restore(self, files: Files) -> None:
@@ -205,9 +209,11 @@ def _write(method: Callable[..., Any], file: Callable[[], Any], *arguments: Any)
 def _listed(entries: Iterable[Any]) -> list[Any]:
     """Order the entries of a directory, which a real file system may list in any order."""
     live, ordered = now.node, sorted(entries, key=os.fspath)
-    if not (live.directory and live.current and len(ordered) > 1) or is_exempt():
+    if len(ordered) <= 1 or is_exempt():
         return ordered
     live.inexact.add(LISTINGS)
+    if not (live.directory and live.current):
+        return ordered
     if live.directory.is_descending is None:
         live.directory.is_descending = live.current.choose([False, True])
     return ordered[::-1] if live.directory.is_descending else ordered
@@ -247,12 +253,13 @@ def _dumps(obj: object, *arguments: Any, **keywords: Any) -> bytes:
     return file.getvalue()
 
 
-_OPEN, _MKDIR, _RENAME, _LISTDIR, _SCANDIR = os.open, os.mkdir, os.rename, os.listdir, os.scandir
+_OPEN, _MKDIR, _RENAME, _UTIME = os.open, os.mkdir, os.rename, os.utime
+_LISTDIR, _SCANDIR = os.listdir, os.scandir
 PATCHES = Patches()
 for _module, _names, _paths in (
     (builtins, "open", 1),
     (io, "open", 1),
-    (os, "mkdir rmdir remove unlink truncate ftruncate write pwrite writev", 1),
+    (os, "mkdir rmdir remove unlink truncate ftruncate write pwrite writev utime", 1),
     (os, "rename replace", 2),
 ):
     for _name in filter(partial(hasattr, _module), _names.split()):

@@ -246,6 +246,8 @@ class LiveObject(LiveNode):
     def enabled(self) -> frozenset[Hashable]:
         """Return the timers of the node."""
         wrap = self.current.wrap
+        if self.directory:
+            self.directory.is_descending = False  # timers() cannot choose
         return frozenset(wrap(checked_timers)(wrap(self.node.timers)()))
 
     def copied(self, record: object) -> Any:

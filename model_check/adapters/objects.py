@@ -180,7 +180,9 @@ class Objects(Replaying[Any]):
             live, history = self._booted_for(state)
             with live.lifetime():
                 live.replay(history)
+                live.inexact.clear()
                 yield live.node
+                self._offered |= live.inexact  # such as a listing in observe
 
     def _booted_for(self, state: Any) -> tuple[LiveObject, History]:
         """Return the history of a state, and a node whose clock will show EPOCH at its end."""

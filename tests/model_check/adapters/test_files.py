@@ -6,6 +6,7 @@ import io
 import os
 import pickle
 import tempfile
+import time
 from collections import namedtuple
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
@@ -341,6 +342,36 @@ def test_nothing_holds_after_any_listing(listing: Callable[[], Iterable[object]]
         node.outcome = len([*listing()])
 
     assert "Not all orders" in inexactness(check(storing(update), reference=True))
+
+
+@pytest.mark.parametrize("place", ["timers", "observe"])
+def test_nothing_holds_after_a_listing_outside_an_event(place: str) -> None:
+    class Lister(Node):
+        def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
+            for each in "ab":
+                Path(each).touch()
+
+        def timers(self) -> list[str]:
+            return ["clean"] * (place == "timers" and not [*Path().iterdir()])
+
+        @property
+        def outcome(self) -> int:
+            return len([*Path().iterdir()]) if place == "observe" else 2
+
+    model = model_of(Lister, files="written")
+
+    for _ in "first", "second":
+        assert "Not all orders" in inexactness(exactly(model, 2))
+
+
+def test_a_node_sees_that_its_file_is_new() -> None:
+    def update(node: Any) -> None:
+        FILE.touch()
+        node.outcome = FILE.stat().st_mtime > before - 60
+
+    before = time.time()
+
+    assert exactly(storing(update), "old", True).verdict is Verdict.HOLDS  # noqa: FBT003
 
 
 def test_the_report_says_that_the_first_boot_is_not_interrupted() -> None:
