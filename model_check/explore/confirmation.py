@@ -55,7 +55,8 @@ IDLE_HOURS = 100  # for which the live nodes of a deadlock must stay as they are
 HANDLERS = "start", "recover", "receive", "fire", "request", "tick", "disconnected"
 REMEDY = (
     "The nodes are nondeterministic, or their stored states leave something out. Capture all of a "
-    "node's state, check caches=, and route its clocks, random numbers and I/O through the harness"
+    "node's state, check caches= and horizon=, and route its clocks, random numbers and I/O "
+    "through the harness"
 )
 
 
@@ -121,7 +122,7 @@ def confirm(model: Model, violation: Violation | None) -> None:
         for step in () if trace.cycle_start is None else trace.steps[trace.cycle_start :]:
             cluster.take(step)  # a second round shows that the cycle can repeat
         if _is_temporal(model, violation) and not _may_go_on(model, trace):
-            cluster.idle()
+            states[-1] = cluster.idle()
     if not _violates(model, violation, states):
         cluster.reject("at its end", "the property holds on the live nodes")
     confirmed[id(violation)] = violation
@@ -198,17 +199,21 @@ class _Cluster:
         self.state = step.target or self.state
         return self._locals()
 
-    def idle(self) -> None:
-        """Let time pass in a deadlock: a timer may wait for an age that stored states clamp."""
-        for node, (live, _) in self.nodes.items():
+    def idle(self) -> tuple[LocalState, ...]:
+        """Let time pass in a deadlock, which may wait for an age that stored states clamp."""
+        event = "fire", (TIME_PASSES,), ()
+        for node, (live, before) in self.nodes.items():
             timers = {*live.timers()}
-            for _ in range(IDLE_HOURS if TIME_PASSES in timers else 0):
-                live.handle("fire", (TIME_PASSES,))
+            events = (event,) * IDLE_HOURS if TIME_PASSES in timers else ()
+            self.nodes[node] = live, replace(before, events=(*before.events, *events))
+            for each in events:
+                live.handle(*each)
                 for timer in in_order(self.model, {*live.timers()} - timers):
                     raise AdapterError(
                         f"model {self.model.name!r}: the search has found a deadlock, but {node} "
                         f"has the timer {timer!r} once more time has passed. Raise horizon="
                     )
+        return self._locals()
 
     def _locals(self) -> tuple[LocalState, ...]:
         return tuple(

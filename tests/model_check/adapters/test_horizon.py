@@ -270,3 +270,12 @@ def test_a_node_that_waits_beyond_the_horizon_is_no_deadlock(seconds: int, horiz
 def test_a_longer_horizon_tells_waiting_from_a_deadlock() -> None:
     assert check(patient(86_400, 90_000), reference=True).verdict is Verdict.PASSED
     assert check(patient(math.inf, 0), reference=True).verdict is Verdict.VIOLATED
+
+
+def test_an_observation_that_changes_beyond_the_horizon_is_no_deadlock() -> None:
+    model = replace(
+        patient(math.inf, 0), observe=lambda node: FakeClock.monotonic() - node.since > 5_000
+    )
+
+    with pytest.raises(AdapterError, match=r"property holds on the live nodes.*horizon="):
+        check(model, reference=True)
