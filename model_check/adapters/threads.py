@@ -309,7 +309,9 @@ def _work(pool: Any, entry: tuple[Job, Any]) -> None:
     if job.set_running_or_notify_cancel():
         try:
             finish = partial(job.set_result, function())
-        except (Exception, SystemExit) as error:  # noqa: BLE001 - it belongs to the future
+        except BaseException as error:
+            if now.node.loop.is_closing or isinstance(error, Rejected | KeyboardInterrupt):
+                raise
             finish = partial(job.set_exception, error)
             now.node.inexact.add(FAILED_JOB.format(type(error).__name__))
     pool._jobs.remove(entry)

@@ -153,8 +153,11 @@ def gives_up(_: object) -> str:
     return "gave up"
 
 
-def exits(_: object) -> str:
-    return type(ThreadPoolExecutor().submit(sys.exit).exception()).__name__
+def exits(kind: type[BaseException], _: object) -> str:
+    def job() -> None:
+        raise kind
+
+    return type(ThreadPoolExecutor().submit(job).exception()).__name__
 
 
 def keeps_a_set(node: Any) -> int:
@@ -234,7 +237,8 @@ CASES: dict[str, tuple[Any, ...]] = {
     "iterated": (iterates, "IndexError"),
     "map": (maps, "caught one"),
     "abandoned": (gives_up, "gave up"),
-    "exit": (exits, "SystemExit"),
+    "exit": (partial(exits, SystemExit), "SystemExit"),
+    "cancelled": (partial(exits, asyncio.CancelledError), "CancelledError"),
     "set of threads": (keeps_a_set, 0),
     "ident of one worker": (one_worker, 1),
     "enumerate and names": (enumerates, 2),
