@@ -161,7 +161,10 @@ class Record(HashedOnce):
         )
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return _record, (*self.__layout__, _parts(self))
+        kind, attributes = self.__layout__
+        if isinstance(kind, type) and kind.__base__ is object and layout(kind).base is kind:
+            return _built_in_record, (repr(kind), attributes, _parts(self))
+        return _record, (kind, attributes, _parts(self))
 
 
 def _parts(record: Any) -> list[Any]:
@@ -170,6 +173,11 @@ def _parts(record: Any) -> list[Any]:
 
 def _record(kind: type | str, attributes: tuple[str, ...], parts: Iterable[Any]) -> Any:
     return record_class(kind, attributes)(*parts)
+
+
+def _built_in_record(name: str, attributes: tuple[str, ...], parts: Iterable[Any]) -> Any:
+    """Unpickle an instance of a class that may not be importable, such as that of coroutines."""
+    return _record(next(x for x in object.__subclasses__() if repr(x) == name), attributes, parts)
 
 
 def _unmangled(attribute: str) -> str:

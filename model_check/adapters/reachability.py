@@ -8,12 +8,12 @@ calls keeps nothing within reach. In doubt, an object counts as reachable.
 import dis
 import gc
 import logging
-import re
 import weakref
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from functools import cache
 from itertools import pairwise
+from operator import attrgetter, methodcaller
 from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any
 
@@ -21,32 +21,41 @@ from paxiom.model_check.adapters.contents import attributes_of, captured_by, lay
 from paxiom.model_check.adapters.frames import frame_of
 from paxiom.model_check.semantics.purity.user_code import is_standard, module_of, nested_code
 
-BOOKKEEPING = "add", "append", "discard", "remove", "cancel", "done"  # these retrieve nothing
+# A name, and whether its value is used for more than BOOKKEEPING.
+Read = tuple[str, bool]
+
+BOOKKEEPING = "add", "append", "discard", "remove", "cancel", "done"  # of a task or a collection
+CLOSING = {"closing": "close", "aclosing": "aclose"}  # the method that each of these calls
+# The names and instructions with which code may read any attribute.
 REFLECTION = {"getattr", "vars", "__dict__", "attrgetter", "methodcaller", "getmembers"}
-SPECIAL = re.compile(r"__(?!annotate)\w+__")  # the methods that operators and statements call
+REFLECTING = "MATCH_CLASS", "IMPORT_NAME"
+# Operators and statements call special methods without naming them. These ones retrieve nothing.
+PASSIVE = "init", "post_init", "repr", "str", "eq", "hash", "lt", "le", "gt", "ge", "annotate_func"
 
 
 class Reachable(dict[int, object]):
     """What can be reached from ``roots`` by code that also reads ``names``, by id()."""
 
     def __init__(self, roots: Iterable[object], names: Iterable[str]) -> None:
-        self._pending, self._names, self._reads_all = [*roots], {*names}, False
-        self._unread = defaultdict[str, list[object]](list)
+        self._pending, self._reads, self._reads_all = [*roots], {(x, True) for x in names}, False
+        self._unread = defaultdict[Read, list[object]](list)
         for each in self._pending:  # the list grows meanwhile
             if id(each) not in self:
                 self[id(each)] = each
                 self._visit(each)
 
     def _visit(self, value: Any) -> None:
-        kind: type = type(value)
+        kind: Any = type(value)
         if kind is FrameType:
             self._run(value.f_code, value.f_globals)
         elif kind is FunctionType:
             self._run(value.__code__, value.__globals__)
             self._pending += *captured_by(value), vars(value)
+        elif kind is attrgetter or kind is methodcaller:
+            self._read_all()
         elif issubclass(kind, type):
-            self._offer(vars(value))
-            self._pending += value.__bases__
+            self._offer(*map(vars, value.__mro__))
+            self._pending.append(value.__init__)
         elif issubclass(kind, ModuleType):  # it holds no task, so only its code can matter
             self._offer({} if self._reads_all or is_standard(value.__name__) else vars(value))
         elif issubclass(kind, weakref.ref):
@@ -54,33 +63,55 @@ class Reachable(dict[int, object]):
         elif layout(kind).is_machinery:
             read: Any = layout(kind).read
             self._pending += kind, frame_of(value), read(value), attributes_of(value)
-        elif layout(kind).base is object and not is_standard(module_of(kind)):
-            self._pending.append(kind)
-            self._offer(attributes_of(value))
+        elif _is_plain(kind):
+            self._offer(attributes_of(value), *map(vars, kind.__mro__))
         elif not issubclass(kind, logging.Logger):
             self._pending += gc.get_referents(value)
 
     def _run(self, code: CodeType, variables: dict[str, Any]) -> None:
-        self._names |= (names := _names_read(code))
-        if not (self._reads_all or is_standard(str(variables.get("__name__")))):
-            self._reads_all |= not names.isdisjoint(REFLECTION)
-            self._pending += map(variables.get, names)
-        for name in [*self._unread] if self._reads_all else names:
-            self._pending += self._unread.pop(name, ())
+        if self._reads_all or is_standard(str(variables.get("__name__"))):
+            return
+        if (reads := _reads(code)) is None:
+            self._read_all()
+            return
+        self._reads |= reads
+        self._pending += (variables.get(name) for name, _ in reads)
+        for each in reads:
+            self._pending += self._unread.pop(each, ())
 
-    def _offer(self, attributes: Mapping[str, object]) -> None:
-        for name, each in attributes.items():
-            is_special = type(each) is FunctionType and SPECIAL.fullmatch(name)
-            is_read = is_special or self._reads_all or name in self._names
-            (self._pending if is_read else self._unread[name]).append(each)
+    def _read_all(self) -> None:
+        self._reads_all = True
+        while self._unread:
+            self._pending += self._unread.popitem()[1]
+
+    def _offer(self, *namespaces: Mapping[str, object]) -> None:
+        for name, each in (item for namespace in namespaces for item in namespace.items()):
+            needed = name, is_standard(module_of(type(each)))  # a library's cancel may do anything
+            is_special = type(each) is FunctionType and name.endswith("__")
+            is_special &= name.strip("_") not in PASSIVE
+            is_read = is_special or self._reads_all or needed in self._reads
+            (self._pending if is_read else self._unread[needed]).append(each)
 
 
 @cache
-def _names_read(code: CodeType) -> set[str]:
-    return {
-        each.argval
-        for nested in nested_code(code)
-        for each, following in pairwise(dis.get_instructions(nested))
-        if each.opname in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL")
-        if not (following.opname.startswith("LOAD_") and following.argval in BOOKKEEPING)
-    }
+def _is_plain(kind: type) -> bool:
+    """Whether only a library's code reads the attributes of a class."""
+    bases = {module_of(each).partition(".")[0] for each in kind.__mro__[1:-1]}
+    packages = module_of(kind), *bases - {"paxiom", "abc", "typing"}
+    return layout(kind).base is object and not any(map(is_standard, packages))
+
+
+@cache
+def _reads(code: CodeType) -> set[Read] | None:
+    """Return the attributes and global variables that some code reads; None if it may be any."""
+    found = set[Read]()
+    for nested in nested_code(code):
+        for each, following in pairwise(dis.get_instructions(nested)):
+            is_load = each.opcode in dis.hasname and each.opname.startswith("LOAD_")
+            if each.opname in REFLECTING or (is_load and each.argval in REFLECTION):
+                return None
+            if is_load:
+                is_kept = following.opname.startswith("LOAD_") and following.argval in BOOKKEEPING
+                found |= {(each.argval, False), (each.argval, not is_kept)}
+    found |= {(CLOSING[name], True) for name, _ in found if name in CLOSING}
+    return found

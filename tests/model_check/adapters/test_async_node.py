@@ -1,18 +1,32 @@
 """The event loop of an AsyncNode: its order of events, its time, its calls and its exceptions."""
 
 import asyncio
+import pickle
 import time
 from asyncio import create_task, sleep
 from collections.abc import AsyncIterator, Hashable
-from contextlib import aclosing, suppress
+from contextlib import aclosing, closing, suppress
 from contextvars import ContextVar
+from dataclasses import dataclass
 from functools import wraps
+from operator import attrgetter
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from paxiom import AsyncNode, Delivery, Faults, ModelError, Network, Requests, Run, StepError, check
+from paxiom import (
+    AsyncNode,
+    Delivery,
+    Faults,
+    ModelError,
+    Network,
+    Objects,
+    Requests,
+    Run,
+    StepError,
+    check,
+)
 from support.waiting import N1, N2, Program, exactly, inexactness, model_of, node_of, raised
 
 VARIABLE = ContextVar("variable", default="unset")
@@ -405,6 +419,25 @@ async def in_a_task_that_is_dropped_later(_: object) -> None:
     assert task.done()
 
 
+async def in_a_task_whose_name_asyncio_reads(node: Any) -> None:
+    node._task = create_task(fails())  # noqa: SLF001
+    async with asyncio.timeout(None):
+        await asyncio.Event().wait()
+
+
+@dataclass
+class Fields:
+    """Has generated methods that read its task."""
+
+    task: Any
+
+
+async def in_a_task_of_a_dataclass(node: Any) -> None:
+    node.fields = Fields(create_task(fails()))
+    while node.fields:
+        await asyncio.Event().wait()
+
+
 async def in_a_task_during_the_boot(node: Any) -> None:
     node.task = create_task(pops())
 
@@ -525,6 +558,26 @@ class Scope:
         self.owner.look()
 
 
+class Heir(Owner):
+    """Reaches the task in methods that look harmless."""
+
+    def cancel(self) -> None:
+        super().look()
+
+    close = cancel
+
+
+def matches(owner: Owner) -> None:
+    match owner:
+        case Owner(failing=task):
+            task.exception()
+
+
+def closes(owner: Heir) -> None:
+    with closing(owner):
+        pass
+
+
 class Visitor:
     """Has no instance while the task fails."""
 
@@ -532,7 +585,7 @@ class Visitor:
         owner.look()
 
 
-TABLE = {"stop": Owner.look}
+TABLE, FAILING = {"stop": Owner.look}, attrgetter("failing")
 # What a node does at once, and what it does with the result two seconds later.
 RETRIEVALS: dict[str, tuple[Any, Any]] = {
     "decorator": (lambda it: it, lambda it: it.decorated()),
@@ -543,6 +596,10 @@ RETRIEVALS: dict[str, tuple[Any, Any]] = {
     "stored method": (lambda it: it.look, lambda it: it()),
     "built-in method": (lambda it: it.failing.exception, lambda it: it()),
     "alias": (lambda it: SimpleNamespace(a=it, b=it), lambda it: it.b.look()),
+    "own cancel": (lambda it: SimpleNamespace(it=it), lambda it: it.it.cancel()),
+    "pattern": (lambda it: it, matches),
+    "closing": (lambda it: it, closes),
+    "attrgetter": (lambda it: it, lambda it: FAILING(it).exception()),
     "timer": (lambda it: asyncio.get_running_loop().call_later(2, it.look), bool),
     "callback": (lambda it: create_task(sleep(2)).add_done_callback(it.look), bool),
 }
@@ -554,7 +611,7 @@ def test_an_exception_may_be_retrieved_indirectly(name: str) -> None:
     first, later = RETRIEVALS.get(name, (lambda it: it, bool))
 
     def start(node: Any) -> None:
-        node.owner = Owner()
+        node.owner = Heir()
         node.kept = first(node.owner)
 
     async def finish(node: Any) -> None:
@@ -571,6 +628,19 @@ def test_an_exception_may_be_retrieved_indirectly(name: str) -> None:
         assert "LookupError" in raised(model)
     else:
         exactly(model, "retrieved")
+
+
+class Sleeper(AsyncNode):
+    """Waits in a coroutine, for a future, with a cell."""
+
+    async def main(self, disk: Any) -> None:
+        await asyncio.gather(*(sleep(len(self.name)) for _ in "ab"))
+
+
+def test_a_state_with_suspended_code_can_be_sent_to_another_machine() -> None:
+    [step] = Objects(Sleeper, (N1,)).start(N1)
+
+    assert pickle.loads(pickle.dumps(step.state)) == step.state  # noqa: S301
 
 
 def test_nothing_holds_while_a_plain_future_keeps_an_exception() -> None:
