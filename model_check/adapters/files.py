@@ -31,8 +31,8 @@ Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; 
 
 LINK = "makes a link, which a node's directory cannot hold: replace that by a copy or a rename"
 SEVERAL = (
-    "with files=, only one node can be looked at at a time: for a property of several nodes or "
-    "states, give the model an observe="
+    "a property of several nodes or states would see the files of only one: give the model an "
+    "observe= that returns what the property needs"
 )
 TOKEN = os.urandom(4).hex()  # a killed process with the same id may have left its directory
 FIRST_BOOT = "no crash interrupts a node's first boot"
@@ -97,9 +97,8 @@ class Directory:
         entries = self._entries() if self.keeps_unsynced else ()
         files = (each for _, each in entries if each.is_file())
         written = [x for x in files if x.stat().st_mtime_ns != self._times.get(x.inode())]
-        for (
-            each
-        ) in written:  # the clock of files is coarse, so go back to a time that it has passed
+        # The clock of files is coarse. Going back to a time that it has passed exposes any write.
+        for each in written:
             _UTIME(each, ns=(each.stat().st_atime_ns, each.stat().st_mtime_ns - 1))
             self._times[each.inode()] = Path(each).stat().st_mtime_ns
         return bool(written)

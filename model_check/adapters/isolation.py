@@ -113,9 +113,7 @@ class Snapshot:
             name
             for name in saved | current
             if current.get(name, MISSING) is not saved.get(name, MISSING)
-            if not (
-                name.endswith("__") or isinstance(current.get(name), ModuleType)
-            )  # Python's own
+            if not (name.endswith("__") or isinstance(current.get(name), ModuleType))  # Python's
         ]
         for name in changed:
             if isinstance(owner, dict):
