@@ -205,7 +205,7 @@ class _Cluster:
         for node, (live, before) in self.nodes.items():
             timers = {*live.timers()}
             events = (event,) * IDLE_HOURS if TIME_PASSES in timers else ()
-            self.nodes[node] = live, replace(before, events=(*before.events, *events))
+            self.nodes[node] = live, LiveState(node, self.steps + 1, (*before.events, *events))
             for each in events:
                 live.handle(*each)
                 for timer in in_order(self.model, {*live.timers()} - timers):

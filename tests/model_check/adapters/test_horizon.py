@@ -272,6 +272,31 @@ def test_a_longer_horizon_tells_waiting_from_a_deadlock() -> None:
     assert check(patient(math.inf, 0), reference=True).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize("liveness", [eventually, at_terminal_states])
+@pytest.mark.parametrize("nodes", [2, 3])
+def test_a_deadlock_of_several_nodes_is_confirmed(nodes: int, liveness: Any) -> None:
+    class Locking(AsyncNode):
+        is_done = False
+
+        async def main(self, disk: Any) -> None:
+            self.lock = asyncio.Lock()
+            async with self.lock:
+                await self.call(self.nodes[self.nodes.index(self.name) - 1], "hello")
+            self.is_done = True
+
+        async def serve(self, source: NodeId, message: str) -> None:
+            await self.lock.acquire()
+
+    model = Model(
+        protocol=Objects(Locking, node_ids(nodes)),
+        observe=lambda node: node.is_done,
+        properties=(liveness(Subject.NODE)(bool),),
+    )
+
+    assert check(model, reference=True).verdict is Verdict.VIOLATED
+
+
 def test_an_observation_that_changes_beyond_the_horizon_is_no_deadlock() -> None:
     model = replace(
         patient(math.inf, 0), observe=lambda node: FakeClock.monotonic() - node.since > 5_000
