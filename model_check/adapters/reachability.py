@@ -5,11 +5,12 @@ variable of a library only if some code that it has found reads that name. So a 
 calls keeps nothing within reach. In doubt, an object counts as reachable.
 """
 
+import asyncio
 import dis
 import gc
 import logging
 import weakref
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Iterable, Mapping
 from functools import cache
 from itertools import pairwise
@@ -25,9 +26,11 @@ from paxiom.model_check.semantics.purity.user_code import is_standard, module_of
 Read = tuple[str, bool]
 
 BOOKKEEPING = "add", "append", "discard", "remove", "cancel", "done"  # of a task or a collection
+COLLECTIONS = list, set, deque, weakref.WeakSet
 CLOSING = {"closing": "close", "aclosing": "aclose"}  # the method that each of these calls
 # The names and instructions with which code may read any attribute.
 REFLECTION = {"getattr", "vars", "__dict__", "attrgetter", "methodcaller", "getmembers"}
+REFLECTION |= {"__getattribute__", "globals", "eval", "exec"}
 REFLECTING = "MATCH_CLASS", "IMPORT_NAME"
 # Operators and statements call special methods without naming them. These ones retrieve nothing.
 PASSIVE = "init", "post_init", "repr", "str", "eq", "hash", "lt", "le", "gt", "ge", "annotate_func"
@@ -37,7 +40,7 @@ class Reachable(dict[int, object]):
     """What can be reached from ``roots`` by code that also reads ``names``, by id()."""
 
     def __init__(self, roots: Iterable[object], names: Iterable[str]) -> None:
-        self._pending, self._reads, self._reads_all = [*roots], {(x, True) for x in names}, False
+        self._pending, self._reads, self._reads_all = [*roots], {(x, False) for x in names}, False
         self._unread = defaultdict[Read, list[object]](list)
         for each in self._pending:  # the list grows meanwhile
             if id(each) not in self:
@@ -51,7 +54,7 @@ class Reachable(dict[int, object]):
         elif kind is FunctionType:
             self._run(value.__code__, value.__globals__)
             self._pending += *captured_by(value), vars(value)
-        elif kind is attrgetter or kind is methodcaller:
+        elif kind in (attrgetter, methodcaller, *weakref.ProxyTypes):
             self._read_all()
         elif issubclass(kind, type):
             self._offer(*map(vars, value.__mro__))
@@ -86,11 +89,19 @@ class Reachable(dict[int, object]):
 
     def _offer(self, *namespaces: Mapping[str, object]) -> None:
         for name, each in (item for namespace in namespaces for item in namespace.items()):
-            needed = name, is_standard(module_of(type(each)))  # a library's cancel may do anything
+            needed = name, _is_inert(each)
             is_special = type(each) is FunctionType and name.endswith("__")
             is_special &= name.strip("_") not in PASSIVE
             is_read = is_special or self._reads_all or needed in self._reads
             (self._pending if is_read else self._unread[needed]).append(each)
+
+
+def _is_inert(value: Any) -> bool:
+    """Whether BOOKKEEPING on a value runs no code of a library."""
+    kind = type(value)
+    if issubclass(kind, asyncio.Future):
+        return is_standard(module_of(kind)) and bool(value.done())
+    return kind in COLLECTIONS
 
 
 @cache
@@ -111,7 +122,8 @@ def _reads(code: CodeType) -> set[Read] | None:
             if each.opname in REFLECTING or (is_load and each.argval in REFLECTION):
                 return None
             if is_load:
-                is_kept = following.opname.startswith("LOAD_") and following.argval in BOOKKEEPING
+                is_method = following.opname in ("LOAD_ATTR", "LOAD_METHOD")
+                is_kept = is_method and following.argval in BOOKKEEPING
                 found |= {(each.argval, False), (each.argval, not is_kept)}
-    found |= {(CLOSING[name], True) for name, _ in found if name in CLOSING}
+    found |= {(CLOSING[name], False) for name, _ in found if name in CLOSING}
     return found

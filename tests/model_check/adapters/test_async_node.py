@@ -12,6 +12,7 @@ from functools import wraps
 from operator import attrgetter
 from types import SimpleNamespace
 from typing import Any
+from weakref import proxy
 
 import pytest
 
@@ -585,6 +586,23 @@ class Visitor:
         owner.look()
 
 
+@dataclass
+class Holder:
+    """Has one attribute."""
+
+    held: Any
+
+    @property
+    def inner(self) -> Any:
+        return self.held
+
+
+def watched(owner: Owner) -> Holder:
+    future = asyncio.get_running_loop().create_future()
+    future.add_done_callback(owner.look)
+    return Holder(future)
+
+
 TABLE, FAILING = {"stop": Owner.look}, attrgetter("failing")
 # What a node does at once, and what it does with the result two seconds later.
 RETRIEVALS: dict[str, tuple[Any, Any]] = {
@@ -597,6 +615,12 @@ RETRIEVALS: dict[str, tuple[Any, Any]] = {
     "built-in method": (lambda it: it.failing.exception, lambda it: it()),
     "alias": (lambda it: SimpleNamespace(a=it, b=it), lambda it: it.b.look()),
     "own cancel": (lambda it: SimpleNamespace(it=it), lambda it: it.it.cancel()),
+    "property": (Holder, lambda it: it.inner.cancel()),
+    "proxy": (lambda it: Holder(proxy(it)), lambda it: it.held.cancel()),
+    "cancelled future": (watched, lambda it: it.held.cancel()),
+    "argument named done": (lambda it: it, lambda done: done.look(done)),
+    "constant argument": (lambda it: it, lambda it: it.look("append")),
+    "__getattribute__": (lambda it: it, lambda it: it.__getattribute__("LOOK".lower())()),
     "pattern": (lambda it: it, matches),
     "closing": (lambda it: it, closes),
     "attrgetter": (lambda it: it, lambda it: FAILING(it).exception()),
