@@ -12,6 +12,7 @@ import os
 import pickle
 import shutil
 import signal
+import stat
 import tempfile
 import weakref
 from collections.abc import Callable, Iterable, Iterator
@@ -23,13 +24,26 @@ from typing import Any, ClassVar, Literal, Self
 
 from paxiom.model_check.adapters.contents import FILE_WRITERS, raw_file
 from paxiom.model_check.adapters.patching import Patches
-from paxiom.model_check.adapters.running import FILE, LISTINGS, fail, is_exempt, now, reject
+from paxiom.model_check.adapters.running import (
+    FILE,
+    LISTINGS,
+    callers,
+    fail,
+    is_exempt,
+    module_name,
+    now,
+    reject,
+)
 from paxiom.model_check.semantics.adapter import AdapterError
 
 Durability = Literal["written", "synced"]
 Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; None for a directory
 
 LINK = "makes a link, which a node's directory cannot hold: replace that by a copy or a rename"
+TIME = (
+    "reads the time of a file, which is not part of a node's state: let the harness replace that, "
+    "say by a number in the file"
+)
 SEVERAL = (
     "a property of several nodes or states would see the files of only one: give the model an "
     "observe= that returns what the property needs"
@@ -96,11 +110,11 @@ class Directory:
         """Whether a write since the last call would survive a crash, even if it changed nothing."""
         entries = self._entries() if self.keeps_unsynced else ()
         files = (each for _, each in entries if each.is_file())
-        written = [x for x in files if x.stat().st_mtime_ns != self._times.get(x.inode())]
+        written = [x for x in files if _MTIME(x.stat()) != self._times.get(x.inode())]
         # The clock of files is coarse. Going back to a time that it has passed exposes any write.
         for each in written:
-            _UTIME(each, ns=(each.stat().st_atime_ns, each.stat().st_mtime_ns - 1))
-            self._times[each.inode()] = Path(each).stat().st_mtime_ns
+            _UTIME(each, ns=(_MTIME(each.stat()) - 1,) * 2)
+            self._times[each.inode()] = _MTIME(Path(each).stat())
         return bool(written)
 
     def restore(self, files: Files) -> None:
@@ -230,6 +244,20 @@ class _Scan(chain[Any]):
     __exit__ = close
 
 
+def _time(read: Callable[[os.stat_result], Any], status: os.stat_result) -> Any:
+    """Read a time of a file, if that is only to copy it or to show source code."""
+    if now.node and now.node.directory and not is_exempt():
+        reader = next((x for x in map(module_name, callers()) if x != __name__), None)
+        if reader not in ("shutil", "linecache"):
+            reject(TIME)
+    return read(status)
+
+
+def _status_item(status: os.stat_result, index: Any) -> Any:
+    is_time = index in (stat.ST_ATIME, stat.ST_MTIME, stat.ST_CTIME)
+    return _time(lambda _: (*status,)[index], status) if is_time else (*status,)[index]
+
+
 def _sync(file: Any) -> None:
     if now.node.directory:
         now.node.directory.sync(file)
@@ -254,7 +282,13 @@ def _dumps(obj: object, *arguments: Any, **keywords: Any) -> bytes:
 
 _OPEN, _MKDIR, _RENAME, _UTIME = os.open, os.mkdir, os.rename, os.utime
 _LISTDIR, _SCANDIR = os.listdir, os.scandir
+_MTIME = vars(os.stat_result)["st_mtime_ns"].__get__
 PATCHES = Patches()
+for _name, _member in vars(os.stat_result).items():
+    if "time" in _name:
+        PATCHES.replace(os.stat_result, _name, property(partial(_time, _member.__get__)))
+# A function would also replace each variable that holds tuple.__getitem__.
+PATCHES.replace(os.stat_result, "__getitem__", property(partial(partial, _status_item)))
 for _module, _names, _paths in (
     (builtins, "open", 1),
     (io, "open", 1),

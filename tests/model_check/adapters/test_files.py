@@ -5,8 +5,9 @@ import gc
 import io
 import os
 import pickle
+import shutil
+import stat
 import tempfile
-import time
 from collections import namedtuple
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
@@ -364,14 +365,27 @@ def test_nothing_holds_after_a_listing_outside_an_event(place: str) -> None:
         assert "Not all orders" in inexactness(exactly(model, 2))
 
 
-def test_a_node_sees_that_its_file_is_new() -> None:
+@pytest.mark.parametrize(
+    "update",
+    [
+        lambda _: os.path.getmtime(FILE),  # noqa: PTH204 - as libraries do
+        lambda _: FILE.stat().st_ctime_ns,
+        lambda _: FILE.stat()[stat.ST_MTIME],
+        lambda _: next(os.scandir(FILE.parent)).stat().st_atime,
+        lambda _: shutil.copytree("data", "copy", ignore=lambda *_: [str(FILE.stat().st_mtime)]),
+    ],
+)
+def test_reading_the_time_of_a_file_is_rejected(update: Update) -> None:
+    with pytest.raises(AdapterError, match=r"test_files.py, line \d+\) reads the time of a file"):
+        check(storing(update), reference=True)
+
+
+def test_a_file_can_be_copied_with_its_times_and_measured() -> None:
     def update(node: Any) -> None:
-        FILE.touch()
-        node.outcome = FILE.stat().st_mtime > before - 60
+        status = Path(shutil.copy2(FILE, "copy")).stat()
+        node.outcome = status.st_size + status[stat.ST_SIZE]
 
-    before = time.time()
-
-    assert exactly(storing(update), "old", True).verdict is Verdict.HOLDS  # noqa: FBT003
+    exactly(storing(update), "old", 2 * len("old"))
 
 
 def test_the_report_says_that_the_first_boot_is_not_interrupted() -> None:
