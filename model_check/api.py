@@ -23,6 +23,7 @@ from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.explore.sweep.result import SweepResult
+from paxiom.model_check.model.deadlock import with_deadlock_freedom
 from paxiom.model_check.model.errors import NoInstanceError, UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import REFINEMENT, ModelFunction, with_index
@@ -94,8 +95,8 @@ def check(
             search grows large, the covering search. The verdict stays the same.
         shortest: Do not use the covering search, whose counterexamples may not be shortest.
         reference: Use the reference explorer, which is plain Python and much slower.
-        deadlock: Also return a shortest trace to a deadlock, if there is one. A deadlock is not a
-            violation, unless it violates an :func:`~paxiom.at_terminal_states` property.
+        deadlock: Add "deadlock freedom", an :func:`~paxiom.at_terminal_states` property that is
+            false in every terminal state, before and after GST.
         workers: The number of threads; by default, one per core. It does not affect the result.
         max_states: Stop after about this many distinct states.
         max_seconds: Stop after this many seconds.
@@ -121,6 +122,7 @@ def check(
     _require_positive(max_states=max_states, max_seconds=max_seconds, max_memory=max_memory)
     if reference and (workers not in (None, 1) or ray is not None):
         raise UserError("the reference explorer does not support --ray, or --workers other than 1")
+    select = partial(Selection.of, only=properties, without=without, deadlock=deadlock)
     if isinstance(model, Run):
         unsupported = {"sweep": sweep, "checkpoint": checkpoint, "resume": resume}
         unsupported |= {"ray": ray is not None, "workers": workers not in (None, 1)}
@@ -128,7 +130,7 @@ def check(
             raise UserError(f"the search from a run is single-threaded and plain: omit {name}=")
         limits = {"max_states": max_states, "max_seconds": max_seconds, "max_memory": max_memory}
         on_progress(Progress("reference"))
-        return _onwards(model, properties, without, deadlock=deadlock, **limits)
+        return _onwards(model, select([model.model]), **limits)
     target = Target.of(model)
     each_search = partial(
         search,
@@ -143,7 +145,6 @@ def check(
             raise UserError("configurations= needs sweep=True")
         explore = partial(
             each_search,
-            deadlock=deadlock,
             workers=workers,
             max_seconds=max_seconds,
             max_memory=max_memory,
@@ -154,11 +155,11 @@ def check(
             on_progress=on_progress,
         )
         if not frames.are_readable():
-            return _explored(target, partial(_walk_first, explore), properties, without)
-        return _explored(target, explore, properties, without)
+            explore = partial(_walk_first, explore)
+        return _explored(target, explore, select)
     from paxiom.model_check.explore.sweep.sweep import Sweep
 
-    for name, value in {"deadlock": deadlock, "checkpoint": checkpoint, "resume": resume}.items():
+    for name, value in {"checkpoint": checkpoint, "resume": resume}.items():
         if value:
             raise UserError(f"a sweep runs many searches, so it does not support --{name}")
     if configurations is not None and not configurations:
@@ -168,14 +169,14 @@ def check(
         single_changes = (with_index(space.origin, *value) for value in space.values)
         largest = tuple(size - 1 for size in space.shape)
         points = chain(single_changes, [largest], islice(space.by_size(), MAX_PROBED))
-        selection = Selection.of(filter(None, map(space.model, points)), properties, without)
+        selection = select(filter(None, map(space.model, points)))
         left_out: dict[str, None] = {}  # in any configuration that the sweep considers
 
-        def select(configuration: Model) -> Model | None:
+        def adjust(configuration: Model) -> Model | None:
             left_out.update(dict.fromkeys(selection.left_out(configuration)))
             return selection.applied_to(configuration)
 
-        space.adjust = select
+        space.adjust = adjust
         result = Sweep(
             space,
             each_search,
@@ -233,7 +234,8 @@ def simulate(  # noqa: D417 - the other arguments are those of check
         max_memory=max_memory,
         on_progress=on_progress,
     )
-    return _explored(Target.of(model), explore, properties, without)
+    select = partial(Selection.of, only=properties, without=without)
+    return _explored(Target.of(model), explore, select)
 
 
 def replay(model: AnyModel, trace: TraceDocument | Path | str, *, pdb: int | None = None) -> Report:
@@ -413,14 +415,13 @@ def _require_positive(**limits: object) -> None:
 def _explored(
     target: Target,
     explore: Callable[[Model], Result],
-    only: Sequence[str],
-    without: Sequence[str],
+    select: Callable[[Iterable[Model]], Selection],
     *,
     shrink: bool = True,
 ) -> Report:
     with target.locating_errors():
         whole = target.model()
-        selection = Selection.of([whole], only, without)
+        selection = select([whole])
         model = selection.applied_to(whole)
         assert model is not None
         try:
@@ -440,7 +441,7 @@ def _walk_first(search: partial[Result], model: Model) -> Result:
     from paxiom.model_check.explore.walks.simulate import simulate as walk
 
     options, seconds = search.keywords, search.keywords["max_seconds"]
-    flags = "shortest", "reference", "deadlock", "max_states", "checkpoint", "resume"
+    flags = "shortest", "reference", "max_states", "checkpoint", "resume"
     unsupported = [f"--{name.replace('_', '-')}" for name in flags if options[name]]
     unsupported += ["--ray"] * (options["ray"] is not None)
     unsupported += [repr(each.name) for each in model.temporal_properties]
@@ -467,12 +468,16 @@ def _walk_first(search: partial[Result], model: Model) -> Result:
     return result
 
 
-def _onwards(run: Run, only: Sequence[str], without: Sequence[str], **options: Any) -> Report:
+def _onwards(run: Run, chosen: Selection, **options: Any) -> Report:
     """Search from the last state of a run, and say that nothing else is covered."""
     cursor, model, steps = run._cursor, run.model, count(len(run), "step")
     if cursor.synchronous or (model.rounds and cursor.trace.steps):
         raise UserError("cannot search onwards after GST, or with rounds=: check the whole model")
-    chosen = Selection.of([model], only, without)
+    if chosen.deadlock and with_deadlock_freedom(model).tracks_optional != model.tracks_optional:
+        raise UserError(
+            "the run has not told messages from their duplicates, as deadlock=True must: "
+            "give its model an @at_terminal_states property instead"
+        )
     if run._violation and chosen.is_chosen(run._violation.name):
         return run._report()
     if violation := run._first_violation(chosen):  # noqa: SLF001
@@ -493,7 +498,12 @@ def _onwards(run: Run, only: Sequence[str], without: Sequence[str], **options: A
     if decided and all(x.name in decided for x in model.properties if chosen.is_chosen(x.name)):
         raise UserError("every property depends on the steps of the run too: check the whole model")
     explore = partial(reference_explorer.explore, after=cursor.trace, **options)
-    report = _explored(Target.of(model), explore, only, [*chosen.without, *decided], shrink=False)
+    report = _explored(
+        Target.of(model),
+        explore,
+        lambda _: replace(chosen, without=chosen.without | {*decided}),
+        shrink=False,
+    )
     start = "after", f"the {steps} of the run; only what follows them is covered"
     method = "explorer", "the reference explorer, without symmetry or reduction"
     return report.replace(

@@ -47,7 +47,6 @@ class BreadthFirstSearch:
         # Each entry holds the index of the violated property (-1 if a handler raised), a state,
         # and the violating step from that state, if there is one.
         self.violations: list[tuple[int, GlobalState, Transition | None]] = []
-        self.deadlocks: list[GlobalState] = []  # states without a successor
         self.start_time, self.stopped = now(), ""
         self.max_seconds: float | None = None
         self.max_memory: int | None = None
@@ -105,10 +104,9 @@ class BreadthFirstSearch:
 
     def visit_next(self) -> None:
         """Expand the next state of the frontier."""
-        state, has_successor = self.frontier.popleft(), False
+        state = self.frontier.popleft()
         self.states.probe(state)
         for step in self.states.successors(state):
-            has_successor |= step.target != state
             if step.pruned_by:
                 self.pruned[step.pruned_by] += 1
             elif step.target is None:  # the handler raised
@@ -126,8 +124,6 @@ class BreadthFirstSearch:
                     self._record_violations(
                         global_state.violated_by_state(self.model, successor), successor, None
                     )
-        if not has_successor:
-            self.deadlocks.append(state)
 
     def _record_violations(
         self, violated: list[Property], state: GlobalState, last: Transition | None
@@ -162,7 +158,7 @@ class BreadthFirstSearch:
         """Return the highest multiplicity of a message in any visited state."""
         return max((global_state.max_multiplicity(each.flight) for each in self.parents), default=0)
 
-    def result(self, *, deadlock: bool) -> Result:
+    def result(self) -> Result:
         """Check the temporal properties if the search is complete, and return the result."""
         violation, liveness = self.violation(), None
         if not (violation or self.stopped):
@@ -175,7 +171,6 @@ class BreadthFirstSearch:
         stopped = None if violation else self.stopped or None
         goals = [prop for prop in self.model.properties if prop.kind is Kind.REACHABLE]
         examples = {prop.name: self.is_reached(prop) for prop in goals}
-        deadlocks = self.deadlocks if not (violation or stopped) else []
         return Result(
             model=self.model.name,
             explorer=self.explorer,
@@ -189,8 +184,6 @@ class BreadthFirstSearch:
             liveness=liveness,
             actions=dict(self.actions),
             pruned=dict(self.pruned),
-            deadlocks=len(deadlocks),
-            deadlock=self.trace_to(deadlocks[0]) if deadlocks and deadlock else None,
             max_multiplicity=self.max_multiplicity(),
             seconds=now() - self.start_time,
         )

@@ -33,7 +33,7 @@ def search(
 ) -> Result:
     """Search every reachable state; :func:`paxiom.check` describes the arguments.
 
-    ``options`` are those that every explorer has: the limits, and ``deadlock``.
+    ``options`` are the limits, which every explorer has.
 
     A model with unbounded rounds always gets the reference explorer. A transition system is
     searched by calling its actions directly, unless the search uses symmetry, checkpoints or Ray.

@@ -18,7 +18,6 @@ from paxiom.model_check.explore.gaps import Gap
 from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import FAULTS, Status
-from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Received
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import INTERFACES, Model, kind_name
@@ -72,18 +71,11 @@ def with_coverage(
 
     @wraps(explore)
     def wrapper(model: Model, /, *limits: Limits.args, **keywords: Limits.kwargs) -> Result:
-        finds_deadlocks = bool(keywords.get("deadlock"))
-        if model.timer_budgets and finds_deadlocks:
-            raise ModelError(
-                f"model {model.name!r}: an exhausted timer budget would look like a deadlock: "
-                "replace timer_budgets= with a Bound, or do not search for deadlocks"
-            )
         pop_inexactness(model)  # left by an earlier use of the same adapters
         coverage = _Coverage(model)
         with requiring_purity(model, coverage.record) as log:
-            searched = model.with_discards() if finds_deadlocks else model
-            after_gst = searched.after_gst and replace(searched.after_gst)  # copies have no caches
-            result = explore(replace(searched, after_gst=after_gst), *limits, **keywords)
+            after_gst = model.after_gst and replace(model.after_gst)  # copies have no caches
+            result = explore(replace(model, after_gst=after_gst), *limits, **keywords)
             if result.stopped:  # an incomplete search proves nothing, so skip the purity check
                 log.calls.clear()
         for observe in model.observers if result else ():
@@ -101,8 +93,7 @@ def with_coverage(
                 growth_warnings(model, result, coverage.latest) if is_partial else _open(others)
             )
         result = replace(result, gaps={gap.text: gap.is_open for gap in gaps})
-        deadlocks = 0 if model.timer_budgets else result.deadlocks
-        result = replace(result, warnings=tuple(warnings), deadlocks=deadlocks)
+        result = replace(result, warnings=tuple(warnings))
         return vetted(model, result, coverage.handled)
 
     return wrapper

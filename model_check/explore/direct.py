@@ -68,7 +68,6 @@ def explore(
     max_states: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
-    deadlock: bool = False,
     on_progress: ProgressCallback | None = None,
 ) -> Result:
     """Visit every reachable state of a transition system, until a level has a violation."""
@@ -82,10 +81,10 @@ def explore(
         search.visit_all(max_states, max_seconds, max_memory)
         if model.temporal_properties:
             search.require_memory_for_graph(max_memory)
-        return search.result(deadlock=deadlock)
+        return search.result()
 
     result = run(ordered=False)
-    if result.violation or result.deadlock or (result.liveness and result.liveness.exit):
+    if result.violation or (result.liveness and result.liveness.exit):
         # If an action loops over a set, the hash seed decides which trace is found. Sorting the
         # successors prevents that, but is slow, so only a second search does it.
         again = run(ordered=True)
@@ -255,7 +254,7 @@ class DirectSearch(BreadthFirstSearch):
         if is_early or not self.expanded % AUDIT_EVERY:
             self.audit(state)
             self._report("exploring")
-        is_deadlock, has_new_action = True, False
+        has_new_action = False
         for move in self.moves(state):
             number, after = move
             try:
@@ -263,7 +262,6 @@ class DirectSearch(BreadthFirstSearch):
             except Exception:
                 self.audit(state)  # explains that the successor is not an immutable value
                 raise
-            is_deadlock = is_deadlock and not is_new and after == state
             if is_new:
                 if self.model.bounds and (bound := self.exceeded_bound(after)):
                     self.pruned[bound] += 1
@@ -275,8 +273,6 @@ class DirectSearch(BreadthFirstSearch):
             for prop in self.action_properties:
                 if not self.holds(prop, prop.predicate, state, after):
                     self._record_violations([prop], state, cast("Any", move))
-        if is_deadlock:
-            self.deadlocks.append(state)
         if has_new_action:
             self.audit(state)
 
@@ -302,12 +298,12 @@ class DirectSearch(BreadthFirstSearch):
         """Return 0: there are no messages."""
         return 0
 
-    def result(self, *, deadlock: bool) -> Result:
+    def result(self) -> Result:
         """Check the temporal properties if the search is complete, and return the result."""
         self.transitions = sum(self.taken)
         for event, count in zip(self.events, self.taken, strict=True):
             self.actions += Counter({kind_name(event.timer): count})
-        return super().result(deadlock=deadlock)
+        return super().result()
 
     # --- temporal properties -------------------------------------------------------------------
 

@@ -66,7 +66,7 @@ def search_after_gst(
             prefix, steps=(*prefix.steps, *steps), cycle_start=cycle_start, gst=len(prefix)
         )
 
-    after = search.result(deadlock=False)
+    after = search.result()
     violation, liveness = after.violation, after.liveness
     _require_known_names(search, is_violated=violation is not None)
     if violation:

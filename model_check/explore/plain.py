@@ -64,10 +64,10 @@ class _Attempt(BreadthFirstSearch):
         if work + POLL_WORK * self._polls > allowed:
             raise _TooLargeError
 
-    def result(self, *, deadlock: bool) -> Result:
+    def result(self) -> Result:
         if self.symmetry and not self.stopped:
             self._check(self.symmetry)
-        return replace(super().result(deadlock=deadlock), unreduced_reason=UNREDUCED)
+        return replace(super().result(), unreduced_reason=UNREDUCED)
 
     def _check(self, symmetry: Symmetry) -> None:
         for start in self.states.starts:

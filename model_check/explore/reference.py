@@ -24,7 +24,6 @@ def explore(
     max_states: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
-    deadlock: bool = False,
     reduce: bool = False,
     on_progress: ProgressCallback | None = None,
     new_search: Callable[..., BreadthFirstSearch] = BreadthFirstSearch,
@@ -37,7 +36,7 @@ def explore(
     """
     search = new_search(model, initial_states(model) if after is None else [after.end])
     search.visit_all(max_states, max_seconds, max_memory)
-    result = _continuing(after, search.result(deadlock=deadlock))
+    result = _continuing(after, search.result())
     if not model.after_gst or result.violation or result.stopped:
         return result
     if on_progress:
@@ -65,6 +64,5 @@ def _continuing(prefix: Trace | None, result: Result) -> Result:
     return replace(
         result,
         violation=violation and replace(violation, trace=violation.trace.following(prefix)),
-        deadlock=None if result.deadlock is None else result.deadlock.following(prefix),
         liveness=liveness,
     )

@@ -114,7 +114,6 @@ class Result:
         stopped: Why the search ended early.
         examples: For each ``@reachable`` property, whether some state satisfies it.
         liveness: The results for any temporal properties, if all states were visited.
-        deadlock: A shortest trace to a state without a successor, if requested.
         max_multiplicity: The largest number of copies of one message in flight. On a FIFO
             network, the length of the longest queue.
         warnings: Coverage warnings, and signs of an infinite state space.
@@ -144,8 +143,6 @@ class Result:
     liveness: LivenessResult | None = None
     actions: dict[str, int] = field(default_factory=dict)
     pruned: dict[str, int] = field(default_factory=dict)
-    deadlocks: int = 0
-    deadlock: Trace | None = None
     max_multiplicity: int = 0
     warnings: tuple[str, ...] = ()
     states_after_gst: int = 0

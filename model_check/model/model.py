@@ -69,7 +69,7 @@ class Model:
         timer_budgets: A bound on how often each node fires a timer, by the timer's name in action
             coverage: ``{"heartbeat": 2}`` limits ``fire heartbeat``. Timers with the same name
             share a budget, and a crash does not refill it. An exhausted budget would look like a
-            deadlock, so temporal properties and deadlock detection are rejected.
+            deadlock, so temporal properties are rejected.
         symmetry: Sets of interchangeable labels, such as ``(nodes, values)``. The checker rejects a
             protocol whose behaviour changes when a set is permuted. The name of a role stands for
             the set of its nodes.
@@ -130,7 +130,7 @@ class Model:
     _refines: Scope | None = None  # the spec instance that refined() checks against
     _unrefined: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
     _warnings: tuple[str, ...] = ()  # about the spec that the model was made from
-    _shows_discards: bool = False  # see with_discards()
+    _shows_discards: bool = False  # overrides discards_ignored, so that a trace keeps its steps
     # The nodes whose limit on requests was lifted. A request there rules out no deadlock.
     _unlimited: frozenset[NodeId] = field(default=frozenset(), repr=False, compare=False)
     _origin: Mapping[str, Any] | None = field(default=None, compare=False, repr=False)
@@ -388,12 +388,6 @@ class Model:
             or (self.after_gst and not self.empty_at_gst)
             or any(prop.subject is Subject.NETWORK for prop in self.properties)
         )
-
-    def with_discards(self) -> "Model":
-        """Return the model with the discards that only a search for deadlocks needs."""
-        network = self.network
-        is_needed = network.delivery is Delivery.ONCE and not network.keeps_ignored
-        return replace(self, _shows_discards=True) if is_needed and not network.loses_any else self
 
     @property
     def drains_before_gst(self) -> bool:

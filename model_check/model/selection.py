@@ -1,8 +1,9 @@
-"""Choose some of a model's properties by name: ``--property`` and ``--without``."""
+"""Choose some of a model's properties by name: ``--property``, ``--without`` and ``--deadlock``."""
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from paxiom.model_check.model.deadlock import NAMES, with_deadlock_freedom
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.options import suggestion
@@ -10,34 +11,46 @@ from paxiom.model_check.model.options import suggestion
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """The properties to check: those in ``only``, or all if it is empty, except ``without``."""
+    """The properties to check: those in ``only``, or all if it is empty, except ``without``.
+
+    With ``deadlock``, each model gains the property of deadlock freedom.
+    """
 
     only: frozenset[str] = frozenset()
     without: frozenset[str] = frozenset()
+    deadlock: bool = False
 
     @classmethod
     def of(
-        cls, models: Iterable[Model], only: Sequence[str] | str, without: Sequence[str] | str
+        cls,
+        models: Iterable[Model],
+        only: Sequence[str] | str,
+        without: Sequence[str] | str,
+        *,
+        deadlock: bool = False,
     ) -> "Selection":
         """Look up names, which may have underscores or hyphens for spaces, in ``models``."""
         if not (only or without):
-            return cls()
+            return cls(deadlock=deadlock)
+        if deadlock:
+            models = map(with_deadlock_freedom, models)
         only, without = ((each,) if isinstance(each, str) else each for each in (only, without))
         wanted, known = {*map(_spelling, (*only, *without))}, dict[str, None]()
         for model in models:  # which may be many, and slow to build
             known |= dict.fromkeys(prop.name for prop in model.all_properties)
             if wanted <= {*map(_spelling, (*known, RAISED))}:
                 break
-        selection = cls(_find(only, [*known, RAISED]), _find(without, [*known, RAISED]))
+        selection = cls(_find(only, [*known, RAISED]), _find(without, [*known, RAISED]), deadlock)
         if RAISED in selection.without:
             raise UserError(f"{RAISED!r} cannot be left out: an exception ends a behaviour")
         for name in sorted(selection.only & selection.without):
             raise UserError(f"the property {name!r} is both selected and left out")
-        return selection
+        return replace(selection, only=selection.only | NAMES) if deadlock and only else selection
 
     def left_out(self, model: Model) -> list[str]:
         """Return the names of the model's properties that are not checked."""
-        return [each.name for each in model.all_properties if not self.is_chosen(each.name)]
+        names = (each.name for each in self._whole(model).all_properties)
+        return [name for name in names if not self.is_chosen(name)]
 
     def is_chosen(self, name: str) -> bool:
         """Whether the property with this name is checked."""
@@ -45,9 +58,13 @@ class Selection:
 
     def applied_to(self, model: Model) -> Model | None:
         """Return the model with the chosen properties, or None if it has none of ``only``."""
-        if self.only and self.only.isdisjoint([RAISED, *(x.name for x in model.all_properties)]):
+        whole = self._whole(model)
+        if self.only and self.only.isdisjoint([RAISED, *(x.name for x in whole.all_properties)]):
             return None
-        return model.without(names) if (names := self.left_out(model)) else model
+        return whole.without(names) if (names := self.left_out(model)) else whole
+
+    def _whole(self, model: Model) -> Model:
+        return with_deadlock_freedom(model) if self.deadlock else model
 
 
 def _find(names: Sequence[str], known: Sequence[str]) -> frozenset[str]:

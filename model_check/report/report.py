@@ -50,7 +50,6 @@ class Counts(Struct, frozen=True, kw_only=True):
             several of the model.
         actions: How often each action was taken.
         pruned: The steps that each bound pruned.
-        deadlocks: States without a successor; counted only by a complete search without reduction.
         states_after_gst: The distinct states of the search after GST.
         local_states: Distinct states of single nodes; the reference explorer does not count them.
         handler_calls: Calls of the protocol's handlers.
@@ -66,7 +65,6 @@ class Counts(Struct, frozen=True, kw_only=True):
     depth: int
     actions: dict[str, int]
     pruned: dict[str, int]
-    deadlocks: int
     states_after_gst: int
     local_states: int
     handler_calls: int
@@ -95,7 +93,7 @@ class Report(Struct, frozen=True, kw_only=True):
         parts: One for each property, proof obligation or link; a report maps their names to them.
         stopped: What ended the attempt early, such as a limit, or "interrupted" after Ctrl-C.
         seconds: The duration, without compilation.
-        trace: The counterexample, or the trace to a deadlock or out of the bounds.
+        trace: The counterexample, or a trace that leaves the bounds.
         counts: The statistics of a search.
         model: The environment and the bounds of a search, as data.
         sweep: The configurations that a sweep exhausted, sampled and did not reach.

@@ -17,12 +17,10 @@ from paxiom.model_check.report.sweep import DEFAULTS, sweep_details, sweep_rows
 from paxiom.model_check.report.trace.causal_analysis import ending
 from paxiom.model_check.report.trace.format import ModelSummary, TraceDocument
 from paxiom.model_check.report.trace.recording import (
-    behaviour_document,
     pending_document,
     summary_of,
     trace_document,
 )
-from paxiom.model_check.semantics.assumptions import TIMER_BOUND
 from paxiom.spec.property import Kind
 
 PER_STATE_THRESHOLD = 10_000  # with fewer states, fixed costs dominate the memory per state
@@ -71,8 +69,6 @@ def _trace(model: Model, result: Result) -> TraceDocument | None:
         if isinstance(result, SweepResult):
             is_shortest = result.sweep.is_reproduced
         return trace_document(model, result.violation, shortest=is_shortest and not result.covering)
-    if result.deadlock is not None:
-        return behaviour_document(model, result.deadlock)
     if result.liveness and result.liveness.exit is not None:
         pending = next(
             prop
@@ -167,8 +163,6 @@ def _rows(
         if not (trace.shortest or trace.cycle):
             remedy = "; --shortest searches for one that is" if result.covering else ""
             yield "note", f"this trace may not be the shortest{remedy}"
-    elif result.deadlock is not None:
-        yield "deadlock", "this shortest trace leads to a state with no enabled step"
     if result.inexact and (isinstance(result, RandomWalkResult) or not result.violation):
         yield "inexact", result.inexact
     if isinstance(result, SweepResult) and not trace:
@@ -212,7 +206,7 @@ def _details(result: Result, summary: ModelSummary) -> Iterator[Row]:
     if isinstance(result, RandomWalkResult):
         yield from _walk_statistics(result)
     else:
-        yield from _search_statistics(result, summary)
+        yield from _search_statistics(result)
     calls = {
         "handler call": result.handler_calls,
         "property evaluation": result.evaluations,  # temporal properties are not counted
@@ -224,7 +218,7 @@ def _details(result: Result, summary: ModelSummary) -> Iterator[Row]:
     yield "explorer", f"{result.explorer}, {count(result.workers, 'worker')}{where}"
 
 
-def _search_statistics(result: Result, summary: ModelSummary) -> Iterator[Row]:
+def _search_statistics(result: Result) -> Iterator[Row]:
     states, seconds = result.states, max(result.seconds, 1e-3)
     yield "transitions", f"{result.transitions:,}"
     if result.reduced:
@@ -233,11 +227,6 @@ def _search_statistics(result: Result, summary: ModelSummary) -> Iterator[Row]:
         yield "not reduced", result.unreduced_reason
     if result.states_after_gst:
         yield "after GST", count(result.states_after_gst, "state")
-    if result.deadlocks:
-        deadlocks = count(result.deadlocks, "state")
-        yield "deadlocks", f"{deadlocks} with no enabled step; --deadlock shows one"
-    elif result.reduced and TIMER_BOUND not in summary.assumptions:
-        yield "deadlocks", "not counted; --deadlock looks for one"
     speeds = rate(states / seconds, "states"), rate(result.transitions / seconds, "transitions")
     yield "rate", ", ".join(speeds)
     if memory := result.memory:

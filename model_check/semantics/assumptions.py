@@ -10,8 +10,6 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.spec.property import Kind, Subject
 
-TIMER_BOUND = "timer bound"  # the topic under which timer budgets are stated
-
 
 def assumptions(model: Model, timers: Mapping[str, Fairness] | None = None) -> dict[str, str]:
     """Return the assumptions of ``model`` by topic, as printed in results and reports.
@@ -21,7 +19,7 @@ def assumptions(model: Model, timers: Mapping[str, Fairness] | None = None) -> d
     if isinstance(model.protocol, TransitionSystem):
         return _of_system(model, model.protocol)
     topics = {
-        TIMER_BOUND: _timer_budgets(model),
+        "timer bound": _timer_budgets(model),
         "assumed": iter({each: None for one in adapters(model) for each in one.assumptions}),
         "fairness": _fairness(model, timers),
         "deadlock": _deadlock(model),

@@ -14,7 +14,6 @@ from paxiom import (
     after_gst,
     check,
 )
-from paxiom.model_check.explore.check import search
 from paxiom.spec.property import Kind
 from support.automata import Automata, temporal, to, verdict
 from support.scripted import model_of
@@ -82,8 +81,8 @@ def test_an_ignored_token_is_a_deadlock(*, reference: bool) -> None:
     busy = model_of(Automata((to("loading", n1="token"),), timers, on_message))
     keeping = replace(busy, network=Network(keeps_ignored=True))
 
-    assert search(busy, deadlock=True, reference=reference).deadlock
-    assert not search(keeping, deadlock=True, reference=reference).deadlock
+    assert check(busy, deadlock=True, reference=reference).violated == "deadlock freedom"
+    assert check(keeping, deadlock=True, reference=reference)
 
 
 def test_the_verdict_says_that_messages_wait() -> None:

@@ -20,7 +20,6 @@ def summary(result: Result) -> dict[str, Any]:
         "actions": result.actions,
         "pruned": result.pruned,
         "examples": result.examples,
-        "deadlocks": result.deadlocks,
         "warnings": result.warnings,
         "violated": violation.name if violation else None,
         "length": len(violation.trace) if violation else None,

@@ -41,7 +41,7 @@ class CheckOptions(SearchOptions):
     """Spend --max-seconds (default: 60) of CPU time per worker on many configurations of MODEL,
     within its declared ranges. Options that you give stay fixed."""
     deadlock: Annotated[bool, SEARCH] = False
-    """Show a shortest trace to a deadlock: a state with no enabled step."""
+    """Count a state with no enabled step as a violation, as TLC does."""
     checkpoint: Annotated[Directory | None, CHECKPOINTS] = None
     """Write periodic checkpoints to this directory."""
     checkpoint_seconds: Annotated[float, Parameter(validator=Number(gte=0)), CHECKPOINTS] = 60.0
@@ -90,7 +90,7 @@ def check(
     if report.sweep and report.violated:
         if not report.sweep.is_reproduced:  # too large to search, so the trace is replayed
             output = replace(output, trace=output.trace or SWEEP_TRACE)
-        report = report.replace(snippet=_reproduction(model[0], report, selection, output))
+        report = report.replace(snippet=_reproduction(model[0], report, selection, options, output))
     code = output.publish(recorded.applied_to(report) if recorded else report, title)
     saved = (x for x in (options.checkpoint, options.resume) if x and (x / MANIFEST).exists())
     if report.stopped and not report.violated and (directory := next(saved, None)):
@@ -102,16 +102,24 @@ def _scope(selection: Selection, options: CheckOptions) -> list[str]:
     """Return the command's own options that change what is claimed."""
     words = [word for name in selection.properties for word in ("--property", name)]
     words += [word for name in selection.without for word in ("--without", name)]
-    return words + ["--sweep"] * options.sweep
+    if options.deadlock:
+        words.append("--deadlock")
+    if options.sweep:
+        words.append("--sweep")
+    return words
 
 
-def _reproduction(name: str, report: Report, selection: Selection, output: Output) -> str:
+def _reproduction(
+    name: str, report: Report, selection: Selection, options: CheckOptions, output: Output
+) -> str:
     """Return the command that shows the violation that a sweep found."""
     assert report.sweep
     args = shlex.split(report.sweep.violating or "")
     own = {flag for each in app["check"].assemble_argument_collection() for flag in each.names}
     is_ambiguous = any(arg.partition("=")[0] in own for arg in args)  # as with a model's --workers
     only = ["--property", str(report.violated)] if selection != Selection() else []
+    if options.deadlock:
+        only.append("--deadlock")
     words = ["check", name, *only, *["--"] * is_ambiguous, *args]
     if not report.sweep.is_reproduced:
         mutant, _ = split_mutant(args)

@@ -108,8 +108,7 @@ class Partition:
         result = explore_partition(
             loaded, communicator=self.communicator, on_progress=on_progress, **options
         )
-        trace = result.violation.trace if result.violation else result.deadlock
-        return result, [] if trace is None else start_of(loaded, trace)
+        return result, start_of(loaded, result.violation.trace) if result.violation else []
 
     def progress(self) -> Progress:
         """Return the latest progress report."""
@@ -228,17 +227,15 @@ def explore(
 def _rerun_here(model: Model, result: Result, start: Start) -> Result:
     """Rebuild the trace of an adapter, whose stored states refer to classes of their process."""
     violation = result.violation
-    trace = violation.trace if violation else result.deadlock
-    if trace is None or not adapters(model):
+    if violation is None or not adapters(model):
         return result
-    name = violation.name if violation else None
-    again = rerun(model.with_discards(), steps_of(trace), name, exactly=True, start=start)
-    if len(again.trace) < len(trace) or bool(again.violation) != bool(violation):
+    again = rerun(model, steps_of(violation.trace), violation.name, exactly=True, start=start)
+    if len(again.trace) < len(violation.trace) or not again.violation:
         raise AdapterError(
             f"model {model.name!r}: this machine cannot reproduce the trace that the cluster "
             "found: install the same version of the nodes' code on all machines"
         )
-    return replace(result, violation=again.violation, deadlock=None if violation else again.trace)
+    return replace(result, violation=again.violation)
 
 
 @contextmanager

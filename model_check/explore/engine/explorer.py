@@ -65,7 +65,6 @@ def explore(
     checkpoint: Path | None = None,
     checkpoint_seconds: float = 60.0,
     resume: Path | None = None,
-    deadlock: bool = False,
     reduce: bool = True,
     shortest: bool = False,
     communicator: Communicator | None = None,
@@ -86,9 +85,9 @@ def explore(
     clock starts at ``seconds_spent``.
 
     ``on_progress`` is called a few times per second. A resumed search keeps writing checkpoints to
-    the same directory, unless ``checkpoint`` names a different directory. ``deadlock`` requests a
-    shortest trace to a deadlock. In a distributed search, each partition calls this function with
-    its own ``communicator``, and all calls return the same result.
+    the same directory, unless ``checkpoint`` names a different directory. In a distributed search,
+    each partition calls this function with its own ``communicator``, and all calls return the same
+    result.
 
     Raises ModelError if the model is invalid, or its protocol is impure or asymmetric.
     """
@@ -100,7 +99,7 @@ def explore(
     with infrequent_gc(), directories as (reader, writer):
         needs_full_graph = model.temporal_properties or model.after_gst
         group = Symmetry.of(model) if symmetry and not needs_full_graph else None
-        reason = _unreduced_reason(model, deadlock=deadlock) if reduce else ""
+        reason = _unreduced_reason(model) if reduce else ""
         reduced = reduce and not reason
         effective_group = group if group and group.order > 1 else None
         start_time = now()
@@ -149,14 +148,10 @@ def explore(
                 liveness, violation = _check_liveness(watchdog)
                 if search.stopped and writer and not search.lost_successors:
                     search.stopped = _save(search, writer) or search.stopped
-                count, nearest_deadlock = (0, None) if violation else search.deadlocks()
-            trace = None
-            if deadlock and nearest_deadlock is not None:
-                trace = trace_of(search, ViolationSite(0, nearest_deadlock))
             result = _result(watchdog, compile_seconds, liveness, violation)
             missed = obstacle if is_wanted and is_large(search) else ""
             reason = "; ".join(filter(None, (result.unreduced_reason, gave_up, missed)))
-            result = replace(result, deadlocks=count, deadlock=trace, unreduced_reason=reason)
+            result = replace(result, unreduced_reason=reason)
             if not model.after_gst or result.violation or result.stopped:
                 return result
             return _check_after_gst(search, result, limits, on_progress, reduce=reduce)
@@ -291,12 +286,10 @@ def _run(search: Search, must_stop: Callable[[], str | None], reader: Checkpoint
         search.restart(must_stop)
 
 
-def _unreduced_reason(model: Model, *, deadlock: bool) -> str:
+def _unreduced_reason(model: Model) -> str:
     """Return why partial-order reduction is unsound for this check, or an empty string."""
     if model.temporal_properties:
         return f"{model.temporal_properties[0].name!r} is a temporal property"
-    if deadlock:
-        return "deadlock detection needs every state"
     if model.after_gst:
         return "GST may occur in any state"
     for prop in model.properties:

@@ -38,8 +38,8 @@ def is_due(watchdog: Watchdog) -> bool:
 def covering_obstacle(search: Search, *, has_checkpoints: bool, is_distributed: bool) -> str:
     """Return why a reduced search cannot hand over to the covering search, or an empty string.
 
-    Temporal properties, action properties of all nodes, GST and deadlock detection are not listed
-    here, because they rule out every reduction.
+    Temporal properties, action properties of all nodes and GST are not listed here, because they
+    rule out every reduction.
     """
     model, symmetry = search.model, search.tables.symmetry
     if model.network.capacity is not None:

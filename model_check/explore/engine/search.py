@@ -23,7 +23,6 @@ import zlib
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from itertools import chain
 from typing import Any, TypeVar
 
 import numpy as np
@@ -475,33 +474,6 @@ class Search:
     def _step_violations(self, state: int, slot: int, record: int) -> list[ViolationSite]:
         indices = self.tables.violated_by_transition(self.store.ids(state), slot, record)
         return [ViolationSite(index, state, (slot, record)) for index in indices]
-
-    def deadlocks(self) -> tuple[int, int | None]:
-        """Return the number of deadlocks and the shallowest one.
-
-        This needs a complete, unreduced search. After any other search, return (0, None).
-        """
-        if self.violations or self.stopped or self.tables.reduction.enabled:
-            return 0, None
-        tables, store = self.tables, self.store
-        unconditional = np.zeros(tables.c.local.shape[0], np.bool_)
-        results = [(0, -1)] * packed.SHARDS
-
-        def task(shard: int) -> None:
-            words, count = store.shards[shard].words, store.shards[shard].count
-            ids = np.empty(store.slots, np.uint32)
-            results[shard] = packed.deadlocks(
-                tables.c, store.slots, store.layout, store.width, words, count, unconditional, ids
-            )
-
-        self.run(task, list(self.communicator.owned_shards), store.count)
-        local_results = [results[each] for each in self.communicator.owned_shards]
-        all_results = [*chain.from_iterable(self.communicator.all_gather(local_results))]
-        firsts = [
-            first * packed.SHARDS + at for at, (_, first) in enumerate(all_results) if first >= 0
-        ]
-        shallowest = min(firsts, key=store.depth_of, default=None)
-        return sum(count for count, _ in all_results), shallowest
 
     def ids(self, state: int) -> NDArray[np.uint32]:
         """Return the component indices of a state, from whichever partition owns it."""

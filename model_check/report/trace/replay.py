@@ -10,11 +10,11 @@ from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import judge_lasso, verdict_on
 from paxiom.model_check.explore.rerun import Rerun, ScheduledStep, TraceMismatchError, rerun
 from paxiom.model_check.explore.result import Verdict, Violation
+from paxiom.model_check.model.deadlock import checking
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
-from paxiom.model_check.report.trace.messages import discards
 from paxiom.model_check.report.trace.recording import behaviour_document
 from paxiom.model_check.semantics.trace import gst_suffix
 from paxiom.spec.property import Kind, Property
@@ -67,14 +67,16 @@ def rerun_exactly(model: Model, recorded: TraceDocument) -> Rerun:
 
 
 def as_recorded(model: Model, trace: TraceDocument) -> Model:
-    """Return the unrefined model if ``trace`` violates one of its properties, else ``model``.
+    """Return the variant of ``model`` that has the property of ``trace``.
 
     ``paxiom verify`` saves traces of both the refined and the unrefined model. Descriptions are
     compared as well as names, since both models may have a property called "agreement".
     """
     unrefined, prop = model.unrefined(), trace.property
+    if prop is None:
+        return model
     known = {(each.name, each.description) for each in unrefined.properties}
-    return unrefined if prop and (prop.name, prop.description) in known else model
+    return unrefined if (prop.name, prop.description) in known else checking(model, prop.name)
 
 
 def rerun_recorded(model: Model, recorded: TraceDocument, *, exactly: bool = True) -> Rerun:
@@ -97,7 +99,6 @@ def rerun_recorded(model: Model, recorded: TraceDocument, *, exactly: bool = Tru
         ScheduledStep(each.node, None, alternative=each.alternative, state=each.state)
         for each in recorded.initial.nodes
     ]
-    model = model.with_discards() if any(map(discards, recorded.steps)) else model
     result = rerun(model, steps, name, exactly=exactly, gst=recorded.gst, start=start)
     prop = next((prop for prop in model.all_properties if prop.name == name), None)
     if prop is None or not prop.kind.is_temporal or result.violation or result.mismatch:

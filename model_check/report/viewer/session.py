@@ -82,7 +82,7 @@ class Session:
         first = outcome.cursor
         while first.previous:
             first = first.previous
-        self.model = first.model  # it has discards if the trace does
+        self.model = first.model
         boots = zip(model.nodes, boots_of(self.model, first.state) or (), strict=True)
         start = [all_boots(self.model, node).index(boot) for node, boot in boots]
         self.opened = {"start": start, "path": self.starting_at(start).path_of((), outcome.trace)}

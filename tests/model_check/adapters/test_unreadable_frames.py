@@ -113,7 +113,7 @@ def test_what_walks_cannot_do_is_rejected() -> None:
         """The loop ends."""
         return bool(nodes[0].is_done)
 
-    with pytest.raises(UserError, match=r"cannot be read.*leave out --deadlock, 'ends'"):
+    with pytest.raises(UserError, match=r"cannot be read.*leave out 'ends', 'deadlock freedom'"):
         check(Model(protocol=Objects(Awaiting, node_ids(1)), properties=(ends,)), deadlock=True)
 
 

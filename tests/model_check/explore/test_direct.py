@@ -62,7 +62,7 @@ def summary(result: Result) -> tuple[object, ...]:
     temporal = result.liveness and (result.liveness.properties, result.liveness.has_fair_behaviour)
     is_safety = result.violation and not result.liveness
     length = len(result.violation.trace) if result.violation and is_safety else None
-    return result.verdict, counts, result.deadlocks, result.examples, temporal, length
+    return result.verdict, counts, result.examples, temporal, length
 
 
 # --- against the other explorers ----------------------------------------------------------------
@@ -177,9 +177,9 @@ def test_fairness_forces_a_change_but_no_particular_successor(*, reference: bool
 
 
 def test_an_override_replaces_an_action_and_a_disabled_action_gives_a_warning() -> None:
-    result = search(replace(lock(), protocol=StuckLock()), deadlock=True)
-    assert result.warnings == ("action release is never taken: check its guard",)
-    assert (result.deadlocks, len(result.deadlock or ())) == (3, 1)
+    stuck = replace(lock(), protocol=StuckLock())
+    assert search(stuck).warnings == ("action release is never taken: check its guard",)
+    assert check(stuck, deadlock=True).summary == "deadlock freedom: stuttering after step 1"
 
 
 def test_a_result_says_whether_purity_was_sampled() -> None:

@@ -289,30 +289,6 @@ def test_a_message_with_a_comma_is_not_an_interrupted_action(explore: Explore) -
     assert told(explore, modelled(greeter, expected_actions=("receive put x",)))
 
 
-# --- deadlocks ---------------------------------------------------------------------------------
-
-
-@both_explorers
-def test_deadlocks_are_counted_and_one_is_shown(explore: Explore) -> None:
-    """After the greeting, no step is enabled."""
-    result = explore(modelled(Greeter()), deadlock=True)
-
-    assert result.deadlocks == 1
-    assert result.deadlock is not None
-    assert [step.outcome.action for step in result.deadlock.steps] == [
-        "fire speak",
-        "receive hello",
-    ]
-
-
-@both_explorers
-def test_a_state_whose_steps_are_pruned_is_not_a_deadlock(explore: Explore) -> None:
-    bound = Bound("nobody is greeted", lambda state: state != "greeted")
-    result = explore(modelled(Greeter(), bounds=(bound,)))
-
-    assert (result.deadlocks, result.deadlock) == (0, None)
-
-
 # --- infinite state spaces ---------------------------------------------------------------------
 
 

@@ -28,7 +28,7 @@ class Forgetful(Paxos):
     ("model", "options"),
     [
         (paxos(nodes=2, ballots=2), {}),
-        (paxos(nodes=2, ballots=2), {"reduce": False, "symmetry": False, "deadlock": True}),
+        (paxos(nodes=2, ballots=2), {"reduce": False, "symmetry": False}),
         (paxos(protocol=Forgetful, nodes=2, ballots=2), {}),
         pytest.param(raft(), {}, marks=pytest.mark.slow),
         (paxos(ballots=2), {"reduce": False}),

@@ -96,11 +96,10 @@ def test_a_crash_does_not_refill_the_budget(explore: Explore) -> None:
     assert explore(beating(3, faults=Faults(crashes=1))).verdict is Verdict.VIOLATED
 
 
-def test_the_verdict_states_the_budget_and_no_deadlock() -> None:
+def test_the_verdict_states_the_budget() -> None:
     result = check(beating(), reduce=False)
 
     assert "each node fires heartbeat at most 2 times" in str(result)
-    assert "deadlock" not in result.text(verbose=True)
     assert not result.warnings
 
 
@@ -120,7 +119,7 @@ def test_malformed_budgets_are_rejected(budgets: object) -> None:
 def test_checks_that_a_budget_would_falsify_are_rejected() -> None:
     with pytest.raises(ModelError, match="exhausted timer budget could violate"):
         beating(properties=(finishes,))
-    with pytest.raises(ModelError, match="look like a deadlock"):
+    with pytest.raises(ModelError, match="'deadlock freedom' is a temporal property"):
         check(beating(), deadlock=True)
     with pytest.raises(ModelError, match="cannot apply after GST"):
         after_gst(beating(), finishes, timer_budgets={"heartbeat": 1})

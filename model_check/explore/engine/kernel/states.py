@@ -1,4 +1,4 @@
-"""Packed states and their shards, and the scans for invariant violations and deadlocks."""
+"""Packed states and their shards, and the scan for invariant violations."""
 
 from typing import Any, NamedTuple
 
@@ -9,23 +9,13 @@ from numba.core import cgutils
 from numba.extending import intrinsic
 from numba.np import arrayobj
 from numpy import int64, uint32, uint64
-from numpy.typing import NDArray
 
-from paxiom.model_check.explore.engine.compiling import SEARCH, entry, inner
+from paxiom.model_check.explore.engine.compiling import entry
 from paxiom.model_check.explore.engine.kernel.encoding import (
-    PRUNED,
-    RAISED,
-    flags_of,
     make_key,
-    operation_count,
-    operation_number,
-    operation_slot,
-    result_flags,
-    result_index,
 )
 from paxiom.model_check.explore.engine.kernel.maps import (
     I64,
-    NONE,
     ONE,
     U8,
     U32,
@@ -35,7 +25,6 @@ from paxiom.model_check.explore.engine.kernel.maps import (
     I64Matrix,
     U32Matrix,
     find,
-    find_result,
     mix,
     put,
 )
@@ -221,69 +210,3 @@ def trie_insert(pairs, values, count, paths, new_values):
                 count += 1
         values[node] = new_values[k]
     return count
-
-
-@entry(Components, int, Layout, int, U64, int, NDArray[np.bool_], U32, nogil=True, only_for=SEARCH)
-def deadlocks(c, slots, layout, width, words, count, unconditional, ids):
-    """Count the deadlocks among the first ``count`` states; also return the first deadlock, or -1.
-
-    words: uint64[states * width], packed states.
-    unconditional: bool[G], caches which components always have a successor; mutated.
-    ids: uint32[slots], scratch; overwritten.
-    """
-    deadlock_count, first = 0, -1
-    for state in range(count):
-        unpack(words, state, width, layout, slots, ids)
-        can_step = False
-        for slot in range(slots - 2):
-            can_step |= unconditional[int64(ids[slot]) * slots + slot]
-        for slot in range(slots - 2):
-            if can_step:
-                break
-            g = int64(ids[slot]) * slots + slot
-            can_step, unconditional[g] = has_successor(c, slots, uint64(slot), ids)
-        if not can_step:
-            deadlock_count += 1
-            if first < 0:
-                first = state
-    return deadlock_count, first
-
-
-@inner
-def has_successor(c, slots, slot, ids):
-    """Return whether a slot has a non-stuttering step, and whether it has an unconditional one.
-
-    A step is *unconditional* if it is enabled and non-stuttering whatever the other slots contain.
-    Pruned steps count as non-stuttering. The results of all operations must be known, as they are
-    after a search.
-
-    ids: uint32[slots], component indices.
-    """
-    before = uint64(ids[slot])
-    at = c.transition_at[before * uint64(slots) + slot]
-    record, end = uint64(at) + ONE, uint64(c.transitions[at])
-    enabled = False
-    while record < end:
-        after, info = uint64(c.transitions[record]), uint64(c.transitions[record + ONE])
-        changes = (flags_of(info) & uint64(PRUNED | RAISED)) != ZERO
-        if changes:
-            after = before
-        disabled, unconditional = False, changes or after != before
-        record += uint64(2)
-        stop = record + operation_count(info)
-        while record < stop:
-            target = operation_slot(c.transitions[record])
-            target_index = uint64(ids[target])
-            target_g = target_index * uint64(slots) + target
-            value = find_result(c, target_g, operation_number(c.transitions[record]))
-            record += ONE
-            unconditional &= target != uint64(slots - 1)
-            if value >= uint64(NONE):  # the budgets disable this step
-                disabled = True
-                continue
-            changes |= result_flags(value) & uint64(PRUNED) != ZERO
-            changes |= result_index(value) != target_index
-        if unconditional:
-            return True, True
-        enabled |= not disabled and (changes or after != before)
-    return enabled, False

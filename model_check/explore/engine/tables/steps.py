@@ -110,7 +110,7 @@ class Tables:
             raise ModelError(
                 f"model {self.model.name!r} has changed since the checkpoint was written: a "
                 "handler, the monitor, a bound, observe= or an action property returns a "
-                "different result, or --deadlock differs. Start a new search in another directory"
+                "different result. Start a new search in another directory"
             )
 
     def _is_unchanged(self, key: int, result: int, initial: Iterator[object]) -> bool:

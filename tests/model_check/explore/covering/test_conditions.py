@@ -26,6 +26,7 @@ from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.engine.covering import search, tables
 from paxiom.model_check.explore.engine.kernel import covering as kernel
 from paxiom.model_check.explore.engine.limits import Watchdog
+from paxiom.model_check.model.deadlock import with_deadlock_freedom
 from paxiom.spec.property import Kind
 from support.covering import (
     assert_same_combinations,
@@ -382,7 +383,7 @@ def test_liveness_needs_every_state() -> None:
 
 def test_a_deadlock_after_a_silent_step_is_found() -> None:
     rules = {("b0", "wait"): Step("b1"), ("b1", "wait"): Step("b0"), ("b1", "stop"): Step("b2")}
-    result = check_covering_first(letters(rules), deadlock=True)
+    result = check_covering_first(with_deadlock_freedom(letters(rules)))
 
-    assert result.deadlock
-    assert [local.state for local in result.deadlock.end.locals] == ["a0", "b2"]
+    assert result.violation
+    assert [local.state for local in result.violation.trace.end.locals] == ["a0", "b2"]

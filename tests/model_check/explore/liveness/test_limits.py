@@ -94,10 +94,10 @@ def test_a_limit_ends_the_check(
     assert check(model, **limits).verdict is Verdict.HOLDS
     original = breadth_first.BreadthFirstSearch.result
 
-    def at_the_limit(search: breadth_first.BreadthFirstSearch, *, deadlock: bool) -> Any:
+    def at_the_limit(search: breadth_first.BreadthFirstSearch) -> Any:
         monkeypatch.setattr(breadth_first, name, stand_in)
         monkeypatch.setattr(breadth_first, "MEASURE_EVERY", 1)
-        return original(search, deadlock=deadlock)
+        return original(search)
 
     monkeypatch.setattr(breadth_first.BreadthFirstSearch, "result", at_the_limit)
     result = check(model, **limits)

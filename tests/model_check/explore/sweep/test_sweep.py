@@ -196,11 +196,10 @@ def test_progress_counts_the_configurations() -> None:
     assert any("5 exhausted, 0 sampled" in each for each in texts)
 
 
-@pytest.mark.parametrize("option", [["--deadlock"], ["--checkpoint", "saved"]])
-def test_options_of_a_single_search_are_refused(paxiom: Run, option: list[str]) -> None:
+def test_options_of_a_single_search_are_refused(paxiom: Run) -> None:
     ranged()
 
-    assert f"does not support {option[0]}" in refused(paxiom(*SWEEP, *option))
+    assert "does not support --checkpoint" in refused(paxiom(*SWEEP, "--checkpoint", "saved"))
 
 
 # --- the three lists ---------------------------------------------------------------------------

@@ -184,12 +184,12 @@ def test_a_trace_of_the_unrefined_model_is_opened_in_that_model() -> None:
 
 def test_a_trace_with_a_discard_is_opened() -> None:
     protocol = Scripted(lambda *_: Step("done", (Send(N2, "ignored"),)), nodes=NODES)
-    model = replace(model_of(protocol), network=Network(delivery=Delivery.ONCE)).with_discards()
+    model = replace(model_of(protocol), network=Network(delivery=Delivery.ONCE, capacity=1))
     trace = Session(model).end([0]).trace
     discard = next(each for each in successors(model, trace.end) if each.outcome.is_discard)
     recorded = behaviour_document(model, Trace(trace.initial, (*trace.steps, discard)))
 
-    _, shown = opened(replace(model, _shows_discards=False), as_json(recorded))
+    _, shown = opened(model, as_json(recorded))
 
     assert shown["steps"][-1]["action"].startswith("discard")
 
