@@ -45,6 +45,11 @@ class DeadMessages:
         self.outcomes.words[starts] &= ~encoding.ELIMINATED
         self.misspeculated = False
 
+    def is_live(self, local: int, message: int) -> bool:
+        """Whether a message is known to be live in a local state, so that inboxes keep it."""
+        start = self.outcomes.starts.get(make_key(local, message))
+        return start is not None and bool(self.outcomes.words[start] & LIVE)
+
     def unconfirmed(self) -> list[int]:
         """Return the keys of messages that were eliminated because of a speculative entry."""
         words, mask = self.outcomes.words, SPECULATIVE | ELIMINATED

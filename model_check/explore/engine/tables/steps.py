@@ -200,13 +200,14 @@ class Tables:
         if self.handlers.dead_messages:
             self.handlers.dead_messages.restart()
 
-    def _apply(self, keys: NDArray[np.uint64]) -> None:
+    def _apply(self, keys: NDArray[np.uint64], *, eliminate: bool = True) -> None:
+        eliminate = eliminate and bool(self.handlers.dead_messages)
         slots = key_high(keys) % np.uint64(self.slots)
         auxiliary = slots >= self.history_slot
         for key in keys[auxiliary]:
             self.auxiliary.apply(int(key))
         inboxes, at = keys[~auxiliary], 0
-        if self.handlers.dead_messages and len(inboxes):
+        if eliminate and len(inboxes):
             operations = key_low(inboxes)
             sent = self.c.operation_at[operations + np.uint64(1)] - self.c.operation_at[operations]
             missing = np.empty(int(sent.sum()), np.uint64)
@@ -218,7 +219,7 @@ class Tables:
                 self.slots,
                 self.delivery,
                 self.capacity,
-                int(bool(self.handlers.dead_messages)),
+                int(eliminate),
                 inboxes,
                 at,
                 self.native.scratch,
@@ -268,21 +269,35 @@ class Tables:
     def ids_of(
         self, values: Iterable[Hashable], envelopes: Iterable[Envelope]
     ) -> NDArray[np.uint32]:
-        """Return the component indices of the state with these slot values and messages."""
-        ids: NDArray[np.uint32] = self._components([self._interned(values, envelopes)])[0]
+        """Return the component indices under which the search stores such a state.
+
+        This only looks up which messages are live. Calling a handler could reveal that one more
+        is, and the state would no longer equal the stored one.
+        """
+        objects, values = self.objects, [*values]
+
+        def is_stored(envelope: Envelope) -> bool:
+            if not self.handlers.dead_messages:
+                return True
+            slot = objects.slot_of[envelope.to]
+            local = objects.local(slot, values[slot])
+            return self.handlers.dead_messages.is_live(local, objects.envelope(envelope))
+
+        state = self._interned(values, filter(is_stored, envelopes))
+        ids: NDArray[np.uint32] = self._components([state], eliminate=False)[0]
         return ids
 
     def _interned(self, values: Iterable[Hashable], envelopes: Iterable[Envelope]) -> Interned:
         numbers = [self.objects.local(slot, value) for slot, value in enumerate(values)]
         return numbers, [*self.objects.additions(envelopes)]
 
-    def _components(self, states: list[Interned]) -> NDArray[np.uint32]:
-        """Return the component indices of each state. Delivering its messages may call handlers."""
+    def _components(self, states: list[Interned], *, eliminate: bool = True) -> NDArray[np.uint32]:
+        """Return the component indices of each state. To ``eliminate`` messages, call handlers."""
         component: Callable[[int, int, int], int] = cache(self.native.component)
 
         @cache
         def after(g: int, operation: int) -> int:
-            self._apply(np.array([make_key(g, operation)], np.uint64))
+            self._apply(np.array([make_key(g, operation)], np.uint64), eliminate=eliminate)
             return int(maps.find_result(self.c, np.uint64(g), np.uint64(operation)))
 
         rows = np.zeros((len(states), self.slots), np.uint32)
