@@ -29,7 +29,7 @@ class _TooLargeError(Exception):
 
 
 def explore(model: Model, *, symmetry: bool, **options: Any) -> Result | None:
-    """Search a small model; return None if it is not small.
+    """Search a small model; return None if it is not small, or has more than ``max_states``.
 
     The search after GST is not limited, since the engine would run the same one. A declared
     symmetry is not used, but with ``symmetry`` the initial states and handlers must respect it.
@@ -51,6 +51,13 @@ class _Attempt(BreadthFirstSearch):
     def _record_violations(self, *arguments: Any) -> None:
         super()._record_violations(*arguments)
         self._require_small()  # at each step, since one state may have very many
+
+    def visit_all(
+        self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
+    ) -> None:
+        super().visit_all(max_states, max_seconds, max_memory)
+        if self.stopped and max_states and len(self.parents) >= max_states and not self.violations:
+            raise _TooLargeError  # with its reductions, the engine may need fewer states
 
     def poll(self) -> None:
         super().poll()

@@ -94,12 +94,6 @@ def test_the_liveness_check_counts_as_work(monkeypatch: pytest.MonkeyPatch) -> N
     assert search(model).explorer == "engine"
 
 
-def test_a_limit_on_states_does_not_start_the_engine() -> None:
-    result = search(gossip(), max_states=5)
-
-    assert (result.explorer, result.verdict) == ("plain", Verdict.INCOMPLETE)
-
-
 def test_the_time_limit_ends_the_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(breadth_first, "now", count(step=10).__next__)
     result = search(gossip(), max_seconds=25)
@@ -134,3 +128,14 @@ def test_asymmetric_handlers_are_rejected(build: Callable[[int], Model], message
     with pytest.raises(ModelError, match=re.escape(message)):
         plain.explore(build(2), symmetry=True)
     assert search(build(2), symmetry=False).explorer == "plain"
+
+
+@pytest.mark.parametrize("option", ["symmetry", "reduce"])
+def test_the_engine_gets_its_turn_if_the_attempt_reaches_the_limit_on_states(option: str) -> None:
+    """Either reduction alone fits the model into a limit that its unreduced states exceed."""
+    only: dict[str, Any] = {"symmetry": False, "reduce": False, option: True}
+    reduced, unreduced = by_engine(gossip(), **only).states, search(gossip()).states
+    assert reduced + 1 < unreduced - 5
+
+    assert search(gossip(), max_states=reduced + 1, **only).verdict is Verdict.HOLDS
+    assert search(gossip(), max_states=2, **only).verdict is Verdict.INCOMPLETE
