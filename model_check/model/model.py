@@ -315,9 +315,13 @@ class Model:
         return self.synchrony.backlog if self.synchrony else None
 
     def without(self, names: Collection[str]) -> "Model":
-        """Return the model without these properties, and without GST if none of its is left."""
+        """Return the model without these properties.
+
+        The phase after GST stays as long as anything is checked in it: ``names`` may include
+        "no handler raises" to say that exceptions alone are no reason to search it.
+        """
         after = self.after_gst and self.after_gst.without(names)
-        if self.after_gst and self.after_gst.properties and not (after and after.properties):
+        if after and not after.properties and RAISED in names:
             after = None
         kept = tuple(each for each in self.properties if each.name not in names)
         return replace(self, properties=kept, after_gst=after)
@@ -427,8 +431,8 @@ def reject_temporal(model: Model, method: str) -> None:
         )
     if model.after_gst:
         raise ModelError(
-            f"model {model.name!r} has properties after GST, which {method} cannot check: use "
-            "`paxiom check`, or remove them"
+            f"model {model.name!r} goes on after GST, which {method} cannot check: use "
+            "`paxiom check`, or choose properties from before GST with --property"
         )
 
 

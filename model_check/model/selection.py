@@ -61,7 +61,10 @@ class Selection:
         whole = self._whole(model)
         if self.only and self.only.isdisjoint([RAISED, *(x.name for x in whole.all_properties)]):
             return None
-        return whole.without(names) if (names := self.left_out(model)) else whole
+        names = self.left_out(model)
+        if not self.is_chosen(RAISED):
+            names.append(RAISED)
+        return whole.without(names) if names else whole
 
     def _whole(self, model: Model) -> Model:
         return with_deadlock_freedom(model) if self.deadlock else model
