@@ -38,7 +38,6 @@ from paxiom.model_check.report.trace import files
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.run import Run
 from paxiom.model_check.semantics.adapter import adapters
-from paxiom.model_check.semantics.global_state import satisfied
 from paxiom.model_check.target import Target, with_origin
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.structure import Scope
@@ -83,7 +82,8 @@ def check(
 
     Args:
         model: A model, or a function that returns one. For a :class:`Run`, the reference explorer
-            searches onwards from its last state.
+            searches onwards from its last state. That cannot check an ``eventually`` or
+            ``leads_to`` property, which must then be left out.
         properties: Check only the properties with these names.
         without: Leave out the properties with these names.
         sweep: Spend ``max_seconds`` (by default 60) of CPU time in each of ``workers`` processes on
@@ -482,28 +482,15 @@ def _onwards(run: Run, chosen: Selection, **options: Any) -> Report:
         return run._report()
     if violation := run._first_violation(chosen):  # noqa: SLF001
         return violation_report(model, violation)
-    states = [cursor.trace.initial, *(each.target for each in cursor.trace.steps if each.target)]
-    decided = [  # the search sees only the last state, but these depend on the earlier ones too
-        each.name
-        for each in model.properties
-        if cursor.trace.steps
-        and chosen.is_chosen(each.name)
-        and (
-            each.kind in (Kind.EVENTUALLY, Kind.LEADS_TO)
-            or (each.kind is Kind.REACHABLE and any(satisfied(model, x, each) for x in states))
-        )
-    ]
-    for name in sorted(chosen.only.intersection(decided)):
-        raise UserError(f"{name!r} depends on the steps of the run too: check the whole model")
-    if decided and all(x.name in decided for x in model.properties if chosen.is_chosen(x.name)):
-        raise UserError("every property depends on the steps of the run too: check the whole model")
+    for prop in model.properties:
+        needs_prefix = prop.kind in (Kind.EVENTUALLY, Kind.LEADS_TO) and cursor.trace.steps
+        if needs_prefix and chosen.is_chosen(prop.name):
+            raise UserError(
+                f"{prop.name!r} depends on the steps of the run too: check the whole model, or "
+                f"leave it out with without=[{prop.name!r}]"
+            )
     explore = partial(reference_explorer.explore, after=cursor.trace, **options)
-    report = _explored(
-        Target.of(model),
-        explore,
-        lambda _: replace(chosen, without=chosen.without | {*decided}),
-        shrink=False,
-    )
+    report = _explored(Target.of(model), explore, lambda _: chosen, shrink=False)
     start = "after", f"the {steps} of the run; only what follows them is covered"
     method = "explorer", "the reference explorer, without symmetry or reduction"
     return report.replace(

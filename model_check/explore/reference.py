@@ -10,10 +10,16 @@ from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.coverage import with_coverage
 from paxiom.model_check.explore.gst import search_after_gst
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
-from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.result import Result, verdict_of
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.global_state import GlobalState, initial_states, state_at_gst
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    initial_states,
+    satisfied,
+    state_at_gst,
+)
 from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind
 
 
 @with_coverage
@@ -36,7 +42,7 @@ def explore(
     """
     search = new_search(model, initial_states(model) if after is None else [after.end])
     search.visit_all(max_states, max_seconds, max_memory)
-    result = _continuing(after, search.result())
+    result = search.result() if after is None else _continuing(model, after, search.result())
     if not model.after_gst or result.violation or result.stopped:
         return result
     if on_progress:
@@ -57,12 +63,19 @@ def explore(
     )
 
 
-def _continuing(prefix: Trace | None, result: Result) -> Result:
-    violation, liveness = result.violation, result.liveness
+def _continuing(model: Model, prefix: Trace, result: Result) -> Result:
+    """Begin the traces of a result with ``prefix``, whose states may be examples too."""
+    violation, liveness, examples = result.violation, result.liveness, dict(result.examples)
+    states = [prefix.initial, *(step.target for step in prefix.steps if step.target)]
+    for goal in model.properties:
+        if goal.kind is Kind.REACHABLE:
+            examples[goal.name] |= any(satisfied(model, state, goal) for state in states)
     if liveness and liveness.exit is not None:
         liveness = replace(liveness, exit=liveness.exit.following(prefix))
     return replace(
         result,
+        verdict=verdict_of(violation, result.stopped, examples, liveness),
+        examples=examples,
         violation=violation and replace(violation, trace=violation.trace.following(prefix)),
         liveness=liveness,
     )

@@ -14,6 +14,7 @@ from paxiom import (
     Network,
     NodeId,
     Persist,
+    Property,
     Protocol,
     Run,
     Send,
@@ -26,6 +27,7 @@ from paxiom import (
     always,
     check,
     eventually,
+    leads_to,
     node_ids,
     reachable,
     replay,
@@ -231,13 +233,31 @@ def unequal(one: int, other: int) -> bool:
     return one != other
 
 
-def test_properties_that_the_run_may_have_decided_are_left_out_visibly() -> None:
-    run = safe_from_here(replace(MODEL, properties=(below_three, idle, unequal)))
-    report = check(run)
+@leads_to(Subject.NODE, after=lambda total: total == 0)
+def overflows(total: int) -> bool:
+    """Due from the initial state on, and never true."""
+    return total > 1000
 
-    assert (report.verdict, dict(report.rows)["left out"]) == (Verdict.HOLDS, "idle, unequal")
-    with pytest.raises(UserError, match="'idle' depends on the steps of the run"):
-        check(run, properties=["idle"])
+
+@pytest.mark.parametrize("prop", [idle, overflows], ids=lambda prop: prop.name)
+def test_a_property_that_the_run_may_have_decided_must_be_left_out(prop: Property) -> None:
+    run = safe_from_here(replace(MODEL, properties=(below_three, prop)))
+
+    for selection in ({}, {"properties": [prop.name]}, {"without": ["below three"]}):
+        with pytest.raises(UserError, match=f"'{prop.name}' depends on the steps of the run"):
+            check(run, **selection)  # type: ignore[arg-type]
+    report = check(run, without=[prop.name])
+    assert (report.verdict, dict(report.rows)["left out"]) == (Verdict.HOLDS, prop.name)
+
+
+def test_a_state_of_the_run_itself_is_reachable() -> None:
+    @reachable(Subject.NODE)
+    def negative(total: int) -> bool:
+        return total < 0
+
+    report = check(safe_from_here(replace(MODEL, properties=(unequal, negative))))
+
+    assert (report["unequal"].verdict, report.verdict) == (Verdict.HOLDS, Verdict.VACUOUS)
 
 
 @pytest.mark.parametrize("option", [{"sweep": True}, {"checkpoint": "x"}, {"workers": 2}])
