@@ -12,7 +12,7 @@ from paxiom.impl.protocol import Send
 from paxiom.model_check.explore.liveness.lasso import judge_lasso
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import Verdict, Violation
-from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Status
+from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Fault, Status
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import Model, kind_name
@@ -333,7 +333,7 @@ class Run:
         cursor: Cursor | None = self._cursor
         first = None
         while cursor:
-            first, cursor = violation_at(cursor, selection) or first, cursor.previous
+            first, cursor = _violation_at(cursor, selection) or first, cursor.previous
         return first
 
     def __repr__(self) -> str:
@@ -370,22 +370,12 @@ class Run:
             return exact if is_duplicate else exact or steps
 
         by_sender = _matching(sender, lambda event: event.envelope.source)
-        hints = [*(_matching(x, of_field(name)) for name, x in fields.items()), original]
         by_message = _matching(message, lambda event: event.envelope.message)
-        if is_kind(message):
-            self._choose(to, kind, choice, by_sender, by_message, hints=hints)
-        else:
-            self._choose(to, kind, choice, by_sender, hints=[by_message, *hints])
+        by_fields = [_matching(value, of_field(name)) for name, value in fields.items()]
+        self._choose(to, kind, choice, by_sender, by_message, *by_fields, original)
 
-    def _choose(
-        self,
-        node: str,
-        kind: type,
-        choice: Mapping[str, Any],
-        *filters: Filter,
-        hints: Sequence[Filter] = (),
-    ) -> None:
-        """Take the one step that passes all filters. ``hints`` are those that a fix may outdate."""
+    def _choose(self, node: str, kind: type, choice: Mapping[str, Any], *filters: Filter) -> None:
+        """Take the one step that passes all filters."""
         __tracebackhide__ = True
         if node not in self.model.nodes:
             known = ", ".join(self.model.nodes)
@@ -394,8 +384,7 @@ class Run:
         steps = [each for each in at_node if isinstance(each.event, kind)]
         for narrow in filters:
             steps = narrow(steps)
-        ending, details = endings(kind, choice)
-        matches = self._narrowed(ending(steps), [*hints, *details])
+        matches = _ending_as(kind, choice, steps)
         usable = [each for each in matches if not each.pruned_by]
         if len({(each.target, each.outcome.error) for each in usable}) == 1:
             self._move(self._cursor.after(usable[0]))
@@ -410,17 +399,15 @@ class Run:
             others = f"{node} can take these:" if close else f"{node} can take no step"
             self._refuse(f"this step is not enabled{ignored}; {others}", close)
 
-    def _narrowed(self, steps: list[Transition], hints: Sequence[Filter]) -> list[Transition]:
-        for narrow in hints:
-            steps = narrow(steps)
-        return steps
-
     def _refuse(self, problem: str, candidates: Sequence[Transition] = ()) -> None:
         __tracebackhide__ = True
+        raise StepError(self._explained(problem, candidates))
+
+    def _explained(self, problem: str, candidates: Sequence[Transition]) -> str:
         calls = [repr(each) for each in self._listed(candidates[:MAX_LISTED])]
         more = [f"and {len(candidates) - len(calls)} more"] if len(candidates) > len(calls) else []
         where = f"after {count(len(self), 'step')} of {self.model.name}"
-        raise StepError("\n  ".join([f"{where}, {problem}", *calls, *more]))
+        return "\n  ".join([f"{where}, {problem}", *calls, *more])
 
     def _listed(self, steps: Sequence[Transition]) -> list[EnabledStep]:
         return [EnabledStep(each.node, each.outcome.action, each, self._cursor) for each in steps]
@@ -428,7 +415,7 @@ class Run:
     def _move(self, cursor: Cursor) -> None:
         """Go on to ``cursor``, unless a property cannot be evaluated there."""
         __tracebackhide__ = True
-        violation = violation_at(cursor, self._selection)
+        violation = _violation_at(cursor, self._selection)
         self._cursor = cursor
         self._fail(violation)
 
@@ -439,7 +426,7 @@ class Run:
             raise Violated(self.model, violation)
 
 
-def violation_at(cursor: Cursor, selection: Selection) -> Violation | None:
+def _violation_at(cursor: Cursor, selection: Selection) -> Violation | None:
     """Return what the last step violates: a selected property, or that no handler raises."""
     violated = next((each for each in cursor.violated() if selection.is_chosen(each.name)), None)
     return Violation.of(violated, cursor.trace) if violated or cursor.has_raised else None
@@ -468,7 +455,7 @@ def _is_duplicate(event: events.Event) -> bool:
     return isinstance(getattr(event, "envelope", None), OptionalEnvelope)
 
 
-def matchers(pattern: object) -> list[Callable[[Hashable], bool]]:
+def _matchers(pattern: object) -> list[Callable[[Hashable], bool]]:
     """Return the ways in which a value can match ``pattern``, the closest first."""
     text = pattern if isinstance(pattern, str) else None
     return [
@@ -480,14 +467,9 @@ def matchers(pattern: object) -> list[Callable[[Hashable], bool]]:
     ]
 
 
-def is_kind(pattern: object) -> bool:
-    """Whether a pattern names a kind of message, and nothing of its contents."""
-    return isinstance(pattern, type) or (isinstance(pattern, str) and {*pattern}.isdisjoint("({"))
-
-
 def _matching(pattern: object, value_of: Callable[[Any], Hashable]) -> Filter:
     """Return a filter for the steps whose event has the closest match with ``pattern``."""
-    tests = matchers(pattern)
+    tests = _matchers(pattern)
 
     def narrow(steps: list[Transition]) -> list[Transition]:
         tiers = ([each for each in steps if test(value_of(each.event))] for test in tests)
@@ -496,26 +478,26 @@ def _matching(pattern: object, value_of: Callable[[Any], Hashable]) -> Filter:
     return narrow
 
 
-def endings(kind: type, choice: Mapping[str, Any]) -> tuple[Filter, list[Filter]]:
-    """Return the filter for the fault that ends a step, and those for the rest of ``choice``."""
-    for name in (each for each in choice if each not in Choice.__annotations__):
-        raise StepError(f"a step has no option {name!r}; see paxiom.Choice")
-    is_faulty = kind is events.Fail or not {"crash_after", "sent_to", "fault"}.isdisjoint(choice)
+def fault_of(kind: type, choice: Mapping[str, Any]) -> Fault | None:
+    """Return the fault with which a step ends, given the class of its event and its Choice."""
     label, labels = choice.get("fault", CRASH), [each.label for each in FAULTS]
     if label not in labels:
         raise StepError(f"there is no fault {label!r}; choose from {', '.join(labels)}")
-    fault = FAULTS[labels.index(label)] if is_faulty else None
+    is_faulty = kind is events.Fail or not {"crash_after", "sent_to", "fault"}.isdisjoint(choice)
+    return FAULTS[labels.index(label)] if is_faulty else None
+
+
+def _ending_as(kind: type, choice: Mapping[str, Any], steps: list[Transition]) -> list[Transition]:
+    """Return the steps that end as ``choice`` says."""
+    if unknown := [name for name in choice if name not in Choice.__annotations__]:
+        raise StepError(f"a step has no option {unknown[0]!r}; see paxiom.Choice")
+    wanted = {**choice, "fault": fault_of(kind, choice)}
+    if "sent_to" in wanted:
+        wanted["sent_to"] = sorted(wanted["sent_to"])
     readers: dict[str, Callable[[Outcome], object]] = {
         "alternative": _number,
         "crash_after": lambda outcome: len(outcome.executed_effects),
         "sent_to": lambda x: sorted(e.to for e in x.executed_effects if isinstance(e, Send)),
+        "fault": lambda outcome: outcome.fault,
     }
-
-    def equal(name: str) -> Filter:
-        wanted = sorted(choice[name]) if name == "sent_to" else choice[name]
-        return lambda steps: [each for each in steps if readers[name](each.outcome) == wanted]
-
-    def ending(steps: list[Transition]) -> list[Transition]:
-        return [each for each in steps if each.outcome.fault == fault]
-
-    return ending, [equal(name) for name in readers if name in choice]
+    return [x for x in steps if all(readers[name](x.outcome) == wanted[name] for name in wanted)]

@@ -21,6 +21,7 @@ from paxiom.model_check.model.options import (
     defaults,
     flags,
     instantiate,
+    omitted,
     option_args,
     option_values,
     options_of,
@@ -202,7 +203,10 @@ class Target:
             return model
         mutant = {MUTANT: load.recorded_name(self.mutant_name)} if self.mutant else {}
         options = mutant | option_values(values)
-        return replace(model, _origin={"target": load.recorded_name(self.name), "options": options})
+        origin = {"target": load.recorded_name(self.name), "options": options}
+        if not isinstance(self.source, Model):
+            origin["defaults"] = omitted(self.function(), values)
+        return replace(model, _origin=origin)
 
     @contextmanager
     def locating_errors(self) -> Iterator[None]:

@@ -136,6 +136,13 @@ def rerun(
     return Rerun(cursor, tuple(taken), violation, first_skipped)
 
 
+def is_within_bounds(model: Model, trace: Trace) -> bool:
+    """Whether a search of ``model`` may take the steps of a trace of its unbounded form."""
+    again = rerun(model, steps_of(trace), exactly=True, gst=trace.gst, start=start_of(model, trace))
+    is_whole = len(again.trace) == len(trace) and again.trace.gst == trace.gst
+    return is_whole and _is_searched(model, again.trace)
+
+
 def _violation(cursor: Cursor, name: str | None) -> Violation | None:
     """An exception in a handler is always a violation."""
     if cursor.has_raised:

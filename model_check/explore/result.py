@@ -117,6 +117,7 @@ class Result:
         max_multiplicity: The largest number of copies of one message in flight. On a FIFO
             network, the length of the longest queue.
         warnings: Coverage warnings, and signs of an infinite state space.
+        states_before_covering: The states that the search had when it handed over.
         unreduced_reason: Why the engine could not use the requested reduction, or a part of it.
         seconds: The duration of the search, excluding compilation.
         compile_seconds: The time spent compiling before the search.
@@ -148,6 +149,7 @@ class Result:
     states_after_gst: int = 0
     reduced: bool = False
     covering: bool = False
+    states_before_covering: int = 0
     unreduced_reason: str = ""
     symmetry: int = 1
     machines: int = 1

@@ -126,13 +126,14 @@ class Model:
     after_gst: "Model | None" = None
     synchrony: PartialSynchrony | None = None
 
-    # Internal. _origin records how to rebuild the model: see analyses.saved_model.
+    # Internal. _origin records how to rebuild the model: see Origin in report/trace/format.py.
     _refines: Scope | None = None  # the spec instance that refined() checks against
     _unrefined: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
     _warnings: tuple[str, ...] = ()  # about the spec that the model was made from
     _shows_discards: bool = False  # overrides discards_ignored, so that a trace keeps its steps
     # The nodes whose limit on requests was lifted. A request there rules out no deadlock.
     _unlimited: frozenset[NodeId] = field(default=frozenset(), repr=False, compare=False)
+    _bounded: "Model | None" = field(default=None, repr=False, compare=False)  # see unbounded()
     _origin: Mapping[str, Any] | None = field(default=None, compare=False, repr=False)
     _cache: dict[Hashable, dict[Any, Any]] = field(  # caches of the explorers
         init=False, default_factory=lambda: defaultdict(dict), compare=False, repr=False

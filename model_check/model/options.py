@@ -9,6 +9,7 @@ None, its default is the value that the function chooses.
 import inspect
 import shlex
 import typing
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from contextvars import ContextVar
@@ -110,6 +111,14 @@ class Option:
         return f"{self} {metavar}" + (
             "" if default is None or self.is_default_computed else f" = {default}"
         )
+
+    def accepts(self, value: object) -> bool:
+        """Whether :meth:`convert` can return ``value``."""
+        if value is None:
+            return self.nullable
+        if self.choices:
+            return value in self.choices.values()
+        return type(value) is self.kind or (self.kind is float and type(value) is int)
 
     def convert(self, text: str) -> object:
         """Parse a value of this option."""
@@ -326,6 +335,22 @@ def defaults(factory: Callable[..., Any], values: Mapping[Option, object]) -> di
         elif (record := _base(factory, values, option)) is not None:
             known[option] = getattr(record, option.field)
     return known
+
+
+def omitted(factory: Callable[..., Any], values: Mapping[Option, object]) -> dict[str, Any]:
+    """Return the options that ``values`` leaves out, as :func:`option_values` would.
+
+    A default that no command line could give, such as None for a ``str``, is not among them.
+    """
+    known = defaults(factory, values)
+    names = Counter(option.name for option in known)
+    return option_values(
+        {
+            option: value
+            for option, value in known.items()
+            if option not in values and names[option.name] == 1 and option.accepts(value)
+        }
+    )
 
 
 def without_defaults(

@@ -29,6 +29,7 @@ def unbounded(model: Model, steps: int) -> Model:
         model,
         synchrony=synchrony,
         _unlimited=model._unlimited | counted,
+        _bounded=model._bounded or model,
         bounds=(),
         timer_budgets=frozendict(),
         faults=replace(model.faults, **limits),

@@ -65,10 +65,12 @@ def violation_summary(trace: TraceDocument) -> str:
 
 def _trace(model: Model, result: Result) -> TraceDocument | None:
     if result.violation:
-        is_shortest = not isinstance(result, RandomWalkResult)
+        is_search = not isinstance(result, RandomWalkResult)
         if isinstance(result, SweepResult):
-            is_shortest = result.sweep.is_reproduced
-        return trace_document(model, result.violation, shortest=is_shortest and not result.covering)
+            is_search = result.sweep.is_reproduced
+        trace = trace_document(model, result.violation, shortest=is_search and not result.covering)
+        searched = max(result.states, result.states_before_covering, result.states_after_gst)
+        return structs.replace(trace, searched=searched) if is_search else trace
     if result.liveness and result.liveness.exit is not None:
         pending = next(
             prop

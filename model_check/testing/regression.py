@@ -1,44 +1,30 @@
 """Counterexamples as regression tests."""
 
 import shlex
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
-from dataclasses import replace
-from itertools import islice
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from math import inf
 from pathlib import Path
 from typing import Any
 from warnings import warn
 
-from paxiom.impl.names import NodeId
 from paxiom.model_check import api
-from paxiom.model_check.explore.coverage import declared
-from paxiom.model_check.explore.liveness.lasso import judge_lasso
-from paxiom.model_check.explore.rerun import rerun, start_of, steps_of
+from paxiom.model_check.explore.rerun import is_within_bounds, rerun, start_of, steps_of
+from paxiom.model_check.explore.result import INTERRUPTED
+from paxiom.model_check.model.deadlock import checking
 from paxiom.model_check.model.errors import ModelCheckWarning, UserError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.report.layout import count
-from paxiom.model_check.run import (
-    Filter,
-    Run,
-    StepError,
-    Violated,
-    endings,
-    is_kind,
-    matchers,
-    violation_at,
-)
+from paxiom.model_check.report.export.pytest_file import MIN_STATES
+from paxiom.model_check.run import Filter, Run, Violated, fault_of
+from paxiom.model_check.semantics import environment as events
 from paxiom.model_check.semantics.cursor import LONG, Cursor
-from paxiom.model_check.semantics.environment import all_boots
-from paxiom.model_check.semantics.global_state import Transition, boot_combinations, successors
-from paxiom.model_check.semantics.in_flight import envelopes_of
+from paxiom.model_check.semantics.global_state import Transition
 from paxiom.model_check.target import Target, find, split_mutant
 from paxiom.spec.property import Kind
-
-VARIANTS = 64  # behaviours that follow a script at once
-NEARBY_STATES = 2000  # states to search for a message that the run itself does not send
 
 
 @contextmanager
@@ -46,173 +32,167 @@ def regression(
     model: Model | ModelFunction | str,
     violates: str,
     *,
+    max_states: int = MIN_STATES,
     near: Path | str = ".",
     start: Mapping[str, int] | None = None,
+    within_bounds: bool = True,
     diverges_at: int | None = None,
 ) -> Iterator[Run]:
-    """Give a :class:`~paxiom.Run` for the steps of a counterexample, without the model's bounds.
+    """Give a :class:`~paxiom.Run` for the steps of a counterexample, and then search the model.
 
-    A fix usually disables a step. Such steps are skipped with a warning, and the rest are taken.
-    An edit may also renumber alternatives, or move a crash point. So if the steps as written
-    violate nothing, they are tried with the other initial states, alternatives and crash points.
-    ``paxiom show TRACE -o test_bug.py`` writes such a test.
+    The steps are taken, without the model's bounds, up to the first that is not enabled. Any edit
+    may disable one, so unless they still violate the property, a search for it decides. If that is
+    incomplete, the test warns, or fails if a step was disabled. A search counts as incomplete if
+    its bounds do not admit the steps. ``paxiom show TRACE -o test_bug.py`` writes such a test.
 
     Args:
         model: A model, its function, or its name and options as for ``paxiom check``.
         violates: The name of the only property to check.
+        max_states: The limit of the search.
         near: The file of a model or mutant is looked up in this directory, then in its parents.
         start: As for :class:`~paxiom.Run`.
-        diverges_at: The first step that is known to be skipped, to silence the warning.
+        within_bounds: False if the steps were recorded outside the model's bounds.
+        diverges_at: The number of the step that the fix disables. The search still runs, but it
+            may be incomplete.
 
     Raises:
-        AssertionError: If the property is still violated.
-        UserError: If the steps no longer test anything, because none of them is enabled or the
-            protocol no longer sends their messages.
+        AssertionError: If the steps or the search violate the property, or if the search is
+            incomplete and a step other than ``diverges_at`` is the first that is disabled.
     """
     __tracebackhide__ = True
-    instance = (_named(model, Path(near)) if isinstance(model, str) else Target.of(model)).model()
-    unrefined = instance.unrefined()  # `paxiom verify` checks the properties of both
-    (name,) = Selection.of([instance, unrefined], violates, ()).only
-    if name not in (RAISED, *(each.name for each in instance.all_properties)):
-        instance = unrefined
-    kinds_of_name = {each.kind for each in instance.properties if each.name == name}
-    if Kind.REACHABLE in kinds_of_name:
-        raise UserError(f"no behaviour violates {name!r}, which is @reachable: name an invariant")
-    is_searched, written = Kind.STAYS_REACHABLE in kinds_of_name, dict(start or {})
-    offered = {str(node): len(all_boots(instance, node)) for node in instance.nodes}
-    outdated = {node: 1 for node, n in offered.items() if not _is_start(written.get(node), n)}
-    run = _Lenient(instance, start=written | outdated, bounded=is_searched, properties=[name])
-    run.diverges_at = 1 if outdated else None
-    yield run
-    run.try_variants()
-    if instance is not unrefined:
-        trace, relaxed = run._cursor.trace, unbounded(unrefined, LONG)
-        again = rerun(relaxed, steps_of(trace), name, start=start_of(run.model, trace))
+    target = _named(model, Path(near)) if isinstance(model, str) else Target.of(model)
+    name, variants = _variants(target.model(), violates)
+    script = _Script(variants[0], name, start or {})
+    yield script
+    trace = script._cursor.trace
+    for unrefined in variants[1:]:
+        relaxed = unbounded(unrefined, LONG)
+        again = rerun(relaxed, steps_of(trace), name, start=start_of(script.model, trace))
         if again.violation:
             raise Violated(relaxed, again.violation)
-    if run.calls and not len(run):
-        raise StepError(
-            f"none of {count(run.calls, 'step')} is enabled in {instance.name}: "
-            "record the trace again"
+    doubt, remedy = "", "Raise the model's bounds"
+    for variant in variants:
+        report = api.check(
+            Target.of(variant, target.path), properties=[name], max_states=max_states
         )
-    if kinds := run.never_sent():
-        raise StepError(
-            f"{instance.name} no longer sends {', '.join(kinds)}: record the trace again"
+        if report.stopped == INTERRUPTED:
+            raise KeyboardInterrupt
+        if report.violated:
+            raise AssertionError(f"the search found a counterexample:\n{report}")
+        if report.stopped:
+            doubt, remedy = f"the search is incomplete: {report.stopped}", "Raise max_states="
+        elif not report:
+            doubt = f"the search is incomplete: {report.summary}"
+    if excess := script.excess(variants[0]):
+        doubt, remedy = f"the search does not admit {excess}", "Raise the model's bounds"
+    elif not within_bounds:
+        doubt = "the steps were recorded outside the bounds of the search"
+        remedy = "Raise the model's bounds until they admit the steps, and remove within_bounds="
+    if doubt:
+        _without_proof(script, name, doubt, remedy, diverges_at)
+
+
+def _without_proof(
+    script: "_Script", name: str, doubt: str, remedy: str, diverges_at: int | None
+) -> None:
+    """Warn or fail, since the search has not shown that the bug is gone."""
+    __tracebackhide__ = True
+    if any(x.name == name and x.kind is Kind.STAYS_REACHABLE for x in script.model.all_properties):
+        raise AssertionError(f"only a search can check {name!r}, but {doubt}. {remedy}")
+    if not script.refusals:
+        message = f"only this schedule was checked, since {doubt}. {remedy}"
+        warn(message, ModelCheckWarning, stacklevel=4)
+        return
+    number, problem = script.refusals[0]
+    if number != diverges_at:
+        raise AssertionError(
+            f"the bug may still be there: the script diverges at step {number}, and {doubt}.\n"
+            f"{remedy}; or, if the fix disables that step, add diverges_at={number}.\n{problem}"
         )
-    if is_searched and not (report := api.check(run, properties=[name])):
-        raise AssertionError(f"\n{report}")
-    if run.diverges_at not in (None, diverges_at):
-        warn(
-            f"step {run.diverges_at} of {run.calls} is no longer enabled as written. If that is "
-            f"the fix, add diverges_at={run.diverges_at}; if not, record the trace again",
-            ModelCheckWarning,
-            stacklevel=3,
-        )
 
 
-def _is_start(number: int | None, offered: int) -> bool:
-    return offered == 1 if number is None else 1 <= number <= offered
+def _variants(model: Model, violates: str) -> tuple[str, list[Model]]:
+    """Return a property's name, and those of a model and its unrefined form that have it."""
+    model = checking(model, violates)
+    both = [model] if model.unrefined() is model else [model, model.unrefined()]  # as in `verify`
+    (name,) = Selection.of(both, violates, ()).only
+    if any(x.name == name and x.kind is Kind.REACHABLE for x in both[-1].all_properties):
+        raise UserError(f"no behaviour violates {name!r}, which is @reachable: name an invariant")
+    return name, [x for x in both if name in (RAISED, *(p.name for p in x.all_properties))]
 
 
-class _Lenient(Run):
-    """A run that takes the closest step that is enabled, or none."""
+class _Script(Run):
+    """A run that stops at its first step that is not enabled, and only counts the later ones.
 
-    calls = 0
-    diverges_at: int | None = None
-    undelivered: tuple[object, ...] = ()  # the kinds of message whose steps were skipped
-    script: tuple[Callable[[Cursor], Iterable[Cursor | None]], ...] = ()  # each call's variants
+    Attributes:
+        refusals: Empty, or the number of that step and the reason. A fork shares the list.
+        spent: What the steps before GST need of the environment, by the names of ``_limits``.
+    """
+
+    def __init__(self, model: Model, name: str, start: Mapping[str, int]) -> None:
+        __tracebackhide__ = True
+        self.calls, self.refusals, self.spent = 0, list[tuple[int, str]](), Counter[str]()
+        outdated = {}
+        for node in model.nodes:
+            offered = len(events.all_boots(model, node))
+            if start.get(node, 1 if offered == 1 else 0) not in range(1, offered + 1):
+                outdated[str(node)] = 1
+        super().__init__(model, start={**start, **outdated}, bounded=False, properties=[name])
+        if outdated:
+            self._refuse(f"start= selects no initial state of {', '.join(outdated)}")
 
     def stabilize(self) -> None:
         __tracebackhide__ = True
-        self.script += (lambda cursor: [cursor.stabilized()],)
+        self.spent["GST"] += 1
         super().stabilize()
 
-    def forever(self) -> AbstractContextManager[None]:  # type: ignore[override]
-        self.script += (lambda x: [replace(x, trace=replace(x.trace, cycle_start=len(x.trace)))],)
-        return super().forever()
+    def excess(self, model: Model) -> str:
+        """Say what the bounds of ``model`` do not admit of the script, if anything."""
+        limits = _limits(model)
+        for name, amount in self.spent.items():
+            if amount > limits.get(name, 0):
+                return f"the script's {name} ({amount}, with a limit of {limits.get(name, 0)})"
+        return "" if is_within_bounds(model, self._cursor.trace) else "the script's steps"
 
-    def _choose(
-        self,
-        node: str,
-        kind: type,
-        choice: Mapping[str, Any],
-        *filters: Filter,
-        hints: Sequence[Filter] = (),
-    ) -> None:
+    def _choose(self, node: str, kind: type, choice: Mapping[str, Any], *filters: Filter) -> None:
         __tracebackhide__ = True
-
-        def variants(cursor: Cursor) -> Iterator[Cursor]:
-            steps = [x for x in cursor.steps(NodeId(node)) if isinstance(x.event, kind)]
-            for narrow in (*filters, endings(kind, choice)[0]):
-                steps = narrow(steps)
-            for narrow in hints:
-                steps = narrow(steps) or steps
-            return (cursor.after(each) for each in steps if not each.pruned_by)
-
-        self.script += (variants,)
-        super()._choose(node, kind, choice, *filters, hints=hints)
-
-    def try_variants(self) -> None:
-        """Follow the script from every initial state, with each alternative and crash point."""
-        __tracebackhide__ = True
-        model = self.model
-        cursors = [Cursor.start(model, x) for x in islice(boot_combinations(model), VARIANTS)]
-        for variants in (lambda cursor: [cursor], *self.script):
-            after = (x for each in cursors for x in [*filter(None, variants(each))] or [each])
-            cursors = [*{(x.state, x.has_raised): x for x in after}.values()]
-            for each in cursors:
-                self._fail(violation_at(each, self._selection))
-            del cursors[VARIANTS:]
-        for each in (x for x in cursors if x.trace.cycle_start is not None):
-            self._fail(judge_lasso(model, each.trace, self._selection.is_chosen)[1])
-
-    def _message(
-        self, kind: type, source: str | None, to: str, message: object, choice: dict[str, Any]
-    ) -> None:
-        __tracebackhide__ = True
-        before = len(self)
-        super()._message(kind, source, to, message, choice)
-        if len(self) == before and is_kind(message):
-            self.undelivered += (message,)
-
-    def _narrowed(self, steps: list[Transition], hints: Sequence[Filter]) -> list[Transition]:
         self.calls += 1
-        for narrow in hints:
-            if not (fewer := narrow(steps)):
-                self._refuse("")
-            steps = fewer or steps
-        if len({each.target for each in steps}) > 1:
-            self._refuse("")
-        return steps[:1]
+        super()._choose(node, kind, choice, *filters)
+        if self.spent["GST"]:
+            return
+        if fault := fault_of(kind, choice):
+            self.spent[fault.plural if node in self.model.fallible else f"faults of {node}"] += 1
+        costs = {
+            events.Lose: "lost messages",
+            events.Reset: "resets",
+            events.ClientRequest: f"requests to {node}",
+        }
+        if kind in costs:
+            self.spent[costs[kind]] += 1
 
     def _refuse(self, problem: str, candidates: Sequence[Transition] = ()) -> None:
-        self.diverges_at = self.diverges_at or max(self.calls, 1)
+        if not self.refusals:
+            self.refusals.append((max(self.calls, 1), self._explained(problem, candidates)))
 
-    def never_sent(self) -> list[str]:
-        """List the undelivered kinds of message that are in flight in no state near the run.
-
-        A fix may stop a message from being sent in the run itself, but seldom in every behaviour
-        that branches off it.
-        """
-        known = {kind for each in self.model.protocols for kind in declared(type(each))}
-        missing = [x for x in dict.fromkeys(self.undelivered) if _name(x) not in known]
-        trace = self._cursor.trace
-        queue = [trace.initial, *(step.target for step in trace.steps if step.target)]
-        visited = set(queue)
-        for state in islice(queue, NEARBY_STATES):  # the list grows during the loop
-            sent = [each.message for each in envelopes_of(self.model, state.flight)]
-            missing = [x for x in missing if not any(any(map(test, sent)) for test in matchers(x))]
-            if not missing:
-                break
-            for step in successors(self.model, state):
-                if step.target and step.target not in visited:
-                    visited.add(step.target)
-                    queue.append(step.target)
-        return [*map(_name, missing)]
+    def _move(self, cursor: Cursor) -> None:
+        __tracebackhide__ = True
+        if not self.refusals:
+            super()._move(cursor)
 
 
-def _name(kind: object) -> str:
-    return getattr(kind, "__name__", str(kind))
+def _limits(model: Model) -> dict[str, float]:
+    """Return how often a search lets each thing happen before GST; what is missing never does."""
+    network = model.network
+    limits: dict[str, float] = {fault.plural: n for fault, n in model.faults.limits.items()}
+    if network.lossy:
+        limits["lost messages"] = inf if network.drops is None else network.drops
+    if network.resets:
+        limits["resets"] = network.resets
+    if model.after_gst:
+        limits["GST"] = 1
+    for node, workload in model.requests_at.items():
+        limits[f"requests to {node}"] = inf if workload.per_node is None else workload.per_node
+    return limits
 
 
 def _named(words: str, near: Path) -> Target:

@@ -33,7 +33,7 @@ from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.load import recorded_name
 from paxiom.model_check.model.errors import ModelError, UserError
 from paxiom.model_check.model.model import Model, reject_temporal
-from paxiom.model_check.model.options import option_values
+from paxiom.model_check.model.options import omitted, option_values
 from paxiom.model_check.model.ranges import Axis, NothingToVaryError, Space
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import MODELS
@@ -231,17 +231,19 @@ class ProtocolMachine(RuleBasedStateMachine):
 
     def __draw_model(self, draw: Callable[[st.SearchStrategy[int]], int]) -> Model:
         """Return a model. Until one fails, its caches start empty, which bounds memory."""
-        models, options = self.__test.models, {}
+        models, origin = self.__test.models, dict[str, Any]()
         if isinstance(models, Space):
             point = tuple(draw(_indexes(axis)) for axis in models.axes)
             model, self.configuration = models.model(point) or reject(), models.flags(point)
-            options = option_values(models.setting(point))
+            setting = models.setting(point)
+            origin["options"] = option_values(setting)
+            origin["defaults"] = omitted(models.function, setting)
         else:
             model = models
         if self.configuration in self.__test.failing:
             return self.__test.failing[self.configuration]
         name = _name_of_model(type(self))
-        model = replace(model, _origin={"target": name and recorded_name(name), "options": options})
+        model = replace(model, _origin={"target": name and recorded_name(name), **origin})
         is_bounded = isinstance(models, Space) if self.bounded is None else self.bounded
         is_refined = model.unrefined() is not model  # its bounds fix the spec's finite domains
         return model if is_bounded or is_refined else unbounded(model, self.max_steps)

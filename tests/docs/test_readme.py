@@ -12,7 +12,6 @@ from typing import Any
 import pytest
 
 from paxiom import Violated
-from paxiom.model_check.model.errors import ModelCheckWarning
 from support.checkout import SOURCE
 from support.command import COMMAND, Run, script
 from support.shown import require_shown
@@ -57,6 +56,7 @@ CORE_LINES = re.compile(r"^\| \[.*\]\((impl/.*)\) \| (\d+) \|", re.MULTILINE)
 LINK = re.compile(r"\]\((?!https?:)([^)#]+)[^)]*\)")
 # The solver may choose any of several symmetric counterexamples to induction.
 SOLVER_CHOICE = re.compile(r"^.*\b(node|candidate)\d\b.*$", re.MULTILINE)
+PERSISTS_LATE = "Persist(candidate), *messages", "*messages, Persist(candidate)"
 
 EXAMPLES = [
     pytest.param(command, output, id=command)
@@ -115,6 +115,7 @@ def test_the_pytest_examples_have_the_stated_outcomes(tmp_path: Path) -> None:
     assert "2 failed, 5 passed in" in ran.stdout
     assert ran.stdout.count("FAILED test_vote.py") == 2
     assert "violates one leader" in ran.stdout
+    assert "ExceptionGroup" not in ran.stdout  # the machine's own invariant holds
 
 
 @pytest.mark.thorough
@@ -137,17 +138,18 @@ def test_the_tutorial_leads_to_the_debugger_and_a_regression_test(paxiom: Run) -
     test = paxiom("show", "bug.json", "--format=test").out
     with pytest.raises(Violated):
         run_test(test)
-    with pytest.warns(ModelCheckWarning, match="add diverges_at=7"):
-        run_test(test.replace("election.py", "durable.py"))
+    run_test(test.replace("election.py", "durable.py"))
+    late = Path("durable.py").read_text().replace(*PERSISTS_LATE)
+    Path("late.py").write_text(late)
+    with pytest.raises(AssertionError, match="the search found a counterexample"):
+        run_test(test.replace("election.py", "late.py"))
 
 
 @pytest.mark.thorough
 @pytest.mark.usefixtures("readers_files")
 def test_persisting_after_sending_is_caught(paxiom: Run) -> None:
     fixed = Path("durable.py")
-    fixed.write_text(
-        fixed.read_text().replace("Persist(candidate), *messages", "*messages, Persist(candidate)")
-    )
+    fixed.write_text(fixed.read_text().replace(*PERSISTS_LATE))
 
     assert paxiom("check", "durable.py").out.startswith("VIOLATED")
 

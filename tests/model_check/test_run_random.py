@@ -71,10 +71,6 @@ def test_a_counterexample_survives_the_round_trip_through_a_script(first: int) -
         if trace is None or trace.verdict != "VIOLATED":
             continue
         assert trace.property is not None
-        if trace.property.kind.name == "STAYS_REACHABLE" and (
-            trace.gst is not None or model.rounds
-        ):
-            continue  # the export refuses these
         script = to_pytest(structs.replace(trace, origin=Origin(target="random"))).decode()
 
         with pytest.raises(AssertionError) as failure:

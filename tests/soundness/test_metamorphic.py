@@ -308,6 +308,7 @@ UNVARIED = {
     "_warnings": "set only by spec_model(), and changes no search",
     "_origin": "only records how the command built the model",
     "_shows_discards": "set only by a search",
+    "_bounded": "set only by a replay",
     "_unlimited": "set only by a replay",
     "_cache": "not an argument",
 }

@@ -39,7 +39,7 @@ def show(
 ) -> None:
     """Print the trace in FILE, or convert it to another format.
 
-    The "test" format writes the trace as a pytest script, which fails until the bug is fixed.
+    The "test" format writes the trace as a pytest script, which also searches for the same bug.
 
     :param form: text, html, test, json, mermaid or itf; default: inferred from the name of OUT.
     :param out: Write to this file instead of standard output.

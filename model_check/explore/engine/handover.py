@@ -65,7 +65,11 @@ def covered(watchdog: Watchdog, so_far: Result) -> Result | str:
     started, report = now(), watchdog.on_progress
     prepare(lambda: report(Progress("compiling")) if report else None, features=[COVERING])
     watchdog.start_time += (seconds := now() - started)
-    so_far = replace(so_far, compile_seconds=so_far.compile_seconds + seconds)
+    so_far = replace(
+        so_far,
+        compile_seconds=so_far.compile_seconds + seconds,
+        states_before_covering=so_far.states,
+    )
     try:
         with watchdog.search.tables.handlers.guesses.watched():
             result = search.CoveringSearch(watchdog, so_far).run()

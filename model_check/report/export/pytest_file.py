@@ -6,12 +6,16 @@ from collections.abc import Iterator
 
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.options import flags
 from paxiom.model_check.report.trace.calls import call_of, literal
 from paxiom.model_check.report.trace.format import TraceDocument
-from paxiom.spec.property import Kind
 
-TEST = '''"""A counterexample, step by step: this test fails until the bug is fixed."""
+MIN_STATES = 100_000  # the limit of a test's search, to which a multiple of the original's is added
+HEADROOM = 10  # that multiple
+WIDTH = 88  # of the text in a line of the model's name
+
+TEST = '''"""This test fails if these steps violate the property, or any that a search finds."""
 
 from paxiom.testing import regression
 
@@ -24,26 +28,40 @@ def test_{name}() -> None:
 
 
 def to_pytest(trace: TraceDocument) -> bytes:
-    """Return a test that takes the steps of ``trace`` in the model that it names."""
+    """Return a test that takes the steps of ``trace`` in the model that it names, and searches."""
     prop, origin = trace.property, trace.origin
     if prop is None or trace.verdict != "VIOLATED":
         raise UserError("this trace violates nothing, so there is nothing to test for")
-    is_searched = prop.kind is Kind.STAYS_REACHABLE  # from the end of the trace
-    if is_searched and (trace.gst is not None or "rounds" in trace.model.assumptions):
-        raise UserError(
-            f"{prop.name!r} depends on every continuation of this trace, which a test cannot "
-            "search after GST or with unbounded rounds: check the whole model instead"
-        )
     if origin is None or origin.target is None:
         raise UserError("the trace does not name its model: add --model 'FILE.py:NAME [OPTIONS]'")
-    arguments = ["model", literal(prop.name), "near=__file__"]
+    limit = MIN_STATES + round(HEADROOM * trace.searched, -5)
+    arguments = ["model", literal(prop.name), f"max_states={limit:_}", "near=__file__"]
     start = {each.node: each.alternative.number for each in trace.initial.nodes if each.alternative}
+    if start:
+        arguments.append(f"start={literal(start)}")
+    if not trace.within_bounds:
+        arguments.append("within_bounds=False")
     return TEST.format(
         name=re.sub(r"[^0-9a-z]+", "_", prop.name.lower()).strip("_") or "property",
-        model=literal(f"{shlex.quote(origin.target)} {flags(origin.options)}".rstrip()),
-        arguments=", ".join([*arguments, *([f"start={literal(start)}"] if start else [])]),
+        model=_model(origin.target, origin.options | origin.defaults),
+        arguments=", ".join(arguments),
         body="\n".join(f"        {line}" for line in [*_statements(trace)] or ["pass"]),
     ).encode()
+
+
+def _model(target: str, options: dict[str, Json]) -> str:
+    """Return a string expression with the name of a model and its options."""
+    lines = [shlex.quote(target)]
+    for name, value in options.items():
+        # A flag that may be None takes its value only after an equals sign.
+        option = shlex.quote(f"--{name}=none") if value is None else flags({name: value})
+        lines[-1] += " "
+        if len(lines[-1] + option) > WIDTH:
+            lines.append("")
+        lines[-1] += option
+    if len(lines) == 1:
+        return literal(lines[0])
+    return "".join(["(\n", *(f"        {literal(line)}\n" for line in lines), "    )"])
 
 
 def _statements(trace: TraceDocument) -> Iterator[str]:
@@ -60,6 +78,3 @@ def _statements(trace: TraceDocument) -> Iterator[str]:
             known = None if is_byzantine else flight
             yield f"{indent}run.{call_of(step, known, is_anonymous=is_anonymous)}"
             flight = step.flight
-    if trace.property and trace.property.kind is Kind.STAYS_REACHABLE:
-        yield "# At the end of this block, the goal has to be reachable from here."
-        yield from [] if trace.steps else ["pass"]

@@ -86,10 +86,14 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
 
 
 class Origin(Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """How to rebuild the model: a target and its options, among which may be "mutant"."""
+    """How to rebuild the model: a target and its options, among which may be "mutant".
+
+    ``defaults`` has the values that the other options had.
+    """
 
     target: str | None = None
     options: dict[str, Json] = {}
+    defaults: dict[str, Json] = {}
 
 
 class PropertySummary(Struct, frozen=True, kw_only=True):
@@ -266,6 +270,8 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     gst: int | None = None  # the step after which GST occurs
     confirmed: bool | UnsetType = UNSET  # true if live nodes of existing code reproduced the trace
     sources: list[SourceRecord] = []
+    within_bounds: bool = True  # false if a counterexample needs the model's bounds lifted
+    searched: Annotated[int, Meta(ge=0)] = 0  # the states of the search that found it, if one did
 
     def __post_init__(self) -> None:
         """Check constraints that the types cannot express; ``msgspec`` adds the location."""

@@ -20,6 +20,7 @@ from paxiom.impl.roles import Roles
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
+from paxiom.model_check.explore.rerun import is_within_bounds
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.environment import FAULTS, Delivery, Status
 from paxiom.model_check.model.errors import ModelError
@@ -90,7 +91,10 @@ from paxiom.spec.property import Kind, Property, Subject
 def trace_document(model: Model, violation: Violation, *, shortest: bool = True) -> TraceDocument:
     """Return a counterexample as a trace document; with adapters, confirm it first."""
     confirm(model, violation)
-    return _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
+    document = _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
+    if model._bounded and not is_within_bounds(model._bounded, violation.trace):
+        return msgspec.structs.replace(document, within_bounds=False)
+    return document
 
 
 def pending_document(model: Model, pending: Violation) -> TraceDocument:

@@ -1,9 +1,9 @@
 """Counterexamples as scripts, which fail until the bug is fixed."""
 
 import ast
+import re
 import subprocess
 import sys
-import warnings
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -13,8 +13,10 @@ import pytest
 
 import paxiom
 from paxiom import (
+    Bound,
     Faults,
     Model,
+    Network,
     NodeId,
     Persist,
     Protocol,
@@ -27,45 +29,120 @@ from paxiom import (
     always,
     at_terminal_states,
     check,
+    eventually,
     reachable,
     replay,
+    stays_reachable,
 )
 from paxiom.model_check.model.errors import ModelCheckWarning, UserError
+from paxiom.model_check.model.model import kind_name
+from paxiom.model_check.model.options import option_args
 from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.report.trace.files import save
+from paxiom.model_check.report.trace.recording import summary_of
+from paxiom.model_check.target import find
 from paxiom.testing import regression
+from support.automata import Automata, to
 from support.command import Run, refused
-from support.counting import Count, Counter, counting, silence
-from support.mutants import mutant_named
+from support.mutants import KILLED, KnownMutant, mutant_named
+from support.ranged import ranged
 from support.scripts import execute
 from support.traces import read
 from support.zoo_runs import EACH_MUTANT, zoo_run
 
+ACROSS_PROTOCOLS = [
+    "paxos.CountsNonAcceptors",
+    "paxos.IgnoresReportedVotes",
+    "multi-paxos.PromisesLowerBallots",
+    "raft.ForgetsVote",
+    "raft.VotesForAnyLog",
+    "raft-pre-vote.StaysCandidate",
+    "zab.CommitsAlone",
+    "vr.StartsWithOneLog",
+    "vr.PreparesWithGaps",
+    "pbft.ExecutesOutOfOrder",
+]
 MINE = """
 from paxiom import Faults
 from paxiom.impl.raft import Raft
 from paxiom.model_check.protocols.raft.mutants.logs import CommitDecreases
 from paxiom.protocols import raft
 
-def mine(correct: bool = False):
-    protocol = Raft if correct else CommitDecreases
-    return raft(protocol=protocol, nodes=2, terms=1, max_log=1, requests=0, faults=Faults())
+def mine():
+    return raft(protocol=CommitDecreases, nodes=2, terms=1, max_log=1, requests=0, faults=Faults())
 """
 
 
 @pytest.mark.thorough
-@pytest.mark.filterwarnings("ignore:.*If that is the fix")
 @pytest.mark.parametrize("mutant_name", EACH_MUTANT)
-def test_a_script_fails_on_the_mutant_and_passes_on_the_original(mutant_name: str) -> None:
+def test_a_script_fails_on_its_mutant_by_its_own_steps(mutant_name: str) -> None:
     mutant, script = mutant_named(mutant_name), to_pytest(read(zoo_run(mutant_name))).decode()
 
-    with warnings.catch_warnings(action="error"), pytest.raises(Violated) as failure:
+    with pytest.raises(Violated) as failure:
         execute(script)
 
     assert failure.value.violation.name == mutant.violates
     assert len(failure.value.violation.trace) == mutant.length
-    if mutant.length > 1:  # the fix may disable the only step of a shorter trace
+
+
+def edits_of(mutant: KnownMutant) -> dict[str, Model]:
+    """Return the mutant after each of three edits that keep its bug."""
+    base: Any = mutant.protocol
+
+    class RenamesTimers(base):  # type: ignore[misc]
+        def timers(self, state: Any) -> Any:
+            return [(f"new {kind_name(timer)}", timer) for timer in super().timers(state) or ()]
+
+        def fire(self, state: Any, timer: Any) -> Any:
+            return super().fire(state, timer[1])
+
+    class AddsTimer(base):  # type: ignore[misc]
+        def timers(self, state: Any) -> Any:
+            return "metrics", *(super().timers(state) or ())
+
+        def fire(self, state: Any, timer: Any) -> Any:
+            return Step(state) if timer == "metrics" else super().fire(state, timer)
+
+    class ReordersSends(base):  # type: ignore[misc]
+        def receive(self, state: Any, source: NodeId, message: Any) -> Any:
+            if (step := super().receive(state, source, message)) is None:
+                return None
+            others = [each for each in step.effects if not isinstance(each, Send)]
+            sends = [each for each in step.effects if isinstance(each, Send)]
+            return Step(step.state, [*others, *sends[::-1]])
+
+    edits = RenamesTimers, AddsTimer, ReordersSends
+    return {edit.__name__: mutant.model(protocol=edit, **mutant.arguments) for edit in edits}
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore:only this schedule was checked")
+@pytest.mark.parametrize("mutant_name", ACROSS_PROTOCOLS)
+def test_a_script_tells_the_fix_from_edits_that_keep_the_bug(mutant_name: str) -> None:
+    mutant = mutant_named(mutant_name)
+    trace = check(mutant.mutant_model()).trace
+    assert trace is not None
+    script = to_pytest(trace).decode()
+
+    try:
+        execute(script.replace(f"--mutant {mutant.protocol.__name__}", ""))
+    except AssertionError as error:
+        (advice,) = re.findall(r"add (diverges_at=\d+)", str(error))
+        script = script.replace("near=", f"{advice}, near=")
         execute(script, mutant.correct_model())
+    for edited in edits_of(mutant).values():
+        with pytest.raises(AssertionError, match=f"VIOLATED .*: {mutant.violates}"):
+            execute(script, edited)
+
+
+@pytest.mark.thorough
+def test_a_script_names_the_model_of_its_trace_whatever_the_defaults() -> None:
+    for mutant in KILLED:
+        origin = mutant.mutant_model()._origin
+        assert origin is not None
+        stated = find(mutant.model_name).given(option_args(origin["options"] | origin["defaults"]))
+
+        assert summary_of(stated.model()) == summary_of(mutant.mutant_model()), mutant.name
 
 
 def test_a_trace_cannot_inject_code_into_the_script() -> None:
@@ -83,51 +160,169 @@ def test_a_trace_cannot_inject_code_into_the_script() -> None:
     assert evil in [each.value for each in nodes if isinstance(each, ast.Constant)]
 
 
-@dataclass(frozen=True)
-class Greeting:
-    """A new message type."""
+# --- the steps, and then the search ------------------------------------------------------------
 
 
-class Renamed(Counter):
-    """Sends a message of its own class instead of a string."""
-
-    def request(self, state: Count, command: object) -> Step[Count]:
-        step = super().request(state, command)
-        greetings = (Send(node, Greeting()) for node in self.nodes)
-        return Step(step.state, (*greetings, *step.effects[-1:]))
+@always(Subject.NODE)
+def not_bad(state: str) -> bool:
+    return state != "bad"
 
 
-class Deaf(Counter):
-    """The fixed protocol, which ignores every message."""
-
-    def receive(self, state: Count, source: NodeId, message: str) -> None:
-        return None
+COUNTING = {str(number): to(str(number + 1)) for number in range(9)}  # n3 multiplies the states
 
 
-def greet(model: Model, **options: Any) -> None:
-    with regression(model, "silence", **options) as run:
-        run.request("n1", "x")
-        run.deliver("n1", "n2", "hello x")
+def pinging(message: str = "ping", *, is_fixed: bool = False, **changes: Any) -> Model:
+    """The bug is that n2 turns bad on the message of n1."""
+    rules = {} if is_fixed else {("idle", message): to("bad")}
+    timers = COUNTING | {"ready": to("done", n2=message)}
+    protocol = Automata((to("ready"), to("idle"), to("0")), timers, rules)
+    return Model(protocol=protocol, properties=(not_bad,), **changes)
 
 
-def test_a_script_that_no_longer_fits_the_model_is_an_error() -> None:
-    """Otherwise the test would pass with the bug in place."""
-    model = counting(silence)
-
-    with pytest.raises(Violated, match="silence"):
-        greet(model)
-    with pytest.raises(StepError, match="counter no longer sends hello x"):
-        greet(replace(model, protocol=Renamed()))
-    with pytest.raises(StepError, match="none of 2 steps is enabled"):
-        greet(replace(model, requests=None))
+def ping(model: Model, **options: Any) -> paxiom.Run:
+    with regression(model, "not bad", **options) as run:
+        run.fire("n1", "timer")
+        run.deliver("n1", "n2", "ping")
+        run.fire("n3", "timer")
+    return run
 
 
-def test_a_skipped_step_warns_unless_expected() -> None:
-    fixed = replace(counting(silence), protocol=Deaf())
+def test_steps_that_still_violate_the_property_fail_without_a_search() -> None:
+    with pytest.raises(Violated, match="not bad"):
+        ping(pinging(), max_states=1, diverges_at=2)
 
-    with pytest.warns(ModelCheckWarning, match="step 2 of 2 is no longer enabled.* diverges_at=2"):
-        greet(fixed)
-    greet(fixed, diverges_at=2)
+
+@pytest.mark.parametrize("options", [{}, {"diverges_at": 2}])
+def test_the_search_finds_the_bug_behind_a_disabled_step(options: dict[str, int]) -> None:
+    with pytest.raises(AssertionError, match=r"(?s)VIOLATED .*n2 receives renamed"):
+        ping(pinging("renamed"), **options)
+
+
+def test_a_complete_search_passes_in_silence_and_no_step_was_skipped() -> None:
+    assert len(ping(pinging(is_fixed=True))) == 1
+
+
+@pytest.mark.parametrize("options", [{}, {"diverges_at": 3}])
+def test_a_disabled_step_and_an_incomplete_search_fail_until_acknowledged(
+    options: dict[str, int],
+) -> None:
+    with pytest.raises(AssertionError, match=r"Raise max_states=; .* add diverges_at=2"):
+        ping(pinging(is_fixed=True), max_states=2, **options)
+    ping(pinging(is_fixed=True), max_states=2, diverges_at=2)
+
+
+def test_all_steps_and_an_incomplete_search_pass_with_a_warning() -> None:
+    fixed = pinging(is_fixed=True, network=Network(delivery=paxiom.Delivery.FIFO))  # it discards
+
+    with pytest.warns(ModelCheckWarning, match="only this schedule was checked") as warned:
+        ping(fixed, max_states=2)
+    assert warned[0].filename == __file__
+
+
+@pytest.mark.parametrize(
+    ("step", "excess"),
+    [
+        (lambda run: run.crash("n3"), "crashes"),
+        (lambda run: run.fire("n3", crash_after=0, fault="crash-stop"), "crash_stops"),
+        (lambda run: run.drop("n1", "n2"), "lost messages"),
+        (lambda run: run.request("n1"), "requests to n1"),
+        (lambda run: run.reset("n1", "n2"), "resets"),
+        (lambda run: run.stabilize(), "GST"),
+    ],
+)
+def test_a_search_that_admits_no_such_step_is_incomplete(step: Any, excess: str) -> None:
+    """That is so even if the script has stopped before it."""
+
+    def script(model: Model) -> None:
+        with regression(model, "not bad") as run:
+            run.fire("n1", "gone")
+            step(run)
+
+    with pytest.raises(AssertionError, match=f"does not admit the script's {excess}"):
+        script(pinging(is_fixed=True))
+
+
+@pytest.mark.parametrize(
+    "limit",
+    [{"bounds": (Bound("stays 0", lambda state: state != "1"),)}, {"timer_budgets": {"timer": 0}}],
+)
+def test_a_search_whose_bounds_prune_a_step_is_incomplete(limit: dict[str, Any]) -> None:
+    fixed = pinging(is_fixed=True, network=Network(delivery=paxiom.Delivery.FIFO), **limit)
+
+    with pytest.warns(ModelCheckWarning, match="does not admit the script's steps"):
+        ping(fixed)
+
+
+def test_a_trace_from_outside_the_bounds_says_so_in_its_test() -> None:
+    def script_and_edit(*bounds: Bound) -> tuple[str, Model]:
+        run = paxiom.Run(pinging(bounds=bounds), bounded=False)
+        run.fire("n1")
+        with pytest.raises(Violated):
+            run.deliver("n1", "n2")
+        trace = msgspec.structs.replace(run.trace, origin=read(zoo_run(MUTANT)).origin)
+        return to_pytest(trace).decode(), pinging("renamed", bounds=bounds)
+
+    assert "within_bounds" not in script_and_edit()[0]
+    with pytest.raises(AssertionError, match="recorded outside the bounds"):
+        execute(*script_and_edit(Bound("hides the bug", lambda state: state != "bad")))
+
+
+def test_a_lasso_that_is_no_longer_fair_does_not_pass() -> None:
+    @eventually(Subject.NODES)
+    def ends(states: tuple[str, ...]) -> bool:
+        return "done" in states
+
+    stuck = Model(protocol=Automata((to("stuck"), to("0"))), properties=(ends,))
+    script = script_of(stuck)
+
+    with pytest.raises(AssertionError, match=r"VIOLATED .*: ends: stuttering after step 9"):
+        execute(script, replace(stuck, protocol=Automata((to("stuck"), to("0")), COUNTING)))
+
+
+def test_no_schedule_vouches_for_a_goal_that_must_stay_reachable() -> None:
+    @stays_reachable(Subject.NODES)
+    def can_end(states: tuple[str, ...]) -> bool:
+        return "done" in states
+
+    model = Model(protocol=Automata((to("0"),), COUNTING), properties=(can_end,))
+
+    with pytest.raises(AssertionError, match="VIOLATED"):
+        execute(script_of(model), model)
+    with pytest.raises(AssertionError, match="only a search can check"):
+        execute(script_of(model).replace("100_000", "2"), model)
+
+
+def test_the_limit_of_a_test_is_generous_beside_the_search_that_found_the_bug() -> None:
+    report, trace = check(pinging(), reference=True), read(zoo_run(MUTANT))
+    assert report.trace
+    assert report.counts
+
+    assert report.trace.searched == report.counts.states
+    assert b"max_states=100_000," in to_pytest(msgspec.structs.replace(trace, searched=0))
+    assert b"max_states=2_600_000," in to_pytest(msgspec.structs.replace(trace, searched=250_000))
+
+
+@pytest.mark.thorough
+def test_a_changed_default_does_not_change_a_test(paxiom: Run) -> None:
+    ranged("def small(top: int = 2, limit: int = 2, label=None, flag: bool | None = None):\n"
+           "    assert (label, flag) == (None, None)\n"
+           "    return counter(top, below(limit))\n")  # fmt: skip
+    paxiom("check", "ranged.py:small", "--trace=found")
+    script = paxiom("show", "found", "--format=test").out
+    Path("changed.py").write_text(Path("ranged.py").read_text().replace("int = 2,", "int = 0,", 1))
+
+    assert paxiom("check", "changed.py:small").code == 0
+    with pytest.raises(Violated):
+        execute(script.replace("ranged.py", "changed.py"))
+
+
+@pytest.mark.thorough
+def test_a_deadlock_is_exported_with_its_property(paxiom: Run) -> None:
+    Path(ranged()).rename("mine.py")
+    paxiom("check", "mine.py", "--deadlock", "--trace=found")
+
+    with pytest.raises(Violated, match="deadlock freedom"):
+        execute(paxiom("show", "found", "--format=test").out)
 
 
 # --- the command -------------------------------------------------------------------------------
@@ -160,7 +355,7 @@ def test_a_users_protocol_fails_its_test_until_it_is_fixed(paxiom: Run, tmp_path
     assert "monotone commit, after 8 steps" in failed.stdout
     assert "def _choose" not in failed.stdout
 
-    Path("mine.py").write_text(MINE.replace("bool = False", "bool = True"))
+    Path("mine.py").write_text(MINE.replace("protocol=CommitDecreases", "protocol=Raft"))
     assert run_pytest(test).returncode == 0
 
 
@@ -225,13 +420,12 @@ def script_of(model: Model) -> str:
 MUTANT = "raft.ForgetsVote"  # lends its origin to a model that has no name
 
 
-@pytest.mark.filterwarnings("ignore:.*If that is the fix")
 @pytest.mark.parametrize("bug", ["start", "alternative", "write"])
 def test_a_harmless_edit_does_not_disarm_a_script(bug: str) -> None:
     model = Model(protocol=Edited(bug), properties=(never_wrong,), faults=Faults(crashes=1))
     script = script_of(model)
 
-    with pytest.raises(Violated):
+    with pytest.raises(AssertionError, match=r"VIOLATED .*: never wrong"):
         execute(script, replace(model, protocol=Edited(bug, ("extra",))))
     execute(script, replace(model, protocol=Edited("none")))
 
@@ -279,10 +473,7 @@ def test_nothing_passes_for_want_of_a_property_to_check() -> None:
     def can_be_ok(state: str) -> bool:
         return state == "ok"
 
-    run = paxiom.Run(Model(protocol=Edited("none"), properties=(can_be_ok,)))
-    run.fire("n1")
+    model = Model(protocol=Edited("none"), properties=(can_be_ok,))
 
-    with pytest.raises(UserError, match="every property depends on the steps"):
-        check(run)
-    with pytest.raises(UserError, match="name an invariant"), regression(run.model, "can be ok"):
+    with pytest.raises(UserError, match="name an invariant"), regression(model, "can be ok"):
         pass
