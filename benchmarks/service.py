@@ -265,10 +265,7 @@ def main() -> None:
                 "leases": measure_paxiom(["--protocol", "raft-leases"], seconds, reads=True),
             }
         else:
-            measured = {
-                name: measure_paxiom(["--protocol", name], seconds)
-                for name in ("raft", "multi-paxos", "vr")
-            }
+            measured = {"raft": measure_paxiom([], seconds)}
         if (etcd := shutil.which("etcd")) and not options.groups:
             measured["etcd"] = measure_etcd(etcd, seconds, reads=reads)
         if find_spec("pysyncobj") and not (reads or options.groups):

@@ -1,6 +1,5 @@
 """The configuration that all nodes of a cluster share, and the codecs derived from it."""
 
-from collections.abc import Hashable
 from dataclasses import dataclass
 from functools import cached_property
 from inspect import signature
@@ -41,12 +40,10 @@ LIFETIME = 3_600  # seconds without a request after which a client's session exp
 class Cluster:
     """A ``service`` replicated by the protocol ``log``, and the settings of its nodes.
 
-    ``name`` is the name of the service, and ``protocol`` is the name of the protocol.
-    ``transfer_request`` is the protocol's request for a leadership transfer, if it has one. Keys
-    are sharded over ``groups`` independent logs. The ``witnesses`` vote but store no data. If the
-    protocol or ``sessions`` is a mutant, ``mutant`` is its name. A node
-    rejects peers and data directories whose cluster description, ``str(cluster)``, differs from its
-    own.
+    ``name`` is the name of the service, and ``protocol`` is the name of the protocol. Keys are
+    sharded over ``groups`` independent logs. The ``witnesses`` vote but store no data. If the
+    protocol or ``sessions`` is a mutant, ``mutant`` is its name. A node rejects peers and data
+    directories whose cluster description, ``str(cluster)``, differs from its own.
     """
 
     name: str
@@ -54,7 +51,6 @@ class Cluster:
     protocol: str
     log: LogProtocol[Any, Any]
     timing: Timing
-    transfer_request: Hashable = None
     mutant: str | None = None
     sessions: type[Sessions] = Sessions
     groups: int = 1

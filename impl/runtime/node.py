@@ -11,6 +11,7 @@ from pathlib import Path
 from random import Random
 
 from paxiom.impl.names import NodeId
+from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import Members
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.disk.data_dir import DataDirectory, RefusedError
@@ -26,7 +27,7 @@ from paxiom.impl.runtime.network.links import Link, Links
 from paxiom.impl.runtime.network.listener import Listener, Scrape
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.server import Server
-from paxiom.impl.runtime.upgrade import final_record, has_snapshots, open_journal
+from paxiom.impl.runtime.upgrade import final_record, open_journal
 
 log = logging.getLogger("paxiom")
 
@@ -281,15 +282,11 @@ class Node:
         The node waits at most one election timeout for the transfer.
         """
         leading = [server for server in self.servers if server.leader == self.name]
-        if (
-            not leading
-            or self.cluster.transfer_request is None
-            or len(leading[0].driver.members) == 1
-        ):
+        if not leading or len(leading[0].driver.members) == 1:
             self.stop()
             return
         for server in leading:
-            server.driver.add(ClientCommand(self.cluster.transfer_request))
+            server.driver.add(ClientCommand(TransferLeadership()))
         self.clock.call_at(self.clock.now() + self.cluster.timing.election_timeout[0], self.stop)
         self.stop_when_replaced(leading)
 
@@ -313,7 +310,7 @@ class Node:
                 await links.close()
             await asyncio.sleep(0)  # the transports close their sockets
             self.disk.close()
-            if self.is_listening.is_set() and not self.failure and has_snapshots(self.cluster):
+            if self.is_listening.is_set() and not self.failure:
                 record = final_record([server.driver for server in self.servers])
                 try:
                     replace_file(self.disk.path, self.journal.file_with(record))

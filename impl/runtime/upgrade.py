@@ -11,7 +11,6 @@ from collections.abc import Hashable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import SNAPSHOT, Persist
 from paxiom.impl.requests import Request
 from paxiom.impl.runtime.cluster import Cluster
@@ -35,12 +34,6 @@ def open_journal(
     """Read a node's journal, or raise RefusedError if ``cluster`` cannot safely run on it."""
     identity, path = directory.identity, directory.path
     is_changed = identity.code not in ("", cluster.code)
-    if is_changed and not has_snapshots(cluster):
-        raise RefusedError(
-            f"the code of {cluster.name} has changed since it wrote {path}, and an upgrade needs "
-            f"log compaction, which {cluster.protocol} lacks. Run the old code, or start a new "
-            "cluster with --protocol raft"
-        )
     if is_changed and not upgrade:
         raise RefusedError(
             f"the code of {cluster.name} has changed since it wrote {path}, and could replay the "
@@ -71,11 +64,6 @@ def open_journal(
     return journal
 
 
-def has_snapshots(cluster: Cluster) -> bool:
-    """Return whether the protocol can compact its log."""
-    return type(cluster.log).compact is not LogProtocol.compact
-
-
 def has_operations(record: Any) -> bool:
     """Return whether the persisted state has an operation of the service outside its snapshot."""
     match record:
@@ -96,8 +84,7 @@ def final_record(drivers: Sequence[Driver[Any]]) -> Hashable:
     records = []
     for driver in drivers:
         protocol: Any = driver.protocol
-        if hasattr(protocol.log, "trailing_entries"):
-            protocol = replace(protocol, log=replace(protocol.log, trailing_entries=0))
+        protocol = replace(protocol, log=replace(protocol.log, trailing_entries=0))
         effects = protocol.fire(driver.state, SNAPSHOT).effects
         persisted = [each.record for each in effects if isinstance(each, Persist)]
         records.append(persisted[-1] if persisted else driver.record)

@@ -1,12 +1,11 @@
 """How a service is replicated: options that must be the same on all nodes."""
 
 from dataclasses import dataclass
-from typing import Annotated, Literal
+from typing import Annotated
 
 from cyclopts import Parameter
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.raft.witness import WitnessedRaft
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import PROTOCOLS, cluster
 from paxiom.impl.service import Service, Sessions
@@ -16,7 +15,7 @@ from paxiom.model_check.model.options import suggestion
 from paxiom.model_check.model.source import overridden
 from paxiom.model_check.protocols.mutant import all_mutants
 
-ProtocolName = Literal["raft", "raft-leases", "multi-paxos", "vr"]
+RUNNABLE = "raft", "raft-leases"
 
 
 @Parameter(name="*")
@@ -24,8 +23,8 @@ ProtocolName = Literal["raft", "raft-leases", "multi-paxos", "vr"]
 class Replication:
     """How a service is replicated."""
 
-    protocol: ProtocolName = "raft"
-    """The replication protocol."""
+    protocol: str = "raft"
+    """raft, or raft-leases to serve reads from leases."""
     mutant: str | None = None
     """Run a mutant of the protocol or of client sessions, such as AlwaysTruncates."""
     groups: Annotated[int, within(1, 64)] = 1
@@ -42,6 +41,14 @@ class Replication:
 
     def cluster(self, title: str, service: Service, nodes: tuple[NodeId, ...]) -> Cluster:
         """Return the cluster's configuration; raise UserError if the options are inconsistent."""
+        if self.protocol not in RUNNABLE:
+            reason = (
+                f"{self.protocol} can stall after a restart or a partition, so it runs only in "
+                f"`paxiom cluster simulate --protocol {self.protocol}`"
+                if self.protocol in PROTOCOLS
+                else f"there is no protocol {self.protocol!r}"
+            )
+            raise UserError(f"{reason}; use --protocol {' or '.join(RUNNABLE)}")
         if self.groups > 1 and not hasattr(service, "key"):
             raise UserError(
                 f"{title} has no method key(operation), so its operations may need all of the "
@@ -52,12 +59,10 @@ class Replication:
         return cluster(service, title, nodes, self.protocol, mutant, self.groups, witnesses)
 
     def find_witnesses(self, nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
-        """Return the witnesses; raise UserError if the protocol or the nodes do not allow them."""
+        """Return the witnesses; raise UserError if the nodes do not allow them."""
         witnesses = tuple(map(NodeId, filter(None, self.witness.split(","))))
         if not witnesses:
             return ()
-        if not issubclass(PROTOCOLS[self.protocol].protocol, WitnessedRaft):
-            raise UserError(f"{self.protocol} does not support witnesses; use --protocol raft")
         if unknown := set(witnesses) - set(nodes):
             raise UserError(f"{min(unknown)} cannot be a witness: the nodes are {', '.join(nodes)}")
         if len(set(nodes) - set(witnesses)) == 1:

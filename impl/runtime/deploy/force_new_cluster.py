@@ -37,8 +37,7 @@ async def force_new_cluster(
     Raises:
         RefusedError: The old cluster may still have a majority, or another node has more data.
     """
-    if not isinstance(old.log, Membership):
-        raise RefusedError(f"{old.protocol} has fixed membership, so it cannot force a new cluster")
+    assert isinstance(old.log, Membership)
     if config.node in old.witnesses:
         raise RefusedError(f"{config.node} is a witness: it has no data for a new cluster")
     if read_identity(config.data) is None:

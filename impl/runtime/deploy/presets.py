@@ -1,6 +1,6 @@
-"""Presets: the protocols on which a service can run, with their settings."""
+"""Presets: the protocols on which a service can run. All but Raft are only simulated."""
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any, cast
 
@@ -11,7 +11,6 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.snapshots import InstallSnapshot, InstallSnapshotResponse, SnapshotRaft
-from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.encoding.chunks import Chunks
 from paxiom.impl.runtime.server import BATCH_BYTES
@@ -26,15 +25,11 @@ AnyProtocol = type[LogProtocol[Any, Any]]
 
 @dataclass(frozen=True, slots=True)
 class Preset:
-    """A log protocol, with its arguments and its timing.
-
-    ``transfer_request`` is the protocol's request for a leadership transfer, if it has one.
-    """
+    """A log protocol, with its arguments and its timing."""
 
     protocol: AnyProtocol
     arguments: Callable[[Nodes], dict[str, Any]]
     timing: Timing
-    transfer_request: Hashable = None
 
 
 def has_data(message: raft.AppendEntries | InstallSnapshot) -> bool:
@@ -57,7 +52,6 @@ RAFT = Preset(
         acknowledgements=(raft.AppendEntriesResponse, InstallSnapshotResponse),
         has_data=has_data,
     ),
-    TransferLeadership(),
 )
 TICK = 0.05  # seconds
 LEASE = {"lease_ticks": 10, "margin": 2}  # both in ticks; see docs/tutorial/cluster.md
@@ -114,7 +108,6 @@ def cluster(
         protocol=protocol,
         log=log,
         timing=preset.timing,
-        transfer_request=preset.transfer_request,
         mutant=mutant_name,
         sessions=sessions,
         groups=groups,

@@ -54,20 +54,11 @@ class Versions:
     def __init__(self, directory: Path) -> None:
         self.directory = directory
 
-    def __call__(
-        self,
-        old: str = "",
-        new: str = "",
-        limit: int = 10**6,
-        nodes: int = 1,
-        protocol: str = "raft",
-    ) -> Cluster:
+    def __call__(self, old: str = "", new: str = "", limit: int = 10**6, nodes: int = 1) -> Cluster:
         sys.modules.pop("bank_limits", None)
         (self.directory / "bank_limits.py").write_text(f"LIMIT = {limit}")
         (self.directory / "bank.py").write_text(BANK.replace(old, new))
-        made = with_short_timeouts(
-            node_ids(nodes), import_file(self.directory / "bank.py").Bank(), protocol
-        )
+        made = with_short_timeouts(node_ids(nodes), import_file(self.directory / "bank.py").Bank())
         assert made.code
         return made
 
@@ -153,17 +144,6 @@ def test_an_upgrade_replays_nothing_even_for_a_node_that_was_behind(
     assert deposit(new, where[1:], 9) == 5_010
 
 
-@pytest.mark.parametrize("upgrade", [False, True])
-def test_a_protocol_without_compaction_refuses_changed_code(
-    version: Versions, tmp_path: Path, *, upgrade: bool
-) -> None:
-    where = configs(tmp_path, 1)
-    deposit(version(protocol="multi-paxos"), where, 5_000)
-    with pytest.raises(RefusedError, match=r"compaction, which multi-paxos lacks.*--protocol raft"):
-        deposit(version(limit=1_000, protocol="multi-paxos"), where, 1, upgrade=upgrade)
-    assert deposit(version(protocol="multi-paxos"), where, 1) == 5_001
-
-
 def test_an_upgrade_is_rejected_after_a_crash(version: Versions, tmp_path: Path) -> None:
     (where,), old = configs(tmp_path, 1), version()
 
@@ -212,12 +192,8 @@ def test_a_directory_of_an_older_format_is_left_untouched(
 # --- old copies -----------------------------------------------------------------------------------
 
 
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize("protocol", ["raft", "multi-paxos"])
-def test_a_node_restored_from_a_stale_backup_stops_and_shows_in_the_status(
-    tmp_path: Path, protocol: str
-) -> None:
-    (first, second, _), cluster = configs(tmp_path), with_short_timeouts(NODES, protocol=protocol)
+def test_a_node_restored_from_a_stale_backup_stops_and_shows_in_the_status(tmp_path: Path) -> None:
+    (first, second, _), cluster = configs(tmp_path), with_short_timeouts(NODES)
 
     async def run() -> None:
         async with running(cluster, first) as (peer,):

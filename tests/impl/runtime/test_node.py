@@ -99,8 +99,7 @@ class Counter:
     [
         ("raft", Node.stop),
         ("raft", Node.leave),
-        ("multi-paxos", Node.stop),
-        ("vr", Node.leave),  # it cannot transfer leadership, and stops
+        ("raft-leases", Node.leave),
     ],
 )
 def test_each_call_counts_once_though_the_leader_stops(
@@ -353,7 +352,7 @@ def test_a_data_directory_belongs_to_one_node(tmp_path: Path) -> None:
     with_a_node(tmp_path, nothing)
     data, cluster = tmp_path / "data", with_short_timeouts()
 
-    other = replace(cluster, protocol="vr")
+    other = replace(cluster, protocol="raft-leases")
     assert "has the data of another cluster: test on raft, nodes n1; this" in refused(data, other)
     bad = replace(cluster, mutant="Broken")
     assert "this one is test on raft with the mutant Broken, nodes n1" in refused(data, bad)

@@ -86,9 +86,9 @@ nothing = 7
             "kv --witness n2,n3",
             "a cluster with witnesses needs at least two nodes that store data",
         ),
-        ("kv --witness n3 --protocol vr", "vr does not support witnesses; use --protocol raft"),
-        ("kv --witness n3 --protocol multi-paxos", "multi-paxos does not support witnesses; use"),
-        ("kv --protocol paxos", 'invalid value "paxos" for --protocol.'),
+        ("kv --protocol vr", "vr can stall after a restart or a partition, so it runs only in"),
+        ("kv --protocol multi-paxos --name n1 --listen 127.0.0.1:1", "multi-paxos can stall"),
+        ("kv --protocol paxos", "there is no protocol 'paxos'; use --protocol raft or raft-leases"),
         (
             "kv --mutant AlwaysTruncate",
             "a cluster of raft has no mutant 'AlwaysTruncate' (did you mean AlwaysTruncates?)",

@@ -23,7 +23,7 @@ from support.running import free_addresses
         ("recover kv --data there --name n1 --listen 127.0.0.1:1", "there has no data of n1"),
         (
             "recover kv --data there --name n1 --listen 127.0.0.1:1 --protocol vr",
-            "vr has fixed membership, so it cannot force a new cluster",
+            "vr can stall after a restart or a partition",
         ),
     ],
 )

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Iterator
 from functools import partial
-from typing import Annotated
+from typing import Annotated, Literal
 
 from rich.console import Console
 from rich.progress import track
@@ -14,7 +14,7 @@ from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.model_check.cli.commands.cluster.start import ServiceName
 from paxiom.model_check.cli.options import within
 from paxiom.model_check.cli.output import show
-from paxiom.model_check.cli.replication import ProtocolName, find_mutant
+from paxiom.model_check.cli.replication import find_mutant
 from paxiom.model_check.cli.services import find_service
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.report.layout import count
@@ -28,7 +28,7 @@ def simulate(
     /,
     *,
     seed: int = 1,
-    protocol: ProtocolName = "raft",
+    protocol: Literal["raft", "raft-leases", "multi-paxos", "vr"] = "raft",
     mutant: str | None = None,
     runs: Annotated[int, within(1, 10**9)] = 1,
 ) -> int:
