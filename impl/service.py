@@ -98,6 +98,22 @@ def attempt(service: Service, state: Any, operation: Any) -> tuple[Any, Any]:
 
 
 @dataclass(frozen=True, slots=True)
+class CatchingService:
+    """A ``service`` that returns its exceptions as results, which is how clients see them."""
+
+    service: Service
+
+    @property
+    def initial(self) -> Any:
+        """The state before any operation."""
+        return self.service.initial
+
+    def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
+        """Apply an operation; if it raises, leave the state unchanged."""
+        return attempt(self.service, state, operation)
+
+
+@dataclass(frozen=True, slots=True)
 class Batch:
     """Several requests in one log entry, applied in order.
 

@@ -27,11 +27,12 @@ def output_of(program: str, directory: Path) -> str:
 
 @pytest.mark.thorough
 def test_the_page_leads_to_a_running_service(tmp_path: Path) -> None:
-    program, better, client, embedded, reads, tests = PYTHON.findall(PAGE)
+    program, model, better, client, embedded, reads, tests = PYTHON.findall(PAGE)
     file = tmp_path / "theatre.py"
     (violated, told), (holds, also_told), (run, addresses), *calls = SHOWN.findall(PAGE)
 
     file.write_text(program)
+    (tmp_path / "theatre_model.py").write_text(model)
     require_shown(told, spawn(*violated.split(), cwd=tmp_path).out)
     worse = better.splitlines(keepends=True)[1].removeprefix("    ")
     assert worse in program

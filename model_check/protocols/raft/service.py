@@ -5,8 +5,11 @@ from dataclasses import replace
 from typing import Any
 
 from paxiom.impl.requests import Client, Request
-from paxiom.impl.service import Open, Replica, Replicated, Service, Sessions
+from paxiom.impl.runtime.cluster import hints_of
+from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
+from paxiom.impl.service import CatchingService, Open, Replica, Replicated, Service, Sessions
 from paxiom.model_check.model.environment import Faults, Requests
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.protocols.raft.model import raft
@@ -28,7 +31,8 @@ def replicated(
     """Return a model of ``service`` replicated by Raft, with one client per operation.
 
     Any server may receive any request, and requests may be retried. The model checks that the
-    responses are linearizable with respect to ``service``.
+    responses are linearizable with respect to ``service``. As in a cluster, an exception of
+    ``apply`` is a response, and changes nothing.
 
     Args:
         service: The state machine, with ``initial`` and ``apply(state, operation)``.
@@ -41,7 +45,7 @@ def replicated(
         The model, to pass to :func:`paxiom.check`.
 
     Raises:
-        ModelError: A bound is out of range.
+        ModelError: A bound is out of range, or a cluster could not store a type of the service.
 
     Example:
         >>> from paxiom import check, replicated
@@ -53,6 +57,16 @@ def replicated(
         >>> check(replicated(Counter(), [1, 2], nodes=2, terms=1)).verdict.name
         'HOLDS'
     """
+    given: object = service
+    if isinstance(given, type) or not isinstance(given, Service):
+        raise ModelError(
+            "replicated() takes an object with an attribute initial and a method "
+            f"apply(state, operation), not {given!r}"
+        )
+    try:
+        Codec(unchecked=(*hints_of(service), *map(type, (service.initial, *operations))))
+    except UnsupportedTypeError as error:
+        raise ModelError(str(error)) from None
     base_model = raft(**{"max_log": len(operations), "noop": False, "faults": Faults(), **bounds})
     calls = [(Client(f"c{number}"), each) for number, each in enumerate(operations, 1)]
     open_requests = [Request(Client("c"), 1, Open())] * len(calls)
@@ -61,7 +75,7 @@ def replicated(
         base_model,
         name=type(service).__name__.lower(),
         protocol=Replicated(log=base_model.log_protocol, service=sessions),
-        properties=(*properties, linearizable(service), applied_in_order),
+        properties=(*properties, linearizable(CatchingService(service)), applied_in_order),
         requests=Requests(
             nodes=base_model.nodes, commands=tuple(Request(c, 1, o) for c, o in calls)
         ),

@@ -1,12 +1,12 @@
 """Records the history of a service's clients, and checks it for linearizability."""
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from math import inf
 from typing import Any
 
 from paxiom.impl.runtime.cluster import ValidatedService
 from paxiom.impl.runtime.encoding.codec import Codec
-from paxiom.impl.service import Service, attempt
+from paxiom.impl.service import CatchingService, Service
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text, rows
 from paxiom.model_check.testing.cluster.history_text import non_linearizable_rows
 from paxiom.spec.properties.histories import (
@@ -19,22 +19,6 @@ from paxiom.spec.properties.linearizability import Returned
 
 class NotLinearizableError(AssertionError):
     """The history is not linearizable."""
-
-
-@dataclass(frozen=True, slots=True)
-class CatchingService:
-    """A ``service`` that returns its exceptions as results, which is how clients see them."""
-
-    service: Service
-
-    @property
-    def initial(self) -> Any:
-        """The state before any operation."""
-        return self.service.initial
-
-    def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
-        """Apply an operation; if it raises, leave the state unchanged."""
-        return attempt(self.service, state, operation)
 
 
 class Recorder:
