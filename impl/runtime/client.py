@@ -82,7 +82,7 @@ class Channel:
         try:
             connection = await dial(parse(address), self.client.certificates)
         except OSError as error:
-            self.core.disconnected(address, error.strerror or str(error))
+            self.core.disconnected(address, error.strerror or str(error) or "timed out")
             return
         self.connections[address] = connection
         connection.max_frame, connection.receive = (

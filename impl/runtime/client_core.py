@@ -271,8 +271,8 @@ class ClientCore:
 
         A node answers every request, if only with NotLeader, so none is repeated on a connection
         before that. Until then it may still be in transit, so only a node that was named as the
-        leader gets another copy. The others get a small probe, which asks who leads; and TCP
-        notices a dead peer only when it sends.
+        leader gets another copy. The others get a small probe, which asks who leads; and the
+        transport notices a dead connection only when it sends.
         """
         now, address = self.clock.now(), call.address
         call.is_sent, call.is_paused, call.retry_at = False, False, now + call.attempt_timeout

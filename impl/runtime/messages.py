@@ -8,7 +8,7 @@ from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime.encoding.codec import Schema
 from paxiom.impl.service import Response
 
-VERSION = 4  # of the wire format
+VERSION = 5  # of the wire format
 MAX_OPERATION, MAX_RESULT = 1 << 20, 1 << 23  # maximum encoded sizes, in bytes
 
 

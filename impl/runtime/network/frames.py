@@ -1,4 +1,10 @@
-"""Framing on a TCP connection: each frame consists of a length, a checksum and a payload."""
+"""Framing on a TCP connection: each frame consists of a length, a checksum and a payload.
+
+TCP does not notice a proxy that acknowledges bytes and drops them. So the end that has accepted a
+connection acknowledges input with an empty frame, and the end that has dialled closes the
+connection if it has sent something and then received nothing for ``SILENCE`` seconds. Both count
+bytes, not frames, so a large transfer on a slow link is not cut.
+"""
 
 import asyncio
 import logging
@@ -17,6 +23,8 @@ log = logging.getLogger("paxiom")
 HEADER = struct.Struct("<II")
 MAX_HANDSHAKE_FRAME = 1 << 12  # maximum frame size in bytes, until the handshake completes
 USER_TIMEOUT = 5_000  # milliseconds without a TCP acknowledgement before a connection is closed
+SILENCE = 8.0  # seconds; less than the default timeout of a call
+ACKNOWLEDGE_AFTER = 1.0  # seconds
 MAX_UNSENT = 1 << 24  # bytes that may wait for a slow receiver
 LARGE_BUFFER = 1 << 16  # buffer size in bytes above which ``on_buffer_growth`` is called
 
@@ -47,6 +55,8 @@ class Connection(asyncio.Protocol):
         self.unsent = 0  # bytes in the outbox
         self.is_paused = self.is_congested = self.is_closed = False
         self.reason = "the connection was closed"
+        self.acknowledges = self.expects_answers = False
+        self.timer: asyncio.TimerHandle | None = None  # set while an answer is due, from either end
 
     # Called by the event loop.
 
@@ -58,6 +68,10 @@ class Connection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Buffer the data, and handle the complete frames."""
+        if self.expects_answers:
+            self.cancel_timer()
+        elif self.acknowledges:
+            self.set_timer(ACKNOWLEDGE_AFTER, self.acknowledge)
         self.inbox += data
         self.process_input()
         if len(self.inbox) > LARGE_BUFFER:
@@ -66,6 +80,7 @@ class Connection(asyncio.Protocol):
     def connection_lost(self, exc: Exception | None) -> None:
         """Report why the connection has ended."""
         self.is_closed = True
+        self.cancel_timer()
         self.inbox.clear()
         self.outbox.clear()
         self.closed(str(exc) if exc else self.reason)
@@ -79,6 +94,27 @@ class Connection(asyncio.Protocol):
         self.is_congested = False
         asyncio.get_running_loop().call_soon(self.flush)
 
+    # Silence.
+
+    def set_timer(self, seconds: float, action: Callable[[], object]) -> None:
+        """Call ``action`` after ``seconds``, unless the timer is already set."""
+        self.timer = self.timer or asyncio.get_running_loop().call_later(seconds, action)
+
+    def cancel_timer(self) -> None:
+        """Cancel the timer, if it is set."""
+        if self.timer:
+            self.timer.cancel()
+            self.timer = None
+
+    def acknowledge(self) -> None:
+        """Show the other end that its bytes arrive."""
+        self.timer = None
+        self.send(b"")
+
+    def time_out(self) -> None:
+        """Close a connection that carries nothing."""
+        self.close(f"no answer for {SILENCE:g} seconds")
+
     # Frames.
 
     def process_input(self) -> None:
@@ -89,7 +125,8 @@ class Connection(asyncio.Protocol):
             while not (self.is_paused or self.is_closed):
                 if (payload := self.next_frame()) is None:
                     break
-                self.receive(payload)
+                if payload:
+                    self.receive(payload)
         except MalformedError as error:
             self.close(f"malformed message: {error}")
         except Exception as error:  # no input may crash the node
@@ -118,6 +155,8 @@ class Connection(asyncio.Protocol):
         """Queue a frame. If ``payload`` is a function, it is called just before the write."""
         if self.is_closed:
             return
+        if self.expects_answers:
+            self.set_timer(SILENCE, self.time_out)
         if not self.outbox:
             asyncio.get_running_loop().call_soon(self.flush)
         self.outbox.append(payload)
@@ -172,8 +211,10 @@ async def dial(address: tuple[str, int], certificates: Certificates | None) -> C
     """Connect to the node at ``address``."""
     tls = certificates.client_context if certificates else None
     loop = asyncio.get_running_loop()
-    transport, connection = await loop.create_connection(Connection, *address, ssl=tls)
+    async with asyncio.timeout(SILENCE):
+        transport, connection = await loop.create_connection(Connection, *address, ssl=tls)
     tune(transport.get_extra_info("socket"))
+    connection.expects_answers = True
     return connection
 
 

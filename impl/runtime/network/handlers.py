@@ -109,6 +109,7 @@ class Gateway:
             connection.max_frame, connection.on_buffer_growth = MAX_CLIENT_FRAME, self.limit_memory
             is_admin = not self.uses_tls or common_name in self.nodes
             handler.welcome(connection, self.nodes, is_admin=is_admin)
+        connection.acknowledges = True
         admit()
 
     def rejection(self, hello: Hello, common_name: str | None) -> str | None:

@@ -12,7 +12,6 @@ from paxiom.impl.runtime.encoding.codec import Codec
 from paxiom.impl.runtime.messages import Refusal, Welcome
 from paxiom.impl.runtime.network.addresses import Certificates, certified_name, parse
 from paxiom.impl.runtime.network.frames import MAX_UNSENT, Connection, dial
-from paxiom.impl.runtime.network.listener import HANDSHAKE
 from paxiom.impl.runtime.ports import Random
 
 log = logging.getLogger("paxiom")
@@ -120,8 +119,7 @@ class Link:
     async def connect(self) -> str:
         """Connect once, wait until the connection ends, and return the reason."""
         try:
-            async with asyncio.timeout(HANDSHAKE):
-                connection = await dial(parse(self.address), self.certificates)
+            connection = await dial(parse(self.address), self.certificates)
         except OSError as error:
             self.rejection = ""
             return error.strerror or str(error) or "timed out"

@@ -54,6 +54,7 @@ encode = codec_of_clients(Get).encode
 async def raw_client(address: str) -> Connection:
     """Connect as a client that obeys no limits."""
     connection = await dial(parse(address), None)
+    connection.expects_answers = False
     connection.send(encode(Hello()))
     return connection
 

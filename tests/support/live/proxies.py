@@ -19,6 +19,7 @@ class Proxy:
         self.is_cut, self.delay = False, 0.0
         self.server: asyncio.Server | None = None
         self.writers = set[asyncio.StreamWriter]()
+        self.swallowed = set[asyncio.StreamWriter]()  # these stay open, and are told nothing
         self.tasks = set[asyncio.Task[None]]()
 
     async def open(self) -> str:
@@ -48,9 +49,11 @@ class Proxy:
         with suppress(OSError):
             while content := await reader.read(CHUNK):
                 await asyncio.sleep(self.delay)
-                writer.write(content)
-                await writer.drain()
-        writer.close()
+                if writer not in self.swallowed:
+                    writer.write(content)
+                    await writer.drain()
+        if writer not in self.swallowed:
+            writer.close()
 
     def cut(self) -> None:
         """Close all connections, and reject new ones until the link is healed."""
