@@ -241,19 +241,24 @@ class AsyncClient:
 
     async def status(self, group: int = 0) -> dict[NodeId, Status | None]:
         """Return the status of each member, or None for those that do not respond."""
+        answers = (await self.status_or_error(group)).items()
+        return {node: each if isinstance(each, Status) else None for node, each in answers}
+
+    async def status_or_error(self, group: int = 0) -> dict[NodeId, Status | ConnectionError]:
+        """Return the status of each member, or why there is none."""
         members = dict((await self.welcome(group)).nodes)
         statuses = await asyncio.gather(*(self.status_at(each, group) for each in members.values()))
         return dict(zip(members, statuses, strict=True))
 
-    async def status_at(self, address: str, group: int = 0) -> Status | None:
-        """Return the status of the node at ``address``, if it responds promptly."""
+    async def status_at(self, address: str, group: int = 0) -> Status | ConnectionError:
+        """Return the status of the node at ``address``, or an error unless it responds promptly."""
         channel = self.channel(group)
         try:
             status: Status = await channel.query(
                 address, StatusRequest(), channel.core.attempt_timeout
             )
-        except ConnectionError:
-            return None
+        except ConnectionError as error:
+            return error
         return status
 
     async def change(self, change: ConfChange, group: int = 0) -> None:

@@ -18,7 +18,7 @@ class Hello:
 
     ``cluster`` and ``incarnation`` identify the node's data, and ``code`` is the fingerprint of its
     service. Other nodes reach the sender at ``address``. Each connection carries the messages of
-    one ``group``.
+    one ``group``. ``remembered`` is the incarnation that the sender knows the receiver by, if any.
     """
 
     version: int = VERSION
@@ -28,13 +28,18 @@ class Hello:
     address: str = ""
     group: int = 0
     code: str = ""
+    remembered: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """The response to a Hello that is rejected; the connection then closes."""
+    """The response to a Hello that is rejected; the connection then closes.
+
+    If the reason is that the rejected node has lost its data, ``accuser`` identifies the sender.
+    """
 
     reason: str
+    accuser: Hello | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,6 +151,14 @@ class StatusRequest:
 
 
 @dataclass(frozen=True, slots=True)
+class Problem:
+    """A reason why ``node`` is unhealthy, as a sentence that names it."""
+
+    node: NodeId
+    text: str
+
+
+@dataclass(frozen=True, slots=True)
 class Status:
     """The status of a node. Counters reset when the process restarts; times are in seconds."""
 
@@ -163,8 +176,7 @@ class Status:
     busy: float  # the time spent handling events
     up: float  # uptime
     is_witness: bool = False
-    rejections: tuple[tuple[NodeId, str], ...] = ()  # by peer: why either now rejects the other
-    divergence: str = ""  # an unresolved mismatch between the digests of replicas
+    problems: tuple[Problem, ...] = ()  # of this node and of the other members; none if healthy
 
 
 Greeting = Hello | Refusal | Welcome

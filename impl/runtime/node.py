@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -19,7 +19,7 @@ from paxiom.impl.runtime.disk.disk import FileDisk, replace_file
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import GroupJournal, journals_of
 from paxiom.impl.runtime.driver import ClientCommand
-from paxiom.impl.runtime.messages import VERSION, Hello, Status
+from paxiom.impl.runtime.messages import VERSION, Hello, Problem, Refusal, Status
 from paxiom.impl.runtime.metrics import exposition
 from paxiom.impl.runtime.network.addresses import Certificates, parse
 from paxiom.impl.runtime.network.handlers import Gateway, GroupHandler
@@ -32,8 +32,10 @@ from paxiom.impl.runtime.upgrade import final_record, open_journal
 log = logging.getLogger("paxiom")
 
 POLL_INTERVAL = 0.05  # seconds
+LOG_INTERVAL = 2.0  # seconds between two checks for new problems; an election takes less
 REPLACE_HINT = (
-    "It may have been restored from an old copy. To replace the node, run `paxiom cluster member`"
+    "Start it on its real data directory, not on an old copy; if that is gone, replace it by a "
+    "node with a new name, with `paxiom cluster member`"
 )
 
 
@@ -159,10 +161,15 @@ class Node:
                 node: at for each in self.servers for node, at in each.driver.members
             }
             self.resources = resources.pop_all()
+        self.awaited: set[NodeId] = set()
+        if not identity.has_asked_peers:
+            self.awaited = self.addresses.keys() - {self.name}
+        for server in self.servers:
+            server.driver.is_held = bool(self.awaited)
         self.listener = Listener()
         self.gateway = Gateway(
             cluster,
-            self.name,
+            self.hello,
             self.directory,
             self.addresses,
             self.on_hello,
@@ -177,8 +184,19 @@ class Node:
 
     def links_of(self, group: int, random: Random) -> Links:
         """Return the connections of a group to its other nodes."""
-        hello = self.cluster.codec.encode(replace(self.hello, group=group))
-        connect = partial(Link, hello=hello, random=random, certificates=self.config.certificates)
+
+        def hello(peer: NodeId) -> bytes:
+            remembered = self.directory.identity.known.get(peer, "")
+            own = replace(self.hello, group=group, remembered=remembered)
+            return self.cluster.codec.encode(own)
+
+        connect = partial(
+            Link,
+            hello=hello,
+            on_attempt=lambda *args: self.clock.run(partial(self.on_attempt, *args)),
+            random=random,
+            certificates=self.config.certificates,
+        )
         return Links(connect, self.addresses, self.cluster.codec)
 
     def handler_of(
@@ -199,6 +217,23 @@ class Node:
             on_peer_members=self.on_peer_members,
         )
         return GroupHandler(self.cluster, group, server, partial(self.status, group))
+
+    def on_attempt(self, peer: NodeId, refusal: Refusal | None) -> None:
+        """Stop if ``peer`` says that this node has lost its data, and this node would admit it.
+
+        A new directory may be the replacement of a lost one, so it handles no event of the
+        protocol until one attempt to connect to each peer has ended.
+        """
+        accuser = refusal.accuser if refusal else None
+        # With TLS, the link has checked that the certificate is that of ``peer``.
+        if accuser and accuser.node == peer and not self.gateway.refusal(accuser, peer):
+            raise RolledBackError(f"{peer} has known it with another data directory")
+        if self.awaited == {peer}:
+            with suppress(OSError):  # a full disk; the next start asks again
+                self.directory.update(has_asked_peers=True)
+            for server in self.servers:
+                server.driver.release()
+        self.awaited.discard(peer)
 
     # Addresses. The latest information wins, but a peer's report never overrides ``config.peers``.
 
@@ -259,9 +294,10 @@ class Node:
             self.directory.update(code=self.cluster.code, schemas=schemas, addresses=addresses)
         for links, server in zip(self.links, self.servers, strict=True):
             links.is_open = True
-            for node in dict(server.driver.members).keys() - {self.name}:
+            for node in (dict(server.driver.members).keys() | self.awaited) - {self.name}:
                 links.link(node)
         self.is_listening.set()
+        self.clock.call_at(self.clock.now() + LOG_INTERVAL, partial(self.log_problems, []))
 
     def stop(self) -> None:
         """Make the node stop."""
@@ -326,9 +362,6 @@ class Node:
     def status(self, group: int = 0) -> Status:
         """Return the node's status in a group."""
         server, links = self.servers[group], self.links[group].links
-        rejections = {peer: link.rejection for peer, link in links.items() if link.rejection}
-        for peer in server.peers.rolled_back:
-            rejections[peer] = f"{peer} has lost data that it had synced. {REPLACE_HINT}"
         return Status(
             node=self.name,
             leader=server.leader,
@@ -344,9 +377,60 @@ class Node:
             busy=server.driver.busy,
             up=self.clock.now() - self.started,
             is_witness=self.name in self.cluster.witnesses,
-            rejections=tuple(sorted(rejections.items())),
-            divergence=server.digests.dispute,
+            problems=tuple(self.problems(group)),
         )
+
+    def problems(self, group: int) -> Iterator[Problem]:
+        """Yield what is wrong with this node in a group, and with the other members."""
+        server, name = self.servers[group], self.name
+        where = f" in group {group}" if self.cluster.groups > 1 else ""
+        if self.awaited:
+            peers = ", ".join(sorted(self.awaited))
+            yield Problem(name, f"{name} has a new data directory, and waits to hear from {peers}")
+        elif server.leader is None:
+            yield Problem(name, f"{name} knows of no leader{where}")
+        if self.disk.is_full() or not server.driver.has_space:
+            yield Problem(name, f"{name} has a full disk: free space in {self.config.data}")
+        if server.digests.dispute:
+            yield Problem(name, f"{name}{where}: {server.digests.dispute}")
+        for peer, _ in server.driver.members:
+            if peer != name and (text := self.problem_of(peer, group)):
+                yield Problem(peer, text)
+
+    def problem_of(self, peer: NodeId, group: int) -> str | None:
+        """Return what keeps this node from working with ``peer``, if anything.
+
+        Rejected connections may come from anybody, so they only explain why the peer is missing.
+        """
+        link, is_connected = (
+            self.links[group].links.get(peer),
+            self.gateway.is_connected(peer, group),
+        )
+        if peer in self.servers[group].peers.rolled_back:
+            return f"{peer} has lost data that it had synced. {REPLACE_HINT}"
+        if peer in self.gateway.lost_data and not is_connected:
+            return f"{peer} has lost its data directory. {REPLACE_HINT}"
+        if peer not in self.addresses:
+            return f"{self.name} has no address for {peer}: give it with --peers"
+        if link and not link.connection:
+            return f"{self.name} cannot reach {peer} at {link.address}: {link.failure}"
+        if is_connected:
+            return None
+        errors = "; ".join(self.listener.certificate_errors)
+        hint = f", which has rejected certificates: {errors}" if errors else ""
+        return f"{peer} has not connected to {self.name}{hint}"
+
+    def log_problems(self, logged: list[str]) -> None:
+        """Log how the problems differ from those that were ``logged``, and do so again later."""
+        groups = range(self.cluster.groups)
+        texts = [*dict.fromkeys(each.text for group in groups for each in self.problems(group))]
+        for text in logged:
+            if text not in texts:
+                log.info("no longer: %s", text)
+        for text in texts:
+            if text not in logged:
+                log.warning("%s", text)
+        self.clock.call_at(self.clock.now() + LOG_INTERVAL, partial(self.log_problems, texts))
 
 
 def new_event_loop() -> asyncio.AbstractEventLoop:

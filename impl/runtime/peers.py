@@ -7,18 +7,15 @@ decrease across a restart, it ignores the node and tells it to stop. This eviden
 only.
 """
 
-import logging
 from collections.abc import Callable, Hashable
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.messages import RolledBack, SyncStamp
 from paxiom.impl.runtime.ports import Clock, Network, Random
 
-log = logging.getLogger("paxiom")
-
 
 class RolledBackError(Exception):
-    """A peer has seen this node sync records that its write-ahead log no longer has."""
+    """A peer knows that this node has had data that its directory lacks."""
 
 
 class Peers:
@@ -47,8 +44,6 @@ class Peers:
         if stamp.boot != latest.boot and stamp.recovered < latest.synced:
             # A delayed message from before a restart looks the same. In that case the restarted
             # node ignores the RolledBack, and its next message removes it from rolled_back.
-            if source not in self.rolled_back:
-                log.warning("ignoring %s, which has lost data that it had synced", source)
             self.rolled_back.add(source)
             self.send(source, RolledBack(stamp.boot))
             return False

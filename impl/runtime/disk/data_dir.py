@@ -38,6 +38,7 @@ class NodeIdentity:
         code: The fingerprint of the service that wrote the journal; empty if there is no journal.
         schemas: The serialized form of that service's classes, to detect incompatible upgrades.
         rolled_back: The evidence that this directory has lost synced data, if any.
+        has_asked_peers: Whether each peer has had one chance to say that this node lost its data.
         format: The version of the directory's layout.
     """
 
@@ -50,6 +51,7 @@ class NodeIdentity:
     code: str = ""
     schemas: tuple[Schema, ...] = ()
     rolled_back: str = ""
+    has_asked_peers: bool = False
     format: int = FORMAT
 
 

@@ -5,6 +5,7 @@ Writes and syncs run in a separate thread, so that a node with a slow disk still
 
 import fcntl
 import os
+import shutil
 from collections.abc import Callable
 from contextlib import suppress
 from errno import ENOSPC
@@ -42,6 +43,7 @@ class FileDisk:
     def __init__(self, directory: Path, post: Post) -> None:
         self.directory, self.post = directory, post
         self.syncs, self.last_sync = Histogram(), 0.0
+        self.rejected_size = 0  # the bytes of the last write for which there was no space
         self.path, self.reserve = directory / "journal", directory / "reserve"
         self.file = self.open()
         sync(self.file)  # a killed process may have left a record in the page cache only
@@ -70,6 +72,12 @@ class FileDisk:
             return False
         return True
 
+    def is_full(self) -> bool:
+        """Return whether a write has failed for lack of space, and might fail again."""
+        if not self.rejected_size:
+            return False
+        return shutil.disk_usage(self.directory).free < self.rejected_size + RESERVE
+
     def append(self, content: bytes, done: Done) -> None:
         """Append ``content``."""
         self.jobs.put((self.append_now, content, done))
@@ -97,6 +105,7 @@ class FileDisk:
             except OSError as caught:
                 error = caught
                 if error.errno == ENOSPC:
+                    self.rejected_size = len(content)
                     self.reserve.unlink(missing_ok=True)
             self.last_sync = perf_counter() - start
             self.syncs.observe(self.last_sync)

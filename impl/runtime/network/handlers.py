@@ -46,15 +46,15 @@ decode_stale_read = msgpack.Decoder(tuple[Literal["StaleRead"], int, Raw]).decod
 class Gateway:
     """Authorizes new connections, and passes them to the ``handlers`` of their groups.
 
-    ``nodes`` has the address of every node that is or was a member; ``on_hello`` is called when
-    such a node connects. With TLS (``uses_tls``), a certificate identifies a node if its common
-    name is in ``nodes``, and a client otherwise.
+    ``hello`` identifies this node. ``nodes`` has the address of every node that is or was a member;
+    ``on_hello`` is called when such a node connects. With TLS (``uses_tls``), a certificate
+    identifies a node if its common name is in ``nodes``, and a client otherwise.
     """
 
     def __init__(
         self,
         cluster: Cluster,
-        node: NodeId,
+        hello: Hello,
         directory: DataDirectory,
         nodes: Mapping[NodeId, str],
         on_hello: Callable[[Hello], object],
@@ -62,16 +62,21 @@ class Gateway:
         *,
         uses_tls: bool,
     ) -> None:
-        self.cluster, self.node, self.directory = cluster, node, directory
+        self.cluster, self.hello, self.node, self.directory = cluster, hello, hello.node, directory
         self.nodes, self.on_hello, self.handlers = nodes, on_hello, handlers
         self.uses_tls = uses_tls
         self.decode_hello = cluster.codec.decoder(Hello)
         self.peers: dict[tuple[NodeId, int], Connection] = {}  # one for each node and group
+        self.lost_data: set[NodeId] = set()  # peers that last connected with another directory
 
     @property
     def clients(self) -> list[Connection]:
         """The connections of clients."""
         return [each for handler in self.handlers for each in handler.clients if not each.is_closed]
+
+    def is_connected(self, node: NodeId, group: int) -> bool:
+        """Return whether ``node`` has an open connection to this node."""
+        return (node, group) in self.peers and not self.peers[node, group].is_closed
 
     def accept(self, admit: Admit) -> Connection:
         """Return a new Connection, which calls ``admit`` once its handshake has ended."""
@@ -90,13 +95,14 @@ class Gateway:
     def greet(self, connection: Connection, admit: Admit, payload: bytes) -> None:
         """Handle the Hello."""
         hello, common_name = self.decode_hello(payload), certified_name(connection.transport)
-        if reason := self.rejection(hello, common_name):
-            connection.send(self.cluster.codec.encode(Refusal(reason)))
-            connection.close(reason)
+        if refusal := self.refusal(hello, common_name):
+            connection.send(self.cluster.codec.encode(refusal))
+            connection.close(refusal.reason)
             return
         handler = self.handlers[hello.group]
         if hello.node:
             self.on_hello(hello)
+            self.lost_data.discard(hello.node)
             if old := self.peers.get((hello.node, hello.group)):
                 old.close()
             self.peers[hello.node, hello.group] = connection
@@ -112,8 +118,23 @@ class Gateway:
         connection.acknowledges = True
         admit()
 
+    def refusal(self, hello: Hello, common_name: str | None) -> Refusal | None:
+        """Return the response to a Hello that is rejected, or None if it is admitted.
+
+        The first directory that is admitted under a name is the only one that ever will be.
+        """
+        if reason := self.rejection(hello, common_name):
+            return Refusal(reason)
+        if hello.node and not self.directory.is_same_incarnation(hello.node, hello.incarnation):
+            self.lost_data.add(hello.node)
+            reason = (
+                f"{hello.node} has lost its data directory, or {self.node} is in another cluster"
+            )
+            return Refusal(reason, self.hello)
+        return None
+
     def rejection(self, hello: Hello, common_name: str | None) -> str | None:
-        """Return the reason to reject a connection, or None. ``cluster status`` shows it."""
+        """Return the reason to reject a connection, whichever directory its sender has, or None."""
         node, cluster = hello.node, str(self.cluster)
         if hello.version != VERSION:
             return (
@@ -143,10 +164,10 @@ class Gateway:
                 f"{self.node} runs another version of {self.cluster.name} than {node}: start all "
                 "nodes with the same code, and with --upgrade where it has changed"
             )
-        if not self.directory.is_same_incarnation(node, hello.incarnation):
+        if hello.remembered not in ("", self.hello.incarnation):
             return (
-                f"{node} has lost its data directory, and with it its votes and log. Restore "
-                "the directory, or replace the node with `paxiom cluster member`"
+                f"{self.node} does not have the data directory that {node} remembers at its "
+                "address: it has lost its data, or the address is wrong"
             )
         return None
 

@@ -1,7 +1,6 @@
 """Connections to the other nodes. Each node opens a send-only connection to each peer."""
 
 import asyncio
-import logging
 import time
 from collections.abc import Callable, Hashable, Mapping
 from contextlib import suppress
@@ -13,8 +12,6 @@ from paxiom.impl.runtime.messages import Refusal, Welcome
 from paxiom.impl.runtime.network.addresses import Certificates, certified_name, parse
 from paxiom.impl.runtime.network.frames import MAX_UNSENT, Connection, dial
 from paxiom.impl.runtime.ports import Random
-
-log = logging.getLogger("paxiom")
 
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # seconds between attempts to connect
 
@@ -68,7 +65,11 @@ class Links:
 
 
 class Link:
-    """A connection to ``node`` that is reopened, with backoff, whenever it ends."""
+    """A connection to ``node`` that is reopened, with backoff, whenever it ends.
+
+    ``hello`` returns the first message for a node. ``on_attempt`` is called when an attempt to
+    connect has succeeded or failed, with the peer's Refusal if there was one.
+    """
 
     task: asyncio.Task[None]
 
@@ -76,16 +77,17 @@ class Link:
         self,
         node: NodeId,
         address: str,
-        hello: bytes,
+        hello: Callable[[NodeId], bytes],
+        on_attempt: Callable[[NodeId, Refusal | None], object],
         random: Random,
         certificates: Certificates | None,
     ) -> None:
         self.node, self.address, self.hello, self.random = node, address, hello, random
-        self.certificates = certificates
-        self.connection: Connection | None = None
+        self.certificates, self.on_attempt = certificates, on_attempt
+        self.connection: Connection | None = None  # set once the peer has admitted this node
         self.peer_connected = asyncio.Event()  # set when the peer connects; ends the backoff
         self.lost = 0  # the number of dropped messages
-        self.rejection = ""  # why the peer rejected the latest Hello
+        self.failure = "no answer yet"  # why there is no connection
 
     def send(self, payload: bytes) -> None:
         """Send a message, or drop it if the connection is down or congested.
@@ -99,18 +101,16 @@ class Link:
 
     async def maintain(self) -> None:
         """Reconnect forever."""
-        backoff, last_reason = MIN_BACKOFF, ""
+        backoff = MIN_BACKOFF
         while True:
             start = time.monotonic()
-            reason = await self.connect()
+            self.failure = await self.connect()
+            self.on_attempt(self.node, None)
             backoff = (
                 MIN_BACKOFF
                 if time.monotonic() > start + MAX_BACKOFF
                 else min(2 * backoff, MAX_BACKOFF)
             )
-            if backoff == MAX_BACKOFF and reason != last_reason:
-                log.warning("%s cannot be reached: %s", self.node, reason)
-                last_reason = reason
             with suppress(TimeoutError):
                 async with asyncio.timeout(self.random.uniform(backoff / 2, backoff)):
                     await self.peer_connected.wait()
@@ -121,7 +121,6 @@ class Link:
         try:
             connection = await dial(parse(self.address), self.certificates)
         except OSError as error:
-            self.rejection = ""
             return error.strerror or str(error) or "timed out"
         if self.certificates and (name := certified_name(connection.transport)) != self.node:
             connection.close()
@@ -129,8 +128,7 @@ class Link:
         closed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         connection.closed = lambda reason: None if closed.done() else closed.set_result(reason)
         connection.receive = partial(self.on_greeting, connection)
-        connection.send(self.hello)
-        self.connection = connection
+        connection.send(self.hello(self.node))
         try:
             return connection.reason if connection.is_closed else await closed
         finally:
@@ -138,8 +136,11 @@ class Link:
             connection.close()
 
     def on_greeting(self, connection: Connection, payload: bytes) -> None:
-        """Handle the response to the Hello, which is all that the peer ever sends."""
+        """Handle the response to the Hello, which is the only message that the peer sends."""
         greeting = decode_greeting(payload)
-        self.rejection = greeting.reason if isinstance(greeting, Refusal) else ""
-        if self.rejection:
-            connection.close(self.rejection)
+        if isinstance(greeting, Refusal):
+            connection.close(greeting.reason)
+            self.on_attempt(self.node, greeting)
+        else:
+            self.connection = connection
+            self.on_attempt(self.node, None)

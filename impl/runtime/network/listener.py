@@ -7,17 +7,19 @@ descriptors nor lock out new connections.
 """
 
 import asyncio
+import logging
 import resource
 import socket
 from collections.abc import Callable
-from contextlib import suppress
 from errno import EADDRNOTAVAIL, EAFNOSUPPORT
 from functools import partial
-from ssl import SSLContext
+from ssl import SSLCertVerificationError, SSLContext
 
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.impl.runtime.network.frames import MAX_HANDSHAKE_FRAME, Connection, tune
+
+log = logging.getLogger("paxiom")
 
 MAX_PENDING, MAX_CLIENTS = 256, 1_000
 HANDSHAKE = 10.0  # seconds allowed for the TLS handshake and the Hello
@@ -40,6 +42,8 @@ class Listener:
         self.sockets: list[socket.socket] = []
         self.pending: dict[asyncio.Task[None], bool] = {}  # oldest first; True while closing
         self.retries: dict[socket.socket, asyncio.TimerHandle] = {}
+        # Why certificates were rejected. OpenSSL has few such messages, so nobody can flood this.
+        self.certificate_errors: list[str] = []
 
     def listen(
         self, address: str, protocol: Callable[[Admit], Connection], tls: SSLContext | None = None
@@ -103,11 +107,17 @@ class Listener:
         tls: SSLContext | None,
     ) -> None:
         """Wait until the connection is admitted, has failed, or has timed out."""
-        with suppress(OSError):
+        try:
             async with asyncio.timeout(HANDSHAKE):
                 tune(accepted)
                 await self.loop.connect_accepted_socket(lambda: connection, accepted, ssl=tls)
                 await admitted.wait()
+        except SSLCertVerificationError as error:
+            if error.verify_message not in self.certificate_errors:
+                self.certificate_errors.append(error.verify_message)
+                log.warning("rejected the certificate of a connection: %s", error.verify_message)
+        except OSError:
+            pass  # such as a port scan
 
     def end_handshake(
         self,

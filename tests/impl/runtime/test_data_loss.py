@@ -207,8 +207,7 @@ def test_a_node_restored_from_a_stale_backup_stops_and_shows_in_the_status(tmp_p
             shutil.copytree(tmp_path / "backup", second.data, dirs_exist_ok=True)
             with pytest.raises(RolledBackError, match="missing records that n1 saw it sync"):
                 await asyncio.wait_for(Node(cluster, second).run(), 60)
-            ((rejected, reason),) = peer.status().rejections
-            assert rejected == N2
+            (reason,) = (each.text for each in peer.status().problems if each.node == N2)
             assert reason.startswith("n2 has lost data")
             assert "`paxiom cluster member`" in reason
         with pytest.raises(RefusedError, match="n2 has lost data"):

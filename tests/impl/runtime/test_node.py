@@ -428,7 +428,7 @@ def test_nodes_have_the_names_in_their_certificates(tmp_path: Path, certificates
     async def run() -> None:
         (address,) = free_addresses(1)
         async with running(with_short_timeouts(), config(tmp_path / "data", address, own)):
-            link = Link(N2, address, b"", Random(1), other)  # noqa: S311 - only for the backoff
+            link = Link(N2, address, lambda _: b"", print, Random(1), other)  # noqa: S311 - only for the backoff
             assert await link.connect() == "the certificate at that address is for n1"
 
     asyncio.run(run())

@@ -180,28 +180,26 @@ def test_a_sharded_service(tmp_path: Path) -> None:
 def test_a_node_that_lags_or_is_unreachable_is_shown() -> None:
     n1, n2, n3 = node_ids(3)
     facts: dict[str, Any] = dict.fromkeys((each.name for each in fields(Status)), 0)
-    facts |= {"leader": n1, "last_sync": 0.0021, "up": 61.2, "rejections": ()}
-    found = {
+    facts |= {"leader": n1, "last_sync": 0.0021, "up": 61.2, "problems": ()}
+    found: dict[NodeId, Status | ConnectionError] = {
         n1: Status(**{**facts, "node": n1, "applied": 9}),
         n2: Status(**{**facts, "node": n2, "applied": 7}),
-        n3: None,
+        n3: ConnectionError("refused"),
     }
     _, *rows = (str(line).split() for line in lines([found]))
     assert rows == [
         ["n1", "leads", "0", "9", "0", "0", "2.1", "ms", "0", "61", "s"],
         ["n2", "follows", "n1", "0", "7", "2", "0", "2.1", "ms", "0", "61", "s"],
         ["n3", "unreachable"],
+        ["n3", "gives", "no", "status:", "refused"],
     ]
 
 
-def test_status_names_lost_data_and_divergence() -> None:
-    n1, n2, n3 = node_ids(3)
+def test_status_names_nodes_that_disagree_on_the_leader() -> None:
+    n1, n2 = node_ids(2)
     facts: dict[str, Any] = dict.fromkeys((each.name for each in fields(Status)), 0)
-    rejections = (n3, "n3 has lost data"), ("removed", "it is no member any more")
-    facts |= {"node": n1, "rejections": rejections, "divergence": "it has diverged from n2"}
-    *_, diverged, lost = map(str, lines([{n1: Status(**facts), n2: None, n3: None}]))
-    assert diverged == "n1: it has diverged from n2"
-    assert lost.startswith("n3 has lost data")
+    found = {n: Status(**{**facts, "node": n, "leader": n, "problems": ()}) for n in (n1, n2)}
+    assert str([*lines([found])][-1]).startswith("n2 takes n2 for the leader")
 
 
 @pytest.mark.thorough

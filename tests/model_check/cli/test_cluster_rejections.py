@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.names import node_ids
 from paxiom.impl.runtime import node as node_module
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.messages import VERSION
@@ -60,7 +60,6 @@ def its_own_address_for_a_peer(cluster: Cluster, config: NodeConfig, _: object) 
 @pytest.mark.parametrize(
     ("mistake", "reason", "remedy"),
     [
-        (an_empty_directory, "n3 has lost its data directory", "`paxiom cluster member`"),
         (other_code, "n3 runs another version of test", "--upgrade"),
         (another_cluster, "n3 belongs to another cluster", "the same service and options"),
         (more_groups, "n1 has no group 1", "the same --groups"),
@@ -108,8 +107,8 @@ def test_a_rejection_ends_when_the_peer_admits_the_same_link(tmp_path: Path) -> 
         async with running(with_short_timeouts((N1, N2)), first, second) as (one, other):
             other.gateway.nodes = {}
             other.gateway.close()
-            await until(lambda: N2 in dict[NodeId, str](one.status().rejections))
+            await until(lambda: "n2 has no peer called n1" in str(one.status().problems))
             other.gateway.nodes = other.addresses
-            await until(lambda: not one.status().rejections)
+            await until(lambda: not one.status().problems)
 
     asyncio.run(run())

@@ -11,6 +11,7 @@ from paxiom.impl.requests import ConfChange, Members
 from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.disk.data_dir import RefusedError
+from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network.addresses import parse
 from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.output import notify
@@ -92,7 +93,7 @@ async def _has_applied(
         async with asyncio.timeout(client.timeout):
             while True:
                 status = await client.status_at(address, group)
-                if status and status.node == node and status.applied >= index:
+                if isinstance(status, Status) and status.node == node and status.applied >= index:
                     return True
                 await asyncio.sleep(POLL_SECONDS)
     return False

@@ -14,7 +14,7 @@ from rich.text import Text
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.cluster import codec_of_clients
-from paxiom.impl.runtime.messages import Status
+from paxiom.impl.runtime.messages import Problem, Status
 from paxiom.model_check.cli.commands.cluster.call import Connection
 from paxiom.model_check.cli.output import show
 from paxiom.model_check.report.exit_codes import SUCCESS, VIOLATED
@@ -25,43 +25,42 @@ HEADINGS = "node", "", "term", "applied", "lag", "pending", "last sync", "electi
 UNREACHABLE = "unreachable"
 REFRESH_SECONDS = 1.0
 
-Statuses = Sequence[Mapping[NodeId, Status | None]]  # one mapping per group
+Answers = Mapping[NodeId, Status | ConnectionError]
+Statuses = Sequence[Answers]  # one mapping per group
 
 
 AsJson = Annotated[bool, Parameter(name="--json", help="Print the result as JSON.")]
 
 
 def status(*, as_json: AsJson = False, connection: Connection = Connection()) -> int:
-    """Show the role, term and replication lag of each node of a running service.
+    """Show the role, term and replication lag of each node of a running service, and any problems.
 
     On a terminal, the table refreshes until Ctrl-C is pressed. With --json, the output has one
     object for each consensus group.
 
-    Exit codes: 0 all nodes respond, admit each other, agree on the leader and have intact data;
-    1 one of these conditions fails; 2 no node is reachable.
+    Exit codes: 0 all nodes are healthy; 1 there are problems; 2 no node is reachable.
     """
     with connection.user_errors():
         statuses = asyncio.run(_poll(connection, watch=Console().is_terminal and not as_json))
     if as_json:
-        sys.stdout.write(dumps(to_builtins(statuses, enc_hook=str)))
+        groups = [{**dict.fromkeys(group), **responses(group)} for group in statuses]
+        sys.stdout.write(dumps(to_builtins(groups, enc_hook=str)))
     else:
         show(lambda _: lines(statuses))
-    leaders = [{each and each.leader for each in group.values()} for group in statuses]
-    agree = all(len(each) == 1 and None not in each for each in leaders)
-    return SUCCESS if agree and not any(map(problems, statuses)) else VIOLATED
+    return VIOLATED if any(map(problems, statuses)) else SUCCESS
 
 
 async def _poll(connection: Connection, *, watch: bool) -> Statuses:
     """Poll all nodes once or, if ``watch`` is set, repeatedly until Ctrl-C is pressed."""
     async with connection.client(codec_of_clients()) as client:
         groups = range((await client.welcome()).groups)
-        statuses = [await client.status(group) for group in groups]
+        statuses = [await client.status_or_error(group) for group in groups]
         if watch:
             with suppress(asyncio.CancelledError), Live(transient=True) as live:
                 while True:
                     live.update(Group(*lines(statuses)))
                     await asyncio.sleep(REFRESH_SECONDS)
-                    statuses = [await client.status(group) for group in groups]
+                    statuses = [await client.status_or_error(group) for group in groups]
         return statuses
 
 
@@ -69,31 +68,39 @@ def lines(statuses: Statuses) -> Iterator[Text]:
     """Render one line per node, repeated for each group if there are several groups."""
     rows, is_healthy = [], []
     for number, group in enumerate(statuses):
+        unhealthy = {problem.node for problem in problems(group)}
         for row in rows_of(group):
             rows.append((str(number), *row) if len(statuses) > 1 else row)
-            named = any(each.startswith((f"{row[0]} ", f"{row[0]}:")) for each in problems(group))
-            is_healthy.append(row[1] != UNREACHABLE and not named)
+            is_healthy.append(row[0] not in unhealthy)
     yield from table(("group", *HEADINGS) if len(statuses) > 1 else HEADINGS, rows, is_healthy)
-    for line in dict.fromkeys(each for group in statuses for each in problems(group)):
+    for line in dict.fromkeys(each.text for group in statuses for each in problems(group)):
         yield Text(line, "red")
 
 
-def problems(group: Mapping[NodeId, Status | None]) -> list[str]:
-    """Describe each member that is rejected or has diverged."""
-    descriptions = []
-    for node, status in group.items():
-        if status and status.divergence:
-            descriptions.append(f"{node}: {status.divergence}")
-        if status:
-            descriptions += [reason for peer, reason in status.rejections if peer in group]
-    return descriptions
+def responses(group: Answers) -> dict[NodeId, Status]:
+    """Return the statuses of the nodes that have responded."""
+    return {node: each for node, each in group.items() if isinstance(each, Status)}
 
 
-def rows_of(group: Mapping[NodeId, Status | None]) -> Iterator[tuple[str, ...]]:
+def problems(group: Answers) -> list[Problem]:
+    """Return the problems that the nodes report, and those that only an observer of all sees."""
+    found: list[Problem] = []
+    leaders = {each.leader for each in responses(group).values()} - {None}
+    for node, answer in group.items():
+        if isinstance(answer, ConnectionError):
+            found.append(Problem(node, f"{node} gives no status: {answer}"))
+            continue
+        found += answer.problems
+        if answer.leader and len(leaders) > 1:
+            found.append(Problem(node, f"{node} takes {answer.leader} for the leader; not all do"))
+    return found
+
+
+def rows_of(group: Answers) -> Iterator[tuple[str, ...]]:
     """Yield the table row of each node."""
-    max_applied = max((each.applied for each in group.values() if each), default=0)
+    max_applied = max((each.applied for each in responses(group).values()), default=0)
     for node, each in group.items():
-        if each is None:
+        if isinstance(each, ConnectionError):
             yield node, UNREACHABLE, *[""] * (len(HEADINGS) - 2)
             continue
         role = "leads" if each.leader == node else f"follows {each.leader or 'nobody'}"

@@ -1,0 +1,225 @@
+"""A node that has lost its data directory stops, and nobody else can make a node stop."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom.impl.names import node_ids
+from paxiom.impl.runtime.client import connect
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.deploy import presets
+from paxiom.impl.runtime.disk.data_dir import RefusedError
+from paxiom.impl.runtime.messages import Refusal
+from paxiom.impl.runtime.network import frames
+from paxiom.impl.runtime.network.addresses import parse
+from paxiom.impl.runtime.node import Node, NodeConfig
+from paxiom.impl.runtime.peers import RolledBackError
+from paxiom.impl.services.kv import Get, KeyValueStore, Put
+from support.running import configs, running, until, with_short_timeouts
+
+N1, N2, N3 = NODES = node_ids(3)
+CLUSTER = with_short_timeouts(NODES)
+
+
+@pytest.fixture(autouse=True)
+def patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    """No peer times out because the machine is busy."""
+    monkeypatch.setattr(frames, "SILENCE", 600)
+
+
+async def call(where: NodeConfig, operation: Any) -> Any:
+    async with connect(KeyValueStore, where.listen, timeout=60) as store:
+        return await store.call(operation)
+
+
+async def meet(cluster: Cluster, *members: NodeConfig) -> None:
+    """Run the nodes until all have met, and write x."""
+    async with running(cluster, *members) as nodes:
+        await until(lambda: all(len(n.directory.identity.known) == len(nodes) - 1 for n in nodes))
+        await call(members[0], Put("x", "1"))
+
+
+def emptied(config: NodeConfig) -> NodeConfig:
+    return replace(config, data=config.data.with_suffix(".empty"))
+
+
+@asynccontextmanager
+async def silent(address: str) -> AsyncIterator[None]:
+    """Accept connections, and say nothing."""
+    writers = list[asyncio.StreamWriter]()
+    server = await asyncio.start_server(lambda _, writer: writers.append(writer), *parse(address))
+    try:
+        yield
+    finally:
+        server.close()
+        for writer in writers:
+            writer.close()
+
+
+def says(node: Node, text: str) -> bool:
+    return any(text in problem.text for problem in node.status().problems)
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize(("protocol", "groups"), [("raft", 1), ("raft", 2), ("raft-leases", 1)])
+def test_nodes_that_have_lost_their_directories_stop(
+    tmp_path: Path, protocol: str, groups: int
+) -> None:
+    made = presets.cluster(KeyValueStore(), "test", NODES, protocol, groups=groups)
+    cluster = replace(made, timing=with_short_timeouts(NODES, protocol=protocol).timing)
+    survivor, *others = configs(tmp_path)
+
+    async def run() -> None:
+        await meet(cluster, survivor, *others)
+        async with running(cluster, survivor) as (peer,):
+            wiped = [Node(cluster, emptied(each)) for each in others]
+            ends = asyncio.gather(*(each.run() for each in wiped), return_exceptions=True)
+            for error in await asyncio.wait_for(ends, 60):
+                assert isinstance(error, RolledBackError)
+                assert "n1 has known it with another data directory" in str(error)
+            assert says(peer, "n2 has lost its data directory")
+            with pytest.raises(RefusedError, match=r"n2 has lost data.*its real data directory"):
+                Node(cluster, emptied(others[0]))
+            async with running(cluster, *others):  # the remedy
+                assert await call(survivor, Get("x")) == "1"
+                await until(lambda: not peer.status().problems)
+
+    asyncio.run(run())
+
+
+def test_a_node_that_joins_again_without_its_directory_stops(tmp_path: Path) -> None:
+    """It knows its peer only from --join, not as an initial member."""
+    first, second = configs(tmp_path, 2)
+    cluster = with_short_timeouts((N2, N3))
+    joining = replace(second, peers={N2: second.listen}, members=((N1, first.listen),))
+
+    async def run() -> None:
+        async with running(cluster, first) as (peer,):
+            async with running(cluster, joining):
+                await until(lambda: N2 in peer.directory.identity.known)
+            with pytest.raises(RolledBackError):
+                await asyncio.wait_for(Node(cluster, emptied(joining)).run(), 60)
+
+    asyncio.run(run())
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("groups", [1, 2])
+def test_a_new_directory_waits_for_each_peer_once(tmp_path: Path, groups: int) -> None:
+    *majority, third = configs(tmp_path)
+    cluster = replace(
+        presets.cluster(KeyValueStore(), "test", NODES, groups=groups), timing=CLUSTER.timing
+    )
+
+    async def wait_in_vain() -> None:
+        async with running(cluster, *majority) as nodes:
+            await until(lambda: all(says(each, "waits to hear from n3") for each in nodes))
+            await asyncio.sleep(0.3)  # several election timeouts
+            servers = [server for each in nodes for server in each.servers]
+            assert {server.driver.state.server.term for server in servers} == {0}
+
+    async def run() -> None:
+        async with silent(third.listen):
+            await wait_in_vain()
+            await wait_in_vain()  # a restart does not end the wait
+            with pytest.MonkeyPatch.context() as patch:
+                patch.setattr(frames, "SILENCE", 0.1)
+                async with running(cluster, *majority) as nodes:
+                    await until(lambda: not any(says(each, "waits to hear") for each in nodes))
+            async with running(cluster, *majority) as nodes:  # and now it does not begin again
+                await until(lambda: all(server.leader for server in nodes[0].servers))
+
+    asyncio.run(run())
+
+
+@pytest.mark.thorough
+def test_a_loss_is_detected_only_once_a_peer_that_knew_the_node_is_up(tmp_path: Path) -> None:
+    survivor, *others = configs(tmp_path)
+
+    async def run() -> None:
+        await meet(CLUSTER, survivor, *others)
+        wiped = [Node(CLUSTER, emptied(each)) for each in others]
+        ends = asyncio.gather(*(each.run() for each in wiped), return_exceptions=True)
+        assert await call(others[0], Get("x")) is None
+        async with running(CLUSTER, survivor):
+            assert {type(each) for each in await asyncio.wait_for(ends, 60)} == {RolledBackError}
+
+    asyncio.run(run())
+
+
+@pytest.mark.thorough
+def test_a_node_of_a_twin_cluster_stops_nobody(tmp_path: Path) -> None:
+    """The clusters have the same description and addresses, and each side accuses the other."""
+    first, second, third = members = configs(tmp_path)
+    twins = [emptied(each) for each in members]
+
+    async def run() -> None:
+        await meet(CLUSTER, *twins)
+        await meet(CLUSTER, *members)
+        async with running(CLUSTER, first, second, twins[2]) as nodes:
+            links = [
+                each.links[0].links[peer] for each, peer in zip(nodes, (N3, N3, N1), strict=True)
+            ]
+            await until(lambda: all("data directory" in link.failure for link in links))
+            assert await call(first, Get("x")) == "1"
+        async with running(CLUSTER, first, third):
+            assert await call(third, Get("x")) == "1"
+
+    asyncio.run(run())
+
+
+@pytest.mark.thorough
+def test_a_twin_that_dials_first_is_not_taken_for_the_real_peer(tmp_path: Path) -> None:
+    """Otherwise n1 would accuse the real n2, which would believe it."""
+    first, second, third = members = configs(tmp_path)
+    twins = [emptied(each) for each in members]
+    elsewhere = replace(twins[1], listen=configs(tmp_path, 1)[0].listen)
+
+    async def run() -> None:
+        await meet(CLUSTER, *twins)
+        await meet(CLUSTER, second, third)
+        async with running(CLUSTER, first):
+            async with running(CLUSTER, elsewhere) as (twin,):
+                await until(lambda: says(twin, "n1 does not have the data directory"))
+            async with running(CLUSTER, second):
+                await call(first, Put("x", "2"))
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize(
+    ("forgery", "is_believed"),
+    [
+        ({}, True),
+        ({"node": None}, False),
+        ({"node": N3}, False),
+        ({"incarnation": "wiped"}, False),
+        ({"cluster": "another"}, False),
+        ({"code": "other"}, False),
+        (None, False),
+    ],
+)
+def test_only_a_peer_that_would_be_admitted_is_believed(
+    tmp_path: Path, forgery: dict[str, Any] | None, *, is_believed: bool
+) -> None:
+    first, second, _ = configs(tmp_path)
+
+    async def run() -> None:
+        async with running(CLUSTER, first, second) as (one, other):
+            await until(lambda: N2 in one.directory.identity.known)
+            accuser = None if forgery is None else replace(other.hello, **forgery)
+            refusal = Refusal("n1 has lost its data directory", accuser)
+            vars(other.gateway)["refusal"] = lambda *_: refusal
+            other.gateway.close()
+            await until(lambda: one.failure or says(one, refusal.reason))
+
+    if is_believed:
+        with pytest.raises(RolledBackError):
+            asyncio.run(run())
+    else:
+        asyncio.run(run())
