@@ -157,6 +157,34 @@ def test_a_node_that_missed_a_change_learns_of_the_new_member_and_its_move(tmp_p
     asyncio.run(run())
 
 
+@pytest.mark.thorough
+def test_a_node_that_missed_a_replacement_needs_the_new_member_in_its_peers(tmp_path: Path) -> None:
+    """The remedy in docs/how-to/members.md, for when no member that it knows is left."""
+    (first, second, third, fourth), cluster = configs(tmp_path, 4), with_short_timeouts(node_ids(3))
+    n4, founders = fourth.node, {node: first.peers[node] for node in node_ids(3)}
+    first, second, unaware = (replace(each, peers=founders) for each in (first, second, third))
+
+    async def run() -> None:
+        async with running(cluster, fourth) as (new,):
+            async with (
+                running(cluster, first, second),
+                connect(KeyValueStore, second.listen, timeout=60) as store,
+            ):
+                added = frozenset({n4})
+                await store.change(ConfChange(learners=added, addresses=((n4, fourth.listen),)))
+                await store.change(ConfChange(add=added, remove=frozenset({N1})))
+                await store.call(Put("x", "1"))
+            async with running(cluster, unaware):
+                await until(lambda: "n3 has no peer called n4" in str(new.status().problems))
+            async with (
+                running(cluster, third),
+                connect(KeyValueStore, third.listen, timeout=60) as store,
+            ):
+                assert await store.call(Get("x")) == "1"
+
+    asyncio.run(run())
+
+
 # --- requests -------------------------------------------------------------------------------------
 
 
