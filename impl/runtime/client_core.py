@@ -333,7 +333,7 @@ class ClientCore:
 
     def time_out(self, call: Call) -> None:
         """Fail a call at its deadline."""
-        timeout_text = f"within {call.timeout:g} seconds{call.problem}"
+        timeout_text = f"within {round(call.timeout, 2):g} seconds{call.problem}"
         if call.is_pinned:
             self.finish(call, error=ConnectionError(f"no response {timeout_text}"))
         elif call.was_ever_sent:

@@ -92,6 +92,7 @@ def test_a_certificate_for_servers_only_is_a_problem(tmp_path: Path) -> None:
         authority.cert_pem.write_to_path(own / "ca.pem")
         issued.cert_chain_pems[0].write_to_path(own / "cert.pem")
         issued.private_key_pem.write_to_path(own / "key.pem")
+    own = tmp_path / "tls" / N2
     old = x509.load_pem_x509_certificate((own / "cert.pem").read_bytes())
     builder = x509.CertificateBuilder(
         old.issuer,
