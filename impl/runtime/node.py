@@ -291,7 +291,12 @@ class Node:
         identity, schemas = self.directory.identity, self.cluster.codec_of_service.schemas()
         if (identity.code, identity.addresses) != (self.cluster.code, self.addresses):
             addresses = dict(self.addresses)
-            self.directory.update(code=self.cluster.code, schemas=schemas, addresses=addresses)
+            self.directory.update(
+                code=self.cluster.code,
+                schemas=schemas,
+                addresses=addresses,
+                has_asked_peers=not self.awaited,
+            )
         for links, server in zip(self.links, self.servers, strict=True):
             links.is_open = True
             for node in (dict(server.driver.members).keys() | self.awaited) - {self.name}:

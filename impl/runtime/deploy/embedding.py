@@ -12,7 +12,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.runtime.client import AsyncClient
 from paxiom.impl.runtime.cluster import codec_of_clients
 from paxiom.impl.runtime.deploy.presets import cluster
-from paxiom.impl.runtime.disk.data_dir import RefusedError, read_initial_members
+from paxiom.impl.runtime.disk.data_dir import RefusedError, read_identity
 from paxiom.impl.runtime.messages import Status
 from paxiom.impl.runtime.network.addresses import Certificates, is_local, parse
 from paxiom.impl.runtime.node import Node, NodeConfig
@@ -136,12 +136,13 @@ async def find_initial_members(
 ) -> tuple[tuple[NodeId, ...], NodeConfig]:
     """Return the cluster's initial members, and the configuration to use.
 
-    The initial members are read from the data directory. If the directory is new, they are fetched
-    from the node at ``join``; without ``join``, they are ``config.peers``. For a joining node, the
-    returned configuration also lists the current members.
+    The initial members are read from the data directory. Until the node has started on it, they are
+    fetched from the node at ``join``; without ``join``, they are ``config.peers``. For a joining
+    node, the returned configuration also lists the current members.
     """
-    if stored := read_initial_members(config.data):
-        return stored, config
+    identity = read_identity(config.data)
+    if identity and (identity.code or not join):
+        return tuple(map(NodeId, identity.initial_members)), config
     if not join:
         return tuple(config.peers), config
     if parse(address := config.peers[config.node])[0] in ("0.0.0.0", "::"):  # noqa: S104 - rejected

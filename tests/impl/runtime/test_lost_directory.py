@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.client import connect
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy import presets
+from paxiom.impl.runtime.deploy.embedding import serve
 from paxiom.impl.runtime.disk.data_dir import RefusedError
 from paxiom.impl.runtime.messages import Refusal
 from paxiom.impl.runtime.network import frames
@@ -92,18 +94,39 @@ def test_nodes_that_have_lost_their_directories_stop(
     asyncio.run(run())
 
 
-def test_a_node_that_joins_again_without_its_directory_stops(tmp_path: Path) -> None:
-    """It knows its peer only from --join, not as an initial member."""
+@pytest.mark.thorough
+@pytest.mark.parametrize("fails_first", [False, True])
+def test_an_embedded_node_that_joins_again_without_its_directory_stops(
+    tmp_path: Path, *, fails_first: bool
+) -> None:
+    """It learns of n1 only through ``join``, even if an earlier start has left a directory."""
     first, second = configs(tmp_path, 2)
-    cluster = with_short_timeouts((N2, N3))
-    joining = replace(second, peers={N2: second.listen}, members=((N1, first.listen),))
+    peers = {"n1": first.listen, "n2": second.listen}
+    node = partial(serve, KeyValueStore, name="n2", peers={"n2": second.listen}, join=first.listen)
 
     async def run() -> None:
-        async with running(cluster, first) as (peer,):
-            async with running(cluster, joining):
-                await until(lambda: N2 in peer.directory.identity.known)
+        async with serve(KeyValueStore, name="n1", peers=peers, data=first.data):
+            async with node(data=second.data):
+                await call(first, Put("x", "1"))
+            if fails_first:
+                with pytest.raises(RefusedError, match="cannot listen"):
+                    async with node(data=tmp_path / "empty", listen=first.listen):
+                        pass
             with pytest.raises(RolledBackError):
-                await asyncio.wait_for(Node(cluster, emptied(joining)).run(), 60)
+                async with node(data=tmp_path / "empty") as wiped:
+                    await asyncio.wait_for(wiped.wait(), 60)
+
+    asyncio.run(run())
+
+
+def test_a_founder_without_peers_has_nobody_to_wait_for_later(tmp_path: Path) -> None:
+    first, second = configs(tmp_path, 2)
+
+    async def run() -> None:
+        async with running(with_short_timeouts(), replace(first, peers={N1: first.listen})):
+            pass
+        async with silent(second.listen), running(with_short_timeouts(), first) as (node,):
+            assert not says(node, "waits to hear")
 
     asyncio.run(run())
 
