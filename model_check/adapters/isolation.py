@@ -232,7 +232,8 @@ class Isolation:
         """Record the global variables that a function names; return whether it builds sets."""
         if is_standard(str(namespace.get("__name__"))):
             return False
-        names, has_sets = (code.co_qualname.partition(".")[0], *code.co_names), False
+        written = filter(str.isidentifier, code.co_names)  # pytest adds others to each assert
+        names, has_sets = (code.co_qualname.partition(".")[0], *written), False
         namespaces = [namespace]
         if dis.opmap["IMPORT_NAME"] in code.co_code[::2]:
             self._importers[code] = namespace

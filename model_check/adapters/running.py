@@ -13,7 +13,11 @@ from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
 EPOCH = 1_000_000.0  # far from 0, which code commonly uses to mean "long ago"
-EXEMPT = {"logging", "warnings", "traceback", "importlib", "_frozen_importlib", "pdb"}
+# Imports, logs and the message of a failed assert may use clocks, files and shared variables.
+EXEMPT = (
+    *("importlib.", "_frozen_importlib.", "logging.", "warnings.", "traceback.", "linecache."),
+    *("pdb.", "_pytest.assertion."),
+)
 SOCKET = "uses a real socket: replace the transport by one that calls Node.send, or self.call"
 FILE = 'opens a file: give Objects files="written", or use a storage that calls Node.persist'
 LISTINGS = "Not all orders of the names in a directory were tried."
@@ -126,5 +130,5 @@ def break_out(frames: Iterable[FrameType], attempt: int) -> None:
 
 
 def is_exempt() -> bool:
-    """Whether the running code is part of logging or importing, which may use clocks and files."""
-    return any(module_name(each).partition(".")[0] in EXEMPT for each in callers())
+    """Whether the running code was called by a module in EXEMPT."""
+    return any(f"{module_name(each)}.".startswith(EXEMPT) for each in callers())
