@@ -18,7 +18,6 @@ from paxiom.model_check.adapters.contents import LOCK, RLOCK
 from paxiom.model_check.adapters.freezing import Alias, Seen, is_typed
 from paxiom.model_check.adapters.loop import HOUR, MAX_SCHEDULED, Loop
 from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run, SilentRun, require_done
-from paxiom.model_check.adapters.reachability import Reachable
 from paxiom.model_check.adapters.replaying import Event
 from paxiom.model_check.adapters.running import (
     EPOCH,
@@ -37,8 +36,6 @@ from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.iteration_order import original
 
 IDLE = "An event runs until the node is idle, unless preempt = True."
-HELD = "A task has raised {}, which is no violation as long as the node can retrieve it."
-HANDLERS = "serve", "receive", "request", "fire", "disconnected"
 DURATIONS = "Time passes only up to the next deadline, or by an hour."
 
 
@@ -94,6 +91,7 @@ class LiveLoop(LiveObject):
         super().boot(name)
         self.is_threaded = isinstance(self.node, ThreadedNode)
         self.loop.preempts = self.node.preempt
+        self.loop.expected = asyncio.CancelledError, *_expected_exceptions(self.node)
         self.dispatch("main", (self.copied(self.disk.record),))
 
     def enabled(self) -> frozenset[Hashable]:
@@ -110,6 +108,7 @@ class LiveLoop(LiveObject):
             raise loop.failures[0]
         body: Any = arguments[-1] if handler == "receive" else None
         is_callback = may_share = False
+        longest_paused = loop.paused[0] if loop.paused else None
         if handler == "fire" and (action := loop.enabled().get(arguments[0])):
             action()
         elif is_typed(body) and "$call" in body:
@@ -126,12 +125,13 @@ class LiveLoop(LiveObject):
             call = partial(self.current.wrap(function), *arguments)
             is_callback = not self._start(function, call)
             may_share = is_callback or handler != "main"
-        if not (loop.preempts and may_share):  # other messages may arrive in the same iteration
+        runs = not (loop.preempts and may_share)  # other messages may arrive in the same iteration
+        if runs:
             loop.run(self.current)
         if not loop.preempts and loop.scheduled > (0 if is_callback else 1):
             self.inexact.add(IDLE)
         loop.scheduled = 0
-        loop.failures += self._unretrieved()
+        loop.collect_failures(had_turn=runs and longest_paused not in loop.paused[:1])
         # A boot cannot be a violation, so an exception waits for the next event. But if main itself
         # fails, the library is probably not even there.
         if loop.failures and (handler != "main" or _passed(loop.failures[0], self.node.main)):
@@ -159,21 +159,11 @@ class LiveLoop(LiveObject):
             if self.loop.preempts and not self.events:  # no event may come before main has begun
                 self.loop.unpause(thread)
         elif isawaitable(result := body()):
-            asyncio.ensure_future(result)  # noqa: RUF006 - the loop keeps it
+            self.loop.handlers.append(asyncio.ensure_future(result))
         else:
             require_done(handler, result)
             return False
         return True
-
-    def _unretrieved(self) -> list[BaseException]:
-        """Return the exceptions of tasks, except those that the node may yet retrieve."""
-        tasks = self.loop.tasks = [x for x in self.loop.tasks if x._log_traceback or not x.done()]
-        if not (failed := [each for each in tasks if each.done()]):
-            return []
-        blocked = (frame for each in self.loop.threads for frame in stack(each.greenlet.gr_frame))
-        waiting = *(each for each in tasks if not each.done()), *self.loop.threads, *blocked
-        reachable = Reachable((self.node, self.loop, *waiting), HANDLERS)
-        return [each.exception() for each in failed if id(each) not in reachable]
 
     def surroundings(self) -> dict[str, object]:
         """Add the loop, and the disk, which the first call persists again."""
@@ -191,9 +181,6 @@ class LiveLoop(LiveObject):
         seen.has_frames = bool(self.loop.tasks or self.loop.threads)  # even if nothing wakes them
         state = super().frozen(seen)
         self.inexact.update([DURATIONS] * seen.has_times)
-        for each in (*self.loop.tasks, *seen.machinery):
-            if isinstance(each, asyncio.Future) and each._log_traceback:
-                self.inexact.add(HELD.format(type(each._exception).__name__))
         for path, each in seen.values():
             if type(each) in (LOCK, RLOCK) and repr(each).startswith("<locked"):
                 raise AdapterError(
@@ -223,6 +210,16 @@ class LiveLoop(LiveObject):
                     with suppress(Exception, Rejected), tracing(sys.gettrace()):
                         isolation.profiled(end)
                     now.error = now.error if isinstance(now.error, StuckError) else None
+
+
+def _expected_exceptions(node: Any) -> tuple[type[BaseException], ...]:
+    given = node.expected_exceptions
+    if not isinstance(given, tuple) or not all(
+        isinstance(each, type) and issubclass(each, BaseException) for each in given
+    ):
+        problem = f"must be a tuple of exception classes, such as (TimeoutError,), not {given!r}"
+        fail(AdapterError(f"{type(node).__name__}.expected_exceptions {problem}"))
+    return given
 
 
 def _passed(error: BaseException, function: Any) -> bool:
@@ -292,6 +289,7 @@ def _send_call(peer: NodeId, message: Any) -> asyncio.Future[Any]:
 class _LoopNode(Node):
     __live__ = LiveLoop
     preempt: ClassVar[bool] = False
+    expected_exceptions: ClassVar[tuple[type[BaseException], ...]] = ()
 
     def main(self, disk: Any) -> Any:
         """Start the library, at the first boot and after each crash. This need not return."""
@@ -307,11 +305,13 @@ class AsyncNode(_LoopNode):
 
     ``main``, ``serve`` and the handlers of Node may be coroutines, each of which becomes a task.
     The loop's timers need no handler. Each is named after the function that sets it, and the timer
-    "time passes" only advances the clock. An exception that no task retrieves is a violation.
+    "time passes" only advances the clock.
 
     Attributes:
         preempt: Whether an event runs one iteration of the loop, so that other events can come in
             between. By default it runs until the node is idle, or a task calls ``sleep(0)``.
+        expected_exceptions: The classes of the exceptions that a task, future or job may keep. Any
+            other that is unretrieved when the node is idle is a violation, except a cancellation.
 
     Example:
         >>> from paxiom import AsyncNode, Model, Objects, Run, node_ids
@@ -351,6 +351,7 @@ class ThreadedNode(_LoopNode):
     Attributes:
         preempt: Whether an event runs only one thread, so that all orders are tried. By default it
             runs all that are ready, in order, but for one that may jump the queue.
+        expected_exceptions: As for :class:`AsyncNode`.
     """
 
     @staticmethod

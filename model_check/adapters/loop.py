@@ -26,6 +26,7 @@ from paxiom.model_check.adapters.running import (
     Rejected,
     callers,
     library_frame,
+    module_name,
     now,
     reject,
 )
@@ -37,32 +38,70 @@ HOUR = 3_600  # seconds that pass at once while no timer is set
 TICK = 10**-DIGITS
 RESOLUTION = 0.001  # timers that are this close fire together, as on a real loop
 MAX_POINTS = 32  # of an event, at which a thread may jump the queue
+MAX_TURNS = 20  # that a node which is never idle gets to retrieve an exception
 RESUME = "resume"  # the timer that continues with the callbacks that are ready
+
+
+_FUTURE = asyncio.Future  # that name is replaced while nodes run
+
+
+def _exception_of(future: Any) -> BaseException | None:
+    """Retrieve an exception. A failed assert is kept from asyncio's helpers, which may drop it."""
+    is_helper = module_name(sys._getframe(1)) == asyncio.tasks.__name__
+    if is_helper and isinstance(future._exception, AssertionError):
+        return future._exception
+    return _FUTURE.exception(future)
 
 
 class Task(asyncio.Task[Any]):
     """A task whose place in a set does not depend on its address."""
 
     _log_destroy_pending: bool  # true only in the constructor, which adds it to a set of all tasks
+    exception = _exception_of
 
     def __hash__(self) -> int:
         return id(self) >> 4 if self._log_destroy_pending else 0
 
 
-class Future(asyncio.Future[Any]):
+class _StandIn(type):
+    """Lets Future take the name ``asyncio.Future``, of which every task is an instance."""
+
+    def __instancecheck__(cls, value: object) -> bool:
+        return isinstance(value, _FUTURE) if cls is Future else super().__instancecheck__(value)
+
+    def __subclasscheck__(cls, kind: type) -> bool:
+        return issubclass(kind, _FUTURE) if cls is Future else super().__subclasscheck__(kind)
+
+
+class Future(asyncio.Future[Any], metaclass=_StandIn):
     """The same for a future. If it fails, the loop watches whether anybody retrieves that."""
+
+    exception = _exception_of
 
     def __hash__(self) -> int:
         return 0
 
     def set_exception(self, exception: type | BaseException, /) -> None:
-        super().set_exception(exception)
+        _FUTURE.set_exception(self, exception)
         if isinstance(loop := self.get_loop(), Loop):
+            for each in loop.tasks:
+                if each._exception is exception:  # it has been passed on
+                    each._log_traceback = False
             loop.tasks.append(self)
 
 
 class Gathering(Future, asyncio.tasks._GatheringFuture):  # type: ignore[name-defined,misc]
-    """The future of ``gather``."""
+    """The future of ``gather``, which retrieves the exceptions of its children sooner or later."""
+
+    def __init__(self, children: list[Any], *, loop: Any) -> None:
+        super().__init__(children, loop=loop)  # type: ignore[misc,arg-type]
+        for each in children:
+            each.add_done_callback(_retrieve)
+
+
+def _retrieve(child: asyncio.Future[Any]) -> None:
+    if not isinstance(child._exception, AssertionError):
+        child._log_traceback = False
 
 
 _Base: Any = asyncio.AbstractEventLoop  # the methods that Loop lacks are added below
@@ -78,6 +117,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         calls: The future of each unanswered call, by peer and number.
         resets: How often the connection to each peer has broken.
         tasks: The tasks that are not done, and futures with an unretrieved exception.
+        handlers: Those of the tasks that run a handler, whose exception nothing could retrieve.
+        expected: The classes of the exceptions that the others may keep.
         threads: All threads that have not ended.
         failures: The exceptions that nothing has caught or retrieved.
         preempts: Whether an event runs only one iteration, or one thread.
@@ -94,7 +135,9 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         self.executor: Any = None
         self._has_yielded = False
         self.resets = Counter[str]()
-        self.failures = list[BaseException]()
+        self.failures, self.handlers = list[BaseException](), list[Any]()
+        self.expected: tuple[type[BaseException], ...] = ()
+        self._turns = dict[Any, int]()  # that the node has had since each future failed
 
     def parts(self) -> dict[str, Any]:
         """Return what can wake a task or thread. One that none of it refers to never runs again."""
@@ -103,7 +146,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         ready = *self.ready, *self.runnable, *self.paused
         counters = self.has_called, bool(self.failures), frozenset((+self.resets).items())
         found = {"ready": ready, "timers": (*timers,), "calls": (*calls,), "counters": counters}
-        return found | {"executor": self.executor}
+        failed = [(type(each._exception), turns) for each, turns in self._turns.items()]
+        return found | {"executor": self.executor, "failed": (*failed,)}
 
     def places(self) -> list[str]:
         """Say where the threads wait, also those that nothing can wake."""
@@ -167,6 +211,31 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
                 self._call(self.runnable.pop(index).resume)
             if self.preempts or self._has_yielded:
                 break
+
+    def collect_failures(self, *, had_turn: bool) -> None:
+        """After an event: add to ``failures`` what is still unretrieved once the node is idle.
+
+        ``had_turn`` says whether the event has run what had been ready for longest.
+        """
+        self.failures += [each.exception() for each in self.handlers if each._log_traceback]
+        self.handlers = [each for each in self.handlers if not each.done()]
+        for each in self.tasks:
+            if isinstance(each._exception, self.expected):
+                each._log_traceback = False
+        self.tasks = [each for each in self.tasks if each._log_traceback or not each.done()]
+        before, self._turns = self._turns, {}
+        for each in self.tasks:
+            if each._log_traceback:
+                self._turns[each] = before.get(each, 0) + int(had_turn)
+        is_idle = not (self.ready or self.runnable or self.paused)
+        for each, turns in self._turns.items():
+            if is_idle or turns > MAX_TURNS:
+                self._fail_unretrieved(each.exception())
+
+    def _fail_unretrieved(self, error: BaseException) -> None:
+        line = f"expected_exceptions = ({type(error).__name__},)"
+        vars(error)["__notes__"] = [f"never retrieved; to allow that, give the node's class {line}"]
+        self.failures.append(error)
 
     def _call(self, function: Callable[..., object], *arguments: object) -> None:
         try:
@@ -267,8 +336,8 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         """Note the exception of a future that was dropped before anybody had retrieved it."""
-        if "exception" in context:
-            self.failures.append(context["exception"])
+        if "exception" in context and not isinstance(context["exception"], self.expected):
+            self._fail_unretrieved(context["exception"])
 
     def get_debug(self) -> bool:
         return False

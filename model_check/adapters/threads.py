@@ -21,7 +21,7 @@ from typing import Any, Self
 from paxiom.model_check.adapters import frames
 from paxiom.model_check.adapters.clock import FakeClock
 from paxiom.model_check.adapters.contents import Machinery
-from paxiom.model_check.adapters.loop import Gathering
+from paxiom.model_check.adapters.loop import Future, Gathering
 from paxiom.model_check.adapters.patching import Patches
 from paxiom.model_check.adapters.running import (
     Rejected,
@@ -40,7 +40,6 @@ from paxiom.model_check.semantics.purity.user_code import is_standard
 LOOP_IDENT = 1  # what get_ident() returns outside the simulated threads
 MAX_TRAIL = 8  # events; a thread that goes from one comprehension to the next must not age forever
 LOCAL = "makes a threading.local, which all simulated threads would share: replace it"
-FAILED_JOB = "A job of a pool has raised {}, which only its future reports."
 RACES = "Threads switch only where they block, so races between two such points are not explored."
 
 
@@ -263,7 +262,7 @@ def _enumerate() -> list[threading.Thread]:
     return [threading.main_thread(), *(x.thread for x in now.node.loop.threads if x.thread)]
 
 
-# --- the methods of ThreadPoolExecutor -----------------------------------------------------------
+# --- the methods of ThreadPoolExecutor and its futures -------------------------------------------
 
 
 class Job(concurrent.futures.Future[Any]):
@@ -271,6 +270,25 @@ class Job(concurrent.futures.Future[Any]):
 
     def __hash__(self) -> int:
         return 0
+
+
+def _set_exception(self: Any, exception: BaseException | None) -> None:
+    """Let the loop watch a future, which gets the flag that those of asyncio have."""
+    if not self.done():
+        self._log_traceback = exception is not None
+        now.node.loop.tasks.append(self)
+    _SET_EXCEPTION(self, exception)
+
+
+def _exception(self: Any, timeout: float | None = None) -> BaseException | None:
+    if (error := _EXCEPTION(self, timeout)) is not None:
+        self._log_traceback = False
+    return error
+
+
+def _result(self: Any, timeout: float | None = None) -> Any:
+    _exception(self, timeout)
+    return _RESULT(self)
 
 
 def _init_pool(
@@ -313,7 +331,6 @@ def _work(pool: Any, entry: tuple[Job, Any]) -> None:
             if now.node.loop.is_closing or isinstance(error, Rejected | KeyboardInterrupt):
                 raise
             finish = partial(job.set_exception, error)
-            now.node.inexact.add(FAILED_JOB.format(type(error).__name__))
     pool._jobs.remove(entry)
     if len(pool._jobs) >= pool._max_workers:
         _start_job(pool, pool._jobs[pool._max_workers - 1])
@@ -332,7 +349,11 @@ def _as_completed(awaitables: Iterable[Any], **options: Any) -> Any:
     return asyncio.tasks.as_completed(tasks, **options)
 
 
+_FUTURE = concurrent.futures.Future
+_SET_EXCEPTION, _EXCEPTION, _RESULT = _FUTURE.set_exception, _FUTURE.exception, _FUTURE.result
 PATCHES = Patches()
+PATCHES.fake(_FUTURE, set_exception=_set_exception, exception=_exception, result=_result)
+PATCHES.replace(asyncio, "Future", Future)
 PATCHES.fake(time, sleep=FakeClock.sleep)
 PATCHES.fake(time, **dict.fromkeys(("time", "monotonic", "perf_counter"), FakeClock.monotonic))
 PATCHES.fake(threading, Lock=Lock, _allocate_lock=Lock, current_thread=_current_thread)

@@ -59,9 +59,10 @@ def without_gc() -> Iterator[None]:
 
 
 def describe_error(error: BaseException) -> str:
-    """Return the class and message of ``error``, even if its ``__str__`` raises an exception."""
+    """Return the class, message and notes of ``error``, even if its ``__str__`` raises."""
     text = text_or_none(str, error)
-    return f"{type(error).__name__}: {text}" if text else type(error).__name__
+    notes = "".join(f" ({each})" for each in vars(error).get("__notes__", ()))
+    return (f"{type(error).__name__}: {text}" if text else type(error).__name__) + notes
 
 
 def call_user_code(

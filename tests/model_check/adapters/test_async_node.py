@@ -5,14 +5,9 @@ import pickle
 import time
 from asyncio import create_task, sleep
 from collections.abc import AsyncIterator, Hashable
-from contextlib import aclosing, closing, suppress
+from contextlib import aclosing, suppress
 from contextvars import ContextVar
-from dataclasses import dataclass
-from functools import wraps
-from operator import attrgetter
-from types import SimpleNamespace
 from typing import Any
-from weakref import proxy
 
 import pytest
 
@@ -417,26 +412,7 @@ async def in_a_task_of_a_waiting_node(node: Any) -> None:
 async def in_a_task_that_is_dropped_later(_: object) -> None:
     task = create_task(fails())
     await sleep(2)
-    assert task.done()
-
-
-async def in_a_task_whose_name_asyncio_reads(node: Any) -> None:
-    node._task = create_task(fails())  # noqa: SLF001
-    async with asyncio.timeout(None):
-        await asyncio.Event().wait()
-
-
-@dataclass
-class Fields:
-    """Has generated methods that read its task."""
-
-    task: Any
-
-
-async def in_a_task_of_a_dataclass(node: Any) -> None:
-    node.fields = Fields(create_task(fails()))
-    while node.fields:
-        await asyncio.Event().wait()
+    del task
 
 
 async def in_a_task_during_the_boot(node: Any) -> None:
@@ -463,6 +439,37 @@ async def in_a_kept_future(node: Any) -> None:
     node.future.set_exception(LookupError())
 
 
+async def in_a_kept_future_of_asyncios_own_class(node: Any) -> None:
+    node.future = asyncio.Future()
+    assert isinstance(asyncio.current_task(), asyncio.Future)
+    assert issubclass(asyncio.Task, asyncio.Future)
+    await sleep(1)
+    node.future.set_exception(LookupError())
+
+
+async def in_a_task_that_is_awaited_at_shutdown(_: object) -> None:
+    task = create_task(fails())
+    try:
+        await asyncio.Event().wait()
+    finally:
+        await task
+
+
+async def in_a_task_of_a_node_that_is_never_idle(node: Any) -> None:
+    node.task = create_task(pops())
+    while True:  # noqa: ASYNC110 - as libraries do
+        await sleep(0)
+
+
+async def in_a_job_that_was_given_up(_: object) -> None:
+    def job() -> None:
+        time.sleep(2)
+        raise LookupError
+
+    with suppress(TimeoutError):
+        await asyncio.wait_for(asyncio.to_thread(job), 1)
+
+
 async def in_a_gathering(_: object) -> None:
     asyncio.gather(fails(), sleep(2))
 
@@ -475,183 +482,129 @@ async def in_a_job(_: object) -> None:
     asyncio.get_running_loop().run_in_executor(None, [].pop)
 
 
+@pytest.mark.parametrize("preempt", [False, True])
 @pytest.mark.parametrize("program", [x for name, x in vars().items() if name.startswith("in_")])
-def test_an_exception_that_nobody_retrieves_is_a_violation(program: Program) -> None:
-    text = raised(model_of(node_of(program, serve=lambda _, __, seconds: fails(seconds))))
+def test_an_exception_that_nobody_retrieves_is_a_violation(
+    program: Program, *, preempt: bool
+) -> None:
+    kind = node_of(program, serve=lambda _, __, seconds: fails(seconds), preempt=preempt)
+    text = raised(model_of(kind))
 
     assert "LookupError" in text or "IndexError" in text
 
 
-@pytest.mark.parametrize("is_attribute", [False, True])
-def test_an_exception_may_be_retrieved_later(*, is_attribute: bool) -> None:
-    async def waits(node: Any) -> str:
-        task = create_task(fails())
-        node.task = task if is_attribute else None
-        await sleep(2)
-        with suppress(LookupError):
-            await task
-        return "retrieved"
+def test_tasks_that_wake_each_other_forever_hide_no_exception() -> None:
+    async def passes(source: Any, target: Any) -> None:
+        while True:
+            target.put_nowait(await source.get())
 
-    exactly(model_of(node_of(waits)), "retrieved")
+    async def plays(node: Any) -> None:
+        one, other = asyncio.Queue[int](), asyncio.Queue[int]()
+        one.put_nowait(1)
+        node.tasks = [*map(create_task, (passes(one, other), passes(other, one), pops()))]
 
-
-async def reap(node: Any) -> str:
-    await asyncio.gather(*node.held, return_exceptions=True)
-    return "retrieved"
+    assert "IndexError" in raised(model_of(node_of(plays, preempt=True)))
 
 
-async def by_a_helper(node: Any) -> str:
-    node.held = [create_task(fails())]
+async def retrieves_late(_: object) -> str:
+    task = create_task(fails())
     await sleep(2)
-    return await reap(node)
-
-
-async def from_a_queue(node: Any) -> str:
-    node.queue = asyncio.Queue()
-    node.queue.put_nowait(create_task(fails()))
-    await sleep(2)
-    await asyncio.gather(await node.queue.get(), return_exceptions=True)
+    with suppress(LookupError):
+        await task
     return "retrieved"
 
 
-async def by_a_handler(node: Any) -> str:
-    node.held = [create_task(fails())]
-    return "retrieved"
+def test_a_late_retrieval_needs_the_line_that_the_report_shows() -> None:
+    text = raised(model_of(node_of(retrieves_late, expected_exceptions=(KeyError,))))
+
+    assert "expected_exceptions = (LookupError,)" in " ".join(text.split())
+    for listed in LookupError, Exception:
+        exactly(model_of(node_of(retrieves_late, expected_exceptions=(listed,))), "retrieved")
 
 
-@pytest.mark.parametrize("program", [by_a_helper, from_a_queue, by_a_handler])
-def test_code_that_has_not_begun_may_retrieve_an_exception(program: Program) -> None:
-    handlers = {"request": lambda node, _: reap(node)} if program is by_a_handler else {}
-    report = exactly(model_of(node_of(program, **handlers)), "retrieved")
+@pytest.mark.parametrize("program", [in_main, in_serve, in_a_callback])
+def test_the_exception_of_a_handler_or_callback_cannot_be_expected(program: Program) -> None:
+    kind = node_of(program, serve=lambda *_: fails(), expected_exceptions=(LookupError,))
 
-    assert "LookupError" in inexactness(report)
-
-
-def logged(function: Any) -> Any:
-    @wraps(function)
-    def wrapper(*arguments: object) -> Any:
-        return function(*arguments)
-
-    return wrapper
+    assert "expected_exceptions" not in raised(model_of(kind))
 
 
-class Owner:
-    """Holds a task that fails, and has many ways to get at it."""
-
-    def __init__(self) -> None:
-        self.failing = create_task(fails())
-
-    def look(self, *_: object) -> None:
-        self.failing.exception()
-
-    @logged
-    def decorated(self) -> None:
-        self.look()
+@pytest.mark.parametrize("given", [LookupError, [LookupError], (LookupError(),), (int,), None])
+def test_expected_exceptions_are_a_tuple_of_classes(given: object) -> None:
+    with pytest.raises(ModelError, match=r"Case\.expected_exceptions must be a tuple"):
+        check(model_of(node_of(in_main, expected_exceptions=given)), reference=True)
 
 
-class Scope:
-    """Looks at the task in a special method."""
+def test_a_run_reports_an_unretrieved_exception() -> None:
+    run = Run(model_of(node_of(in_a_kept_task)))
 
-    def __init__(self, owner: Owner) -> None:
-        self.owner = owner
-
-    def __call__(self) -> None:
-        self.owner.look()
+    with pytest.raises(AssertionError, match="LookupError"):
+        run.fire("n1", "fails")
 
 
-class Heir(Owner):
-    """Reaches the task in methods that look harmless."""
-
-    def cancel(self) -> None:
-        super().look()
-
-    close = cancel
+async def raises(kind: type[Exception], seconds: float = 1) -> None:
+    await sleep(seconds)
+    raise kind
 
 
-def matches(owner: Owner) -> None:
-    match owner:
-        case Owner(failing=task):
-            task.exception()
+async def after_the_first_of_a_gathering(kind: type[Exception]) -> None:
+    with suppress(LookupError):
+        await asyncio.gather(fails(), raises(kind, 2))
 
 
-def closes(owner: Heir) -> None:
-    with closing(owner):
-        pass
+async def beside_an_endless_child(kind: type[Exception]) -> None:
+    asyncio.gather(raises(kind), asyncio.Event().wait(), return_exceptions=True)
 
 
-class Visitor:
-    """Has no instance while the task fails."""
-
-    def visit(self, owner: Owner) -> None:
-        owner.look()
+async def as_a_result(kind: type[Exception]) -> None:
+    await asyncio.gather(raises(kind), sleep(2), return_exceptions=True)
 
 
-@dataclass
-class Holder:
-    """Has one attribute."""
-
-    held: Any
-
-    @property
-    def inner(self) -> Any:
-        return self.held
+async def as_the_first_exception(kind: type[Exception]) -> None:
+    tasks = create_task(raises(kind)), create_task(sleep(2))
+    await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
 
 
-def watched(owner: Owner) -> Holder:
-    future = asyncio.get_running_loop().create_future()
-    future.add_done_callback(owner.look)
-    return Holder(future)
+@pytest.mark.parametrize(
+    "drop",
+    [after_the_first_of_a_gathering, beside_an_endless_child, as_a_result, as_the_first_exception],
+)
+def test_asyncio_retrieves_any_exception_but_a_failed_assert(drop: Any) -> None:
+    def model(kind: type[Exception]) -> Any:
+        async def program(_: object) -> str:
+            await drop(kind)
+            return "done"
+
+        return model_of(node_of(program))
+
+    exactly(model(ValueError), "done")
+    assert "AssertionError" in raised(model(AssertionError))
 
 
-TABLE, FAILING = {"stop": Owner.look}, attrgetter("failing")
-# What a node does at once, and what it does with the result two seconds later.
-RETRIEVALS: dict[str, tuple[Any, Any]] = {
-    "decorator": (lambda it: it, lambda it: it.decorated()),
-    "special method": (Scope, lambda it: it()),
-    "new instance": (lambda it: it, lambda it: Visitor().visit(it)),
-    "table": (lambda it: it, lambda it: TABLE["stop"](it, "now")),
-    "getattr": (lambda it: it, lambda it: getattr(it, "LOOK".lower())()),
-    "stored method": (lambda it: it.look, lambda it: it()),
-    "built-in method": (lambda it: it.failing.exception, lambda it: it()),
-    "alias": (lambda it: SimpleNamespace(a=it, b=it), lambda it: it.b.look()),
-    "own cancel": (lambda it: SimpleNamespace(it=it), lambda it: it.it.cancel()),
-    "property": (Holder, lambda it: it.inner.cancel()),
-    "proxy": (lambda it: Holder(proxy(it)), lambda it: it.held.cancel()),
-    "cancelled future": (watched, lambda it: it.held.cancel()),
-    "argument named done": (lambda it: it, lambda done: done.look(done)),
-    "constant argument": (lambda it: it, lambda it: it.look("append")),
-    "__getattribute__": (lambda it: it, lambda it: it.__getattribute__("LOOK".lower())()),
-    "pattern": (lambda it: it, matches),
-    "closing": (lambda it: it, closes),
-    "attrgetter": (lambda it: it, lambda it: FAILING(it).exception()),
-    "timer": (lambda it: asyncio.get_running_loop().call_later(2, it.look), bool),
-    "callback": (lambda it: create_task(sleep(2)).add_done_callback(it.look), bool),
-}
+@pytest.mark.parametrize("preempt", [False, True])
+@pytest.mark.parametrize(
+    "wrap",
+    [create_task, asyncio.gather, asyncio.shield, lambda it: asyncio.gather(asyncio.gather(it))],
+)
+def test_a_failed_assert_that_the_node_catches_is_retrieved(wrap: Any, *, preempt: bool) -> None:
+    async def catches(_: object) -> str:
+        with suppress(AssertionError):
+            await wrap(raises(AssertionError))
+        return "caught"
+
+    exactly(model_of(node_of(catches, preempt=preempt)), "caught")
 
 
-@pytest.mark.thorough(after=3)
-@pytest.mark.parametrize("name", ["nothing", *RETRIEVALS])
-def test_an_exception_may_be_retrieved_indirectly(name: str) -> None:
-    first, later = RETRIEVALS.get(name, (lambda it: it, bool))
+def test_a_cancellation_is_no_violation() -> None:
+    async def asks() -> None:
+        await asyncio.wait_for(asyncio.gather(asyncio.Event().wait()), 2)
 
-    def start(node: Any) -> None:
-        node.owner = Heir()
-        node.kept = first(node.owner)
+    async def cancels(_: object) -> bool:
+        task = create_task(asks())
+        await sleep(1)
+        return task.cancel()
 
-    async def finish(node: Any) -> None:
-        await sleep(2)
-        later(node.kept)
-        node.outcome = "retrieved"
-
-    def main(node: Any, _: object) -> Any:
-        start(node)
-        return finish(node)
-
-    model = model_of(type("Case", (AsyncNode,), {"main": main}))
-    if name == "nothing":
-        assert "LookupError" in raised(model)
-    else:
-        exactly(model, "retrieved")
+    exactly(model_of(node_of(cancels)), True)  # noqa: FBT003
 
 
 class Sleeper(AsyncNode):
@@ -665,43 +618,3 @@ def test_a_state_with_suspended_code_can_be_sent_to_another_machine() -> None:
     [step] = Objects(Sleeper, (N1,)).start(N1)
 
     assert pickle.loads(pickle.dumps(step.state)) == step.state  # noqa: S301
-
-
-def test_nothing_holds_while_a_plain_future_keeps_an_exception() -> None:
-    def main(node: Any, _: object) -> None:
-        node.future = asyncio.Future()
-        node.future.set_exception(LookupError())
-
-    report = check(model_of(type("Case", (AsyncNode,), {"main": main})), reference=True)
-
-    assert "LookupError" in inexactness(report)
-
-
-def test_keeping_and_cancelling_a_task_does_not_retrieve_its_exception() -> None:
-    async def keeps(node: Any) -> None:
-        node.held = set()
-        node.held.add(create_task(fails()))
-        node.task = create_task(sleep(3))
-        await sleep(2)
-        node.task.cancel()
-        await asyncio.Event().wait()
-
-    assert "LookupError" in raised(model_of(node_of(keeps, stop=reap)))
-
-
-@pytest.mark.parametrize("is_variable", [False, True])
-def test_the_tasks_in_an_attribute_may_be_awaited_in_turn(*, is_variable: bool) -> None:
-    async def reads(node: Any) -> str:
-        node.tasks = [create_task(sleep(2)), create_task(fails())]
-        for task in node.tasks:
-            with suppress(LookupError):
-                await task
-        return "retrieved"
-
-    async def shares(node: Any) -> str:
-        node.tasks = tasks = [create_task(fails())]
-        await sleep(2)
-        await asyncio.gather(*tasks, return_exceptions=True)
-        return "retrieved"
-
-    exactly(model_of(node_of(shares if is_variable else reads)), "retrieved")

@@ -6,7 +6,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor, as_completed
+from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from contextlib import suppress
 from functools import partial
 from itertools import permutations
@@ -255,7 +255,10 @@ CASES: dict[str, tuple[Any, ...]] = {
 def test_the_outcomes_of_a_primitive(name: str) -> None:
     program, *outcomes = CASES[name]
 
-    report = exactly(model_of(node_of(program, serve=lambda _, __, message: message)), *outcomes)
+    expected = (IndexError,) if program in (retrieves, iterates, maps, gives_up) else ()
+    kind = node_of(program, serve=lambda _, __, message: message, expected_exceptions=expected)
+
+    report = exactly(model_of(kind), *outcomes)
 
     assert "races between two such points are not explored" in inexactness(report)
 
@@ -302,10 +305,40 @@ def test_an_exception_that_ends_a_thread_is_a_violation(program: Program) -> Non
     assert "IndexError" in raised(model_of(node_of(fails)))
 
 
-def test_the_report_names_the_exception_of_a_job_that_nobody_asks_for() -> None:
-    model = model_of(node_of(lambda _: bool(ThreadPoolExecutor().submit(list[int]().pop))))
+def spins(_: object) -> None:
+    ThreadPoolExecutor().submit(list[int]().pop)
+    while True:
+        sleep(0)
 
-    assert "has raised IndexError" in inexactness(exactly(model, True))  # noqa: FBT003
+
+def fails_a_future(node: Any) -> None:
+    node.future = Future()
+    node.future.set_exception(IndexError())
+
+
+@pytest.mark.parametrize("preempt", [False, True])
+@pytest.mark.parametrize("program", [retrieves, maps, spins, fails_a_future])
+def test_the_unretrieved_exception_of_a_job_is_a_violation(
+    program: Program, *, preempt: bool
+) -> None:
+    text = raised(model_of(node_of(program, preempt=preempt)))
+
+    assert "expected_exceptions = (IndexError,)" in " ".join(text.split())
+
+
+def test_a_thread_that_waits_for_a_job_retrieves_its_exception_however_late_it_runs() -> None:
+    def works() -> None:
+        baton = threading.Semaphore(0)
+        while True:
+            Thread(target=baton.release).start()
+            baton.acquire()
+
+    def waits(_: object) -> str:
+        Thread(target=works).start()
+        return type(ThreadPoolExecutor().submit(list[int]().pop).exception()).__name__
+
+    model = model_of(node_of(waits, preempt=True), timer_budgets={"time passes": 0})
+    exactly(model, "IndexError")
 
 
 def test_main_begins_before_any_event_also_with_preemption() -> None:
