@@ -437,7 +437,6 @@ def _walk_first(search: partial[Result], model: Model) -> Result:
     """Search only if random walks meet no suspended code, whose states could not be merged."""
     if not adapters(model):
         return search(model)
-    from paxiom.model_check.adapters.node import UNREADABLE
     from paxiom.model_check.explore.walks.simulate import simulate as walk
 
     options, seconds = search.keywords, search.keywords["max_seconds"]
@@ -456,12 +455,12 @@ def _walk_first(search: partial[Result], model: Model) -> Result:
     )
     if result.stopped == INTERRUPTED:
         return result
-    if UNREADABLE not in result.inexact and (unsupported or not result.violation):
+    has_frames = any(each.has_stored_frames() for each in adapters(model))
+    if not has_frames and (unsupported or not result.violation):
         return search(model, max_seconds=seconds and max(round(seconds - result.seconds, 1), 0.1))
     if unsupported:
-        raise UserError(f"{UNREADABLE} For random walks, leave out {', '.join(unsupported)}")
-    if result.violation:
-        return replace(result, inexact=UNREADABLE)
+        raise UserError(f"{frames.UNREADABLE} For random walks, leave out {', '.join(unsupported)}")
+    result = replace(result, inexact=frames.UNREADABLE)
     is_timed_out = result.stopped == f"reached {limit:g} seconds"
     if is_timed_out and result.walks and all(result.examples.values()):
         return replace(result, verdict=Verdict.PASSED, stopped=None)

@@ -33,10 +33,6 @@ from paxiom.model_check.adapters.threads import Fiber, wait_until
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import AdapterError
-from paxiom.model_check.semantics.purity.iteration_order import original
-
-IDLE = "An event runs until the node is idle, unless preempt = True."
-DURATIONS = "Time passes only up to the next deadline, or by an hour."
 
 
 class LiveLoop(LiveObject):
@@ -107,7 +103,7 @@ class LiveLoop(LiveObject):
         if loop.failures:
             raise loop.failures[0]
         body: Any = arguments[-1] if handler == "receive" else None
-        is_callback = may_share = False
+        may_share = False
         longest_paused = loop.paused[0] if loop.paused else None
         if handler == "fire" and (action := loop.enabled().get(arguments[0])):
             action()
@@ -122,14 +118,12 @@ class LiveLoop(LiveObject):
             if handler == "disconnected":
                 self._break_connection(*arguments)
             function = getattr(self.node, handler)
-            call = partial(self.current.wrap(function), *arguments)
-            is_callback = not self._start(function, call)
-            may_share = is_callback or handler != "main"
+            call = partial(function, *arguments)
+            has_started = self._start(function, call)
+            may_share = not has_started or handler != "main"
         runs = not (loop.preempts and may_share)  # other messages may arrive in the same iteration
         if runs:
             loop.run(self.current)
-        if not loop.preempts and loop.scheduled > (0 if is_callback else 1):
-            self.inexact.add(IDLE)
         loop.scheduled = 0
         loop.collect_failures(had_turn=runs and longest_paused not in loop.paused[:1])
         # A boot cannot be a violation, so an exception waits for the next event. But if main itself
@@ -176,11 +170,10 @@ class LiveLoop(LiveObject):
                 frame.f_trace = frames.trace_resumed
 
     def frozen(self, seen: Seen | None = None) -> Any:
-        """Also note that not all durations are tried, and reject a real lock that is held."""
+        """Also reject a real lock that is held."""
         seen = Seen() if seen is None else seen
         seen.has_frames = bool(self.loop.tasks or self.loop.threads)  # even if nothing wakes them
         state = super().frozen(seen)
-        self.inexact.update([DURATIONS] * seen.has_times)
         for path, each in seen.values():
             if type(each) in (LOCK, RLOCK) and repr(each).startswith("<locked"):
                 raise AdapterError(
@@ -225,7 +218,7 @@ def _expected_exceptions(node: Any) -> tuple[type[BaseException], ...]:
 def _passed(error: BaseException, function: Any) -> bool:
     """Whether an exception has passed through a function."""
     code = getattr(function, "__code__", None)
-    return any(original(frame.f_code) is code for frame, _ in walk_tb(error.__traceback__))
+    return any(frame.f_code is code for frame, _ in walk_tb(error.__traceback__))
 
 
 def _unfinished(loop: Loop) -> Iterator[Callable[[], object]]:
@@ -254,7 +247,7 @@ def _handle_blocking(handler: object, body: Callable[[], object]) -> None:
 
 
 async def _serve(node: Any, source: NodeId, message: object, reply: Any) -> None:
-    result = now.node.current.wrap(node.serve)(source, message)
+    result = node.serve(source, message)
     reply(await result if isawaitable(result) else result)
 
 

@@ -18,7 +18,6 @@ from types import CellType, FunctionType, MemberDescriptorType, SimpleNamespace
 from typing import Any, NamedTuple
 
 from paxiom.model_check.adapters import frames
-from paxiom.model_check.semantics.purity.iteration_order import HOOKS
 
 Reader = Callable[[Any], dict[str, Any] | None]  # None if it cannot read this object
 
@@ -44,9 +43,8 @@ class Machinery:
 
 def captured_by(function: FunctionType) -> list[Any]:
     """Return the cells of a function's closure, and its default arguments."""
-    cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
     defaults = *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()
-    return [*(cell for name, cell in cells if name not in HOOKS), *defaults]
+    return [*(function.__closure__ or ()), *defaults]
 
 
 def reduced(value: Any) -> dict[str, Any] | None:

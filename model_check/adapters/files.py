@@ -12,7 +12,6 @@ import os
 import pickle
 import shutil
 import signal
-import stat
 import tempfile
 import weakref
 from collections.abc import Callable, Iterable, Iterator
@@ -26,11 +25,8 @@ from paxiom.model_check.adapters.contents import FILE_WRITERS, raw_file
 from paxiom.model_check.adapters.patching import Patches
 from paxiom.model_check.adapters.running import (
     FILE,
-    LISTINGS,
-    callers,
     fail,
     is_exempt,
-    module_name,
     now,
     reject,
 )
@@ -40,10 +36,6 @@ Durability = Literal["written", "synced"]
 Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; None for a directory
 
 LINK = "makes a link, which a node's directory cannot hold: replace that by a copy or a rename"
-TIME = (
-    "reads the time of a file, which is not part of a node's state: let the harness replace that, "
-    "say by a number in the file"
-)
 SEVERAL = (
     "a property of several nodes or states would see the files of only one: give the model an "
     "observe= that returns what the property needs"
@@ -61,7 +53,7 @@ class Directory:
 
     _mounted: ClassVar["Directory | None"] = None
 
-    def __init__(self, durability: Durability, on_change: Callable[..., None]) -> None:
+    def __init__(self, durability: Durability, on_change: Callable[[], None]) -> None:
         if now.node and now.node.directory:
             fail(AdapterError(SEVERAL))
         self.on_change, self.opened = on_change, weakref.WeakSet[io.IOBase]()
@@ -70,7 +62,6 @@ class Directory:
         self._remove = weakref.finalize(self, _remove, self._home)
         self.descriptors = dict[int, int]()  # the inode of each that os.open has returned
         self.is_descending: bool | None = None  # the order of listings, chosen once in an event
-        self._times = dict[int, int]()  # of the last modification, by inode
         self.path = self._home.with_name(f"paxiom-{os.getpid()}-{TOKEN}")
 
     @contextmanager
@@ -106,17 +97,6 @@ class Directory:
             k: None if x is None else _text(self._synced.get(x, b"")) for k, x in inodes.items()
         }
 
-    def pop_written(self) -> bool:
-        """Whether a write since the last call would survive a crash, even if it changed nothing."""
-        entries = self._entries() if self.keeps_unsynced else ()
-        files = (each for _, each in entries if each.is_file())
-        written = [x for x in files if _MTIME(x.stat()) != self._times.get(x.inode())]
-        # The clock of files is coarse. Going back to a time that it has passed exposes any write.
-        for each in written:
-            _UTIME(each, ns=(_MTIME(each.stat()) - 1,) * 2)
-            self._times[each.inode()] = _MTIME(Path(each).stat())
-        return bool(written)
-
     def restore(self, files: Files) -> None:
         """Fill the new directory."""
         for name, content in files.items():
@@ -126,7 +106,6 @@ class Directory:
             with io.FileIO(self.path / name, "w") as file:
                 file.write(data := content.encode() if isinstance(content, str) else content)
                 self._synced[os.fstat(file.fileno()).st_ino] = data
-        self.pop_written()
 
     def sync(self, file: Any) -> None:
         """Note the contents of a file, given its descriptor. The real disk is spared."""
@@ -134,7 +113,7 @@ class Directory:
         for _, each in self._entries():
             if each.is_file() and each.stat().st_ino == inode:
                 self._synced[inode] = _bytes(each)
-        self.on_change(is_seen=True)
+        self.on_change()
 
     def open_descriptors(self) -> list[int]:
         """Return those from ``os.open`` that the node has not closed."""
@@ -201,7 +180,7 @@ def _confined(real: Callable[..., Any], paths: int, /, *arguments: Any, **keywor
         raw = raw_file(result)  # the reference is weak, so that a file still closes when dropped
         for name in FILE_WRITERS:
             vars(raw)[name] = partial(_write, getattr(io.FileIO, name), weakref.ref(raw))
-    directory.on_change(is_seen=True)
+    directory.on_change()
     return result
 
 
@@ -222,10 +201,7 @@ def _write(method: Callable[..., Any], file: Callable[[], Any], *arguments: Any)
 def _listed(entries: Iterable[Any]) -> list[Any]:
     """Order the entries of a directory, which a real file system may list in any order."""
     live, ordered = now.node, sorted(entries, key=os.fspath)
-    if len(ordered) <= 1 or is_exempt():
-        return ordered
-    live.inexact.add(LISTINGS)
-    if not (live.directory and live.current):
+    if len(ordered) <= 1 or is_exempt() or not (live.directory and live.current):
         return ordered
     if live.directory.is_descending is None:
         live.directory.is_descending = live.current.choose([False, True])
@@ -242,20 +218,6 @@ class _Scan(chain[Any]):
         """Release nothing."""
 
     __exit__ = close
-
-
-def _time(read: Callable[[os.stat_result], Any], status: os.stat_result) -> Any:
-    """Read a time of a file, if that is only to copy it or to show source code."""
-    if now.node and now.node.directory and not is_exempt():
-        reader = next((x for x in map(module_name, callers()) if x != __name__), None)
-        if reader not in ("shutil", "linecache"):
-            reject(TIME)
-    return read(status)
-
-
-def _status_item(status: os.stat_result, index: Any) -> Any:
-    is_time = index in (stat.ST_ATIME, stat.ST_MTIME, stat.ST_CTIME)
-    return _time(lambda _: (*status,)[index], status) if is_time else (*status,)[index]
 
 
 def _sync(file: Any) -> None:
@@ -280,15 +242,9 @@ def _dumps(obj: object, *arguments: Any, **keywords: Any) -> bytes:
     return file.getvalue()
 
 
-_OPEN, _MKDIR, _RENAME, _UTIME = os.open, os.mkdir, os.rename, os.utime
+_OPEN, _MKDIR, _RENAME = os.open, os.mkdir, os.rename
 _LISTDIR, _SCANDIR = os.listdir, os.scandir
-_MTIME = vars(os.stat_result)["st_mtime_ns"].__get__
 PATCHES = Patches()
-for _name, _member in vars(os.stat_result).items():
-    if "time" in _name:
-        PATCHES.replace(os.stat_result, _name, property(partial(_time, _member.__get__)))
-# A function would also replace each variable that holds tuple.__getitem__.
-PATCHES.replace(os.stat_result, "__getitem__", property(partial(partial, _status_item)))
 for _module, _names, _paths in (
     (builtins, "open", 1),
     (io, "open", 1),

@@ -1,7 +1,7 @@
 """Read suspended coroutines, generators and threads: their position, variables and operand stack.
 
 This depends on CPython's internals, and a thread's operand stack cannot be read at all. Two frames
-that are read alike may therefore differ, so a search that stores a frame never says HOLDS.
+that are read alike may therefore differ, so a cycle through them need not be real.
 """
 
 import dis
@@ -24,6 +24,10 @@ from paxiom.model_check.adapters.running import module_name, stack
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
 NEWEST = 3, 14  # the last version whose frames are tested
+UNREADABLE = (
+    "The frames of this version of Python cannot be read, so no states with suspended code are "
+    "merged. For a search, use CPython {}.{} or older."
+).format(*NEWEST)
 ROUTINES = {CoroutineType: "cr", GeneratorType: "gi", AsyncGeneratorType: "ag"}  # their prefixes
 # The instructions after which the next one does not run, and those that can end a statement.
 STOPS = "RETURN_VALUE", "RETURN_CONST", "RAISE_VARARGS", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD"

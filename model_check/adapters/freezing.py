@@ -49,10 +49,9 @@ from paxiom.model_check.adapters.contents import (
     layout,
     reduced,
 )
-from paxiom.model_check.adapters.reordering import STANDS_FOR
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.calls import describe_error
-from paxiom.model_check.semantics.purity.iteration_order import MEMOIZED, original
+from paxiom.model_check.semantics.purity.iteration_order import MEMOIZED
 from paxiom.model_check.semantics.values import HashedOnce, difference, field_names
 
 Path = tuple[Hashable, ...]  # the name of the root, then attribute names and (key,) for each index
@@ -264,18 +263,16 @@ class Seen(dict[int, tuple[Path, Any]]):
         horizon: The age in seconds at which a time is clamped.
         surroundings: What belongs to a node but is not in it. It is frozen like more attributes.
         machinery: The tasks, futures, timers, threads and suspended frames.
-        has_times: Whether there was a time, and ``has_clamped`` whether one was clamped.
         has_frames: Whether there was a suspended frame.
-        inexact: Why anything else may differ although its frozen form does not.
+        is_partial: Whether a time was clamped, or a file was open, whose buffer is not stored.
     """
 
     horizon = float("inf")
-    is_node = has_times = has_clamped = has_frames = False
+    is_node = has_frames = is_partial = False
 
     def __init__(self) -> None:
         self.surroundings: dict[str, object] = {}
         self.machinery: list[Any] = []
-        self.inexact: set[str] = set()
 
 
 class Freezer:
@@ -283,7 +280,7 @@ class Freezer:
 
     Attributes:
         classes: The classes of the instances that were frozen. The caller may empty it.
-        has_sets: Whether any set so far had several members.
+        has_frames: Whether any node so far had a suspended frame.
         has_finalizers: Whether any object so far had a ``__del__``.
     """
 
@@ -292,7 +289,7 @@ class Freezer:
     ) -> None:
         """``variables`` names, by id(), the objects that class and module variables refer to."""
         self.classes: set[type] = set()
-        self.has_sets = self.has_finalizers = False
+        self.has_frames = self.has_finalizers = False
         self._values, self._variables = (*values, weakref.ref), variables
         self._dict: Any = Dict if dict_order else frozendict
         self._constants: dict[Hashable, Constant] = {}
@@ -365,7 +362,7 @@ class Freezer:
         ]
 
     def _freeze(self, value: Any, path: Path, seen: Seen) -> Any:
-        kind: Any = STANDS_FOR.get(type(value), type(value))
+        kind: Any = type(value)
         if kind in ATOMS:
             return value
         if constant := self._constants.get(id(value)):
@@ -414,7 +411,6 @@ class Freezer:
             make = self._dict
             return self._intern(dict, parts, lambda x: make(zip(x[::2], x[1::2], strict=True)))
         if kind is set or kind is frozenset:
-            self.has_sets |= len(value) > 1
             parts = [freeze(x, (*path, MEMBER), seen) for x in kind.__iter__(value)]
             return self._intern(kind, sorted(parts, key=hash), Set if kind is set else kind)
         parts = [
@@ -430,15 +426,14 @@ class Freezer:
             if path[0] != "self":
                 _reject(path, "a time on this node's clock", "send or persist a duration instead")
             time = RelativeTime.of(value, seen.horizon)
-            seen.has_times = True
-            seen.has_clamped |= time != RelativeTime.of(value, float("inf"))
+            seen.is_partial |= time != RelativeTime.of(value, float("inf"))
             return self._intern(RelativeTime, [time.seconds, time.is_deadline], lambda _: time)
         if isinstance(value, Enum) or (
             isinstance(value, SCALARS + DATES) and not getattr(value, "__dict__", None)
         ):
             return value
         if kind is CodeType:
-            return self.constant(original(value), original(value).co_qualname)
+            return self.constant(value, value.co_qualname)
         if callable(value) or isinstance(value, CODE):
             return self._code(value, path, seen)
         if isinstance(value, tuple) and hasattr(kind, "_make") and not attributes_of(value):
@@ -480,7 +475,7 @@ class Freezer:
                     return self.constant(value)
             if captured_by(value) or vars(value):
                 return None
-            code = original(value.__code__)  # a nested function is created again in each run
+            code = value.__code__  # a nested function is created again in each run
             name = f"{code.co_qualname}:{code.co_firstlineno}"
             return self.constant(value, name, key=("function", id(code)))
         if isinstance(value, (BuiltinFunctionType, *CODE)):
@@ -503,8 +498,7 @@ class Freezer:
             self.classes.add(kind)
             self.has_finalizers |= has_finalizer(kind)
         seen.has_frames |= "$position" in own
-        if "$offset" in own:
-            seen.inexact.add("What an open file has buffered is not part of the state.")
+        seen.is_partial |= "$offset" in own
         own |= attributes
         for name in omitted:
             own.pop(name, None)

@@ -34,13 +34,11 @@ from paxiom.model_check.adapters.contents import LOCK, RLOCK, attributes_of, cap
 from paxiom.model_check.adapters.freezing import ATOMS, SCALARS
 from paxiom.model_check.adapters.running import (
     FILE,
-    LISTINGS,
     SECOND_LOOP,
     SOCKET,
     SUBPROCESS,
     is_exempt,
     module_name,
-    now,
     reject,
 )
 from paxiom.model_check.semantics.adapter import AdapterError
@@ -69,14 +67,13 @@ FORBIDDEN = {
     "asyncio.events.new_event_loop": SECOND_LOOP,
 }
 PROCESS_FUNCTIONS = "fork", "system", "posix_spawn", "posix_spawnp", "execv", "execve"
-LISTING_FUNCTIONS = "listdir", "scandir"
 # The names of the built-in functions that _check_built_in() can object to.
 SUSPECTS = frozenset(
     """time time_ns monotonic monotonic_ns perf_counter perf_counter_ns process_time clock_gettime
     localtime gmtime now utcnow today random getrandbits urandom getrandom start_new_thread
     start_joinable_thread open bind connect connect_ex send sendall sendto recv
     gethostbyname gethostbyname_ex gethostbyaddr getnameinfo select poll""".split()  # noqa: SIM905
-).union(PROCESS_FUNCTIONS, LISTING_FUNCTIONS)
+).union(PROCESS_FUNCTIONS)
 METHOD_PARTS = "__func__", "__self__", "fget", "fset"
 STATE_IN_REPR = itertools.count, LOCK, RLOCK
 LOCAL = threading.local  # that name is replaced while nodes run
@@ -130,16 +127,14 @@ class Isolation:
 
     Attributes:
         variables: Each object that is shared between nodes, with its name, by id().
-        builds_sets: Whether a function that ran in the last event builds sets.
     """
 
     def __init__(self, ignored: Iterable[object], *, has_loop: bool) -> None:
         self._has_loop = has_loop
         self.variables: dict[int, tuple[Any, str]] = {}
-        self.builds_sets = False
         self._visited = {id(each): each for each in ignored}
         self._snapshots: list[Snapshot] = []
-        self._codes: dict[int, tuple[CodeType, bool]] = {}  # by id(): whether each builds sets
+        self._codes: dict[int, CodeType] = {}  # by id()
         # The first empty frozendict is saved in a module variable. Node.send and Node.persist
         # could create it during an event, and the node would get the blame.
         frozendict()
@@ -228,12 +223,12 @@ class Isolation:
             yield from ((f"{name}.{key}", each) for key, each in attributes_of(value).items())
             yield name, type(value)
 
-    def _watch_code(self, code: CodeType, namespace: dict[str, Any]) -> bool:
-        """Record the global variables that a function names; return whether it builds sets."""
+    def _watch_code(self, code: CodeType, namespace: dict[str, Any]) -> None:
+        """Record the global variables that a function names."""
         if is_standard(str(namespace.get("__name__"))):
-            return False
+            return
         written = filter(str.isidentifier, code.co_names)  # pytest adds others to each assert
-        names, has_sets = (code.co_qualname.partition(".")[0], *written), False
+        names = code.co_qualname.partition(".")[0], *written
         namespaces = [namespace]
         if dis.opmap["IMPORT_NAME"] in code.co_code[::2]:
             self._importers[code] = namespace
@@ -245,19 +240,12 @@ class Isolation:
                 self._snapshots.append(Snapshot(module, each, is_namespace=True))
             for name in filter(each.__contains__, names):
                 value = each[name]
-                has_sets |= isinstance(value, set | frozenset)
                 if not isinstance(value, ModuleType):
                     self.watch(value, f"{module}.{name}")
                 elif not is_standard(value.__name__) and all(
                     vars(value) is not known for known in namespaces
                 ):
                     namespaces.append(vars(value))
-        return (
-            has_sets
-            or not {"set", "frozenset", "keys"}.isdisjoint(names)
-            or any(type(each) is frozenset for each in code.co_consts)
-            or dis.opmap["BUILD_SET"] in code.co_code[::2]
-        )
 
     @contextmanager
     def _watching(self) -> Iterator[None]:
@@ -269,14 +257,12 @@ class Isolation:
     def _profile(self, frame: FrameType, event: str, function: Any) -> None:
         if event == "call":
             code = frame.f_code
-            if (known := self._codes.get(id(code))) is None:
-                if is_exempt():
-                    return
+            if id(code) not in self._codes and not is_exempt():
                 if problem := self._forbidden(frame):
                     reject(problem)
                 with self._watching():
-                    known = self._codes[id(code)] = code, self._watch_code(code, frame.f_globals)
-            self.builds_sets |= known[1]
+                    self._watch_code(code, frame.f_globals)
+                self._codes[id(code)] = code
         elif event == "return":
             if self._memoized.get(id(frame.f_code)) and type(function) not in ATOMS:
                 self._memoized[id(frame.f_code)] -= 1
@@ -313,7 +299,6 @@ class Isolation:
         """
         for each in self._snapshots:  # other code may have changed them since the last event
             each.saved = each.read()
-        self.builds_sets = False
         try:
             yield
         finally:
@@ -351,11 +336,9 @@ class Isolation:
 
 
 def _check_built_in(caller: FrameType, function: Any) -> None:
-    problem, is_listing = _impurity(function), function.__name__ in LISTING_FUNCTIONS
-    if (problem or is_listing) and not (module_name(caller).startswith(__package__) or is_exempt()):
-        if problem:
-            reject(problem)
-        now.node.inexact.add(LISTINGS)  # the caller has a reference to the real function
+    problem = _impurity(function)
+    if problem and not (module_name(caller).startswith(__package__) or is_exempt()):
+        reject(problem)
 
 
 def _has_defaults(value: object) -> bool:

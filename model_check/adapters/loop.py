@@ -202,7 +202,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
             for _ in range(len(self.ready)):
                 handle: Any = self.ready.popleft()
                 if not handle._cancelled:
-                    self._call(handle._context.run, run.wrap(handle._callback), *handle._args)
+                    self._call(handle._context.run, handle._callback, *handle._args)
             while self.runnable:  # in order, but for one choice in each event: delay bounding
                 index = 0
                 if points and len(self.runnable) > 1:

@@ -27,16 +27,6 @@ from paxiom.model_check.semantics.adapter import AdapterError, LiveEffect, LiveN
 from paxiom.model_check.semantics.environment import checked_timers
 from paxiom.model_check.semantics.purity.calls import without_gc
 
-FRAMES = (
-    "Suspended coroutines, generators and threads are told apart through CPython's internals, "
-    "which can go wrong."
-)
-UNSEEN = "Files were written by other means than open() and os, so no crash was tried in between."
-UNREADABLE = (
-    "The frames of this version of Python cannot be read, so no states with suspended code are "
-    "merged. For a search, use CPython {}.{} or older."
-).format(*frames.NEWEST)
-
 Option = TypeVar("Option")
 
 
@@ -67,12 +57,11 @@ class Run:
     """One execution of an event: it collects the effects, and answers the calls of ``choose``.
 
     Attributes:
-        wrap: Applied to each function of the node before it is called.
         untried: The choices of further runs; each differs from this run in its last choice.
     """
 
-    def __init__(self, freezer: Freezer, choices: Iterable[Hashable], wrap: Any = None) -> None:
-        self.freezer, self.choices, self.wrap = freezer, [*choices], wrap or (lambda same: same)
+    def __init__(self, freezer: Freezer, choices: Iterable[Hashable]) -> None:
+        self.freezer, self.choices = freezer, [*choices]
         self.effects: list[Effect] = []
         self.untried: list[Choices] = []
         self._used = 0
@@ -148,7 +137,6 @@ class LiveObject(LiveNode):
         seconds: Its time, while it is not active.
         current: The Run of its last event; None while it is only viewed.
         events: What it has handled, with frozen messages and records.
-        inexact: The reasons why its frozen forms, or its events, have left something out.
     """
 
     horizon: ClassVar[float] = float("inf")  # the default
@@ -158,7 +146,6 @@ class LiveObject(LiveNode):
         self.node: Any = None
         self.current: Any = None
         self.events: list[Event] = []
-        self.inexact: set[str] = set()
         self.disk = Disk()
         self.directory = Directory(harness.files, self.save_files) if harness.files else None
 
@@ -227,7 +214,7 @@ class LiveObject(LiveNode):
 
     def boot(self, name: NodeId) -> None:
         """Construct the node."""
-        construct = self.current.wrap(self.harness.node_class)
+        construct = self.harness.node_class
         self.node = node = construct(name, self.harness.nodes, self.copied(self.disk.record))
         if not isinstance(node, Node):
             fail(AdapterError(f"{type(node).__name__} must be a subclass of paxiom.Node"))
@@ -241,14 +228,13 @@ class LiveObject(LiveNode):
             remedy = "subclass AsyncNode or ThreadedNode, and define serve"
             fail(AdapterError(f"{type(self.node).__name__} gets calls: {remedy}"))
         function = getattr(self.node, handler)
-        require_done(function, self.current.wrap(function)(*arguments))
+        require_done(function, function(*arguments))
 
     def enabled(self) -> frozenset[Hashable]:
         """Return the timers of the node."""
-        wrap = self.current.wrap
         if self.directory:
             self.directory.is_descending = False  # timers() cannot choose
-        return frozenset(wrap(checked_timers)(wrap(self.node.timers)()))
+        return frozenset(checked_timers(self.node.timers()))
 
     def copied(self, record: object) -> Any:
         """Return a copy of a record, as the node would read it after a crash."""
@@ -267,18 +253,9 @@ class LiveObject(LiveNode):
         self.disk = disk = replace(self.disk, **changes)
         self.current.emit(Persist(disk if disk.files or disk.boots else disk.record))
 
-    def save_files(self, *, is_seen: bool = False) -> None:
-        """Persist the files that would survive a crash, if they have changed.
-
-        ``is_seen`` says that a single, known operation has just ended.
-        """
-        if not self.directory:
-            return
-        is_written, files = self.directory.pop_written(), self.directory.durable() or None
-        is_changed = files != self.disk.files
-        if (is_written or is_changed) and not (is_seen or isinstance(self.current, SilentRun)):
-            self.inexact.add(UNSEEN)
-        if is_changed:
+    def save_files(self) -> None:
+        """Persist the files that would survive a crash, if they have changed."""
+        if self.directory and (files := self.directory.durable() or None) != self.disk.files:
             self.save(files=files)
 
     def surroundings(self) -> dict[str, object]:
@@ -297,19 +274,11 @@ class LiveObject(LiveNode):
         seen = Seen() if seen is None else seen
         seen.is_node, seen.horizon, seen.surroundings = True, horizon, self.surroundings()
         state = self.harness.freezer.freeze(self.node, "self", seen)
-        if seen.has_clamped:
-            self.inexact.add(
-                f"Stored times were clamped to horizon={horizon:g}, which can hide a longer "
-                "timeout. Raise horizon=, or remove it and bound the timers with timer_budgets=."
-            )
-        if self.directory and self.directory.open_descriptors():
-            self.inexact.add("The offset of a descriptor from os.open is not part of the state.")
-        self.inexact |= seen.inexact
+        self.harness.freezer.has_frames |= seen.has_frames
+        seen.is_partial |= bool(self.directory and self.directory.open_descriptors())
         if seen.has_frames and not frames.are_readable():
-            self.inexact.add(UNREADABLE)
             name = state.__match_args__[-1]  # "waiting", unless the node has such an attribute
             return replace(state, **{name: Opaque((*getattr(state, name), *self.events))})
-        self.inexact.update([FRAMES] * seen.has_frames)
         return state
 
     def handle(

@@ -18,8 +18,7 @@ from paxiom.model_check.adapters.divergence import locate
 from paxiom.model_check.adapters.files import Durability
 from paxiom.model_check.adapters.freezing import Freezer, Seen
 from paxiom.model_check.adapters.isolation import Isolation
-from paxiom.model_check.adapters.node import FRAMES, UNREADABLE, Harness, LiveObject, Node, Run
-from paxiom.model_check.adapters.reordering import reorder
+from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run
 from paxiom.model_check.adapters.replaying import (
     Event,
     Execution,
@@ -36,15 +35,9 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import TIME_PASSES, AdapterError
 from paxiom.model_check.semantics.environment import sort_concurrent
 from paxiom.model_check.semantics.purity.calls import Invocation, Raised, describe_error
-from paxiom.model_check.semantics.purity.iteration_order import (
-    orders,
-    rotating,
-    rotation,
-)
 from paxiom.model_check.semantics.purity.user_code import raised_at
 
 OTHER_EPOCH = EPOCH + 12_345.678  # repeated runs use it, to expose a dependence on absolute time
-SETS = "Sets keep one order, which can depend on PYTHONHASHSEED."
 OUTSIDE = (
     "the absolute time, id(), or state outside the node: keep times as readings of FakeClock plus "
     "durations, and all state in attributes"
@@ -62,12 +55,11 @@ class Objects(Replaying[Any]):
         constants: Objects that never change, such as a configuration. States only refer to them.
         values: Classes whose instances never change, and so may be dict keys and set members.
         caches: Objects that nodes share and change, but whose contents cannot affect them.
-        dict_order: Whether the order of a dict is part of the state. If false, dicts are treated
-            like sets: there are fewer states, and a node that depends on the order is rejected.
+        dict_order: Whether the order of a dict is part of the state. If false, there are fewer
+            states, and the search assumes that no node depends on that order.
         horizon: The age in seconds at which a past time of the :class:`~paxiom.FakeClock` stops
-            ageing. Without it, a node that keeps an old time has infinitely many states. If any
-            time is clamped to this age, the verdict is at best PASSED. For a node with an event
-            loop, the default is an hour.
+            ageing. Without it, a node that keeps an old time has infinitely many states. A small
+            one can hide a longer timeout. For a node with an event loop, the default is an hour.
         files: Runs each node in a working directory of its own. With "written", a crash keeps
             whatever has reached the operating system, as when a process is killed. With "synced",
             it keeps each file as it was at its last ``os.fsync``, as when the power fails.
@@ -143,9 +135,6 @@ class Objects(Replaying[Any]):
             self._node_class, self.nodes, self._horizon, self._files, freezer, isolation
         )
         self._ages = dict[History, float]()  # the seconds that each has taken
-        self._inexact = dict[tuple[Any, Event], set[str]]()  # the reasons, for each result
-        self._reasons, self._offered = set[str](), set[str]()  # of one result; since the last pop
-        self._has_frames = False
         self.use_symmetry(())
         freezer.constant(self.nodes, "nodes")  # its order would break symmetry
         for each in (*self._constants, *self._caches):
@@ -180,9 +169,7 @@ class Objects(Replaying[Any]):
             live, history = self._booted_for(state)
             with live.lifetime():
                 live.replay(history)
-                live.inexact.clear()
                 yield live.node
-                self._offered |= live.inexact  # such as a listing in observe
 
     def _booted_for(self, state: Any) -> tuple[LiveObject, History]:
         """Return the history of a state, and a node whose clock will show EPOCH at its end."""
@@ -223,21 +210,26 @@ class Objects(Replaying[Any]):
         self._generators, self._renamed = generators, dict[Any, History]()
         self._unrenamed, self._listed = list[Any](), 1  # the state None has no images
 
-    def pop_inexactness(self) -> str:
-        """Report clamped times, suspended frames, and the schedules that were not tried."""
-        reasons, self._offered = self._offered, set()
-        return " ".join(sorted(reasons))
+    def has_stored_frames(self) -> bool:
+        """Whether any node so far was stored with suspended code."""
+        return self._freezer.has_frames
 
-    def audit(self, budget: int) -> int:
-        """Check nothing if frames were stored: states are then known to be merged too readily."""
-        return 0 if self._has_frames else super().audit(budget)
+    def is_partial(self, state: Any) -> bool:
+        """Whether the node has suspended code, a clamped time or an open file."""
+        live, history = self._booted_for(state)
+        with live.lifetime():
+            live.replay(history)
+            live.frozen(seen := Seen())
+        return seen.has_frames or seen.is_partial
 
     def _mismatch(self, history: History, state: Any, event: Event, result: Any) -> AdapterError:
         problem = difference(result, self._known.results[state][event])
         return AdapterError(
             f"after {', '.join(map(str, history))}, a live node handles {event} unlike its stored "
             f"state: {problem}. Keep all state in attributes, do not depend on the identity of "
-            "immutable objects, and check constants=, values=, caches= and horizon="
+            "immutable objects, and check constants=, values=, caches=, dict_order= and horizon=. "
+            "If a thread needs a value after it blocks, such as a result or the object of a with "
+            "statement, keep it in a variable, and read that afterwards"
         )
 
     # Restoring a node.
@@ -274,78 +266,38 @@ class Objects(Replaying[Any]):
 
     # Running an event.
 
-    def _results_of(self, state: Any, event: Event) -> Results:
-        results = super()._results_of(state, event)
-        self._offered.update(self._inexact.get((state, event), ()))
-        return results
-
     def _compute(self, state: Any, event: Event) -> Results:
-        history, self._reasons = self._history(state), set()
+        history = self._history(state)
         guard = self._isolation.guarding(event.__str__)  # it must not see the patches come and go
         with supervised(), self._live.simulation(), guard:
             results = explore(event, partial(self._execute, history, is_first=True))
-            has_frames = not self._reasons.isdisjoint((FRAMES, UNREADABLE))
-            if has_frames and (self._isolation.builds_sets or self._freezer.has_sets):
-                self._reasons.add(SETS)
-            if not has_frames or self._is_sampled():
-                self._require_determinism(history, event, results, varies=not has_frames)
+            if self._is_sampled():
+                self._require_determinism(history, event, results)
         while self._freezer.classes:
             self._isolation.watch(self._freezer.classes.pop(), "")
-        self._has_frames |= has_frames
-        if self._reasons:
-            self._inexact[state, event] = self._reasons
         return results
 
-    def _require_determinism(
-        self, history: History, event: Event, first: Results, *, varies: bool
-    ) -> None:
-        """Repeat an event at another time and, if ``varies``, with its sets in other orders."""
-        differing = list[Event]()
-
-        def repeat(offset: int, mask: int, wrap: Any = None) -> str | None:
-            rotation.offset, rotation.mask, rotation.collections = offset, mask, 0
-            second = explore(event, partial(self._execute, history, boot=OTHER_EPOCH, wrap=wrap))
-            differing[:] = (event._replace(choices=c) for c in first if second.get(c) != first[c])
-            if first.keys() != second.keys():
-                return "the options of choose() differ"
-            return next(filter(None, (difference(second[c], first[c]) for c in first)), None)
-
-        before, instrumented = dict(vars(rotation)), rotating if varies else None
-        rotation.dicts = not self._dict_order
-        rotation.libraries = self._isolation.builds_sets or self._freezer.has_sets or rotation.dicts
-        try:
-            for order in orders() if varies else [(0, 0)]:
-                problem = repeat(*order, instrumented)
-                if problem and repeat(0, 0, instrumented):  # the instrumented copy may be at fault
-                    problem = repeat(*order)
-                if problem:
-                    where, kinds = "", "a set" if self._dict_order else "a set or a dict"
-                    cause = f"the order of {kinds}, or on hash(): use sorted() or Node.choose"
-                    if repeat(0, 0):
-                        nodes = [self._live(self._harness, boot) for boot in (EPOCH, OTHER_EPOCH)]
-                        events = *history, next(iter(differing), event)
-                        cause, where = OUTSIDE, locate(self._kind, nodes, events)
-                    if self._dict_order and problem.startswith("the order"):
-                        cause += ", or pass dict_order=False"
-                    raise AdapterError(
-                        f"{event} gives another result when it is repeated: {problem}. "
-                        f"{where}It depends on {cause}"
-                    )
-        finally:
-            vars(rotation).clear()
-            vars(rotation).update(before)
+    def _require_determinism(self, history: History, event: Event, first: Results) -> None:
+        """Repeat an event at another time."""
+        second = explore(event, partial(self._execute, history, boot=OTHER_EPOCH))
+        if second == first:
+            return
+        choices = next(each for each in first | second if second.get(each) != first.get(each))
+        problem: str | None = "the options of choose() differ"
+        if first.keys() == second.keys():
+            problem = difference(second[choices], first[choices])
+        nodes = [self._live(self._harness, boot) for boot in (EPOCH, OTHER_EPOCH)]
+        where = locate(self._kind, nodes, (*history, event._replace(choices=choices)))
+        raise AdapterError(
+            f"{event} gives another result when it is repeated: {problem}. "
+            f"{where}It depends on {OUTSIDE}"
+        )
 
     def _execute(
-        self,
-        history: History,
-        event: Event,
-        *,
-        is_first: bool = False,
-        boot: float = EPOCH,
-        wrap: Any = None,
+        self, history: History, event: Event, *, is_first: bool = False, boot: float = EPOCH
     ) -> Execution:
-        """Run an event: the first time under the profile function, and later perhaps rotated."""
-        live, run = self._live(self._harness, boot), Run(self._freezer, event.choices, wrap)
+        """Run an event; the first time, under the profile function."""
+        live, run = self._live(self._harness, boot), Run(self._freezer, event.choices)
         with live.lifetime():
             if failed := Invocation(live.replay, (history,), lambda _: None)():
                 raise AdapterError(
@@ -354,9 +306,6 @@ class Objects(Replaying[Any]):
                     f"first time. It depends on {OUTSIDE}"
                 )
             thawed = event.map_payload(self._freezer.thaw)
-            if boot != EPOCH and (rotation.dicts or (wrap and self._freezer.has_sets)):
-                self._freezer.freeze((live.node, thawed.arguments), "self", seen := Seen())
-                reorder([each for _, each in seen.values()], sets=bool(wrap))
             handle = partial(self._isolation.profiled, live.run) if is_first else live.run
             result = Invocation(handle, (event, thawed, run), lambda timers: timers)()
             if is_first:
@@ -371,5 +320,4 @@ class Objects(Replaying[Any]):
                 result = Step(live.frozen(), sort_concurrent(receivers, (*run.effects,)))
         if is_first and isinstance(result, Step) and result.state not in self._known.histories:
             self._ages[(*live.events,)] = live.seconds - boot
-        self._reasons |= live.inexact
         return (*run.choices,), result, run.untried

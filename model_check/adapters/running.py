@@ -20,7 +20,6 @@ EXEMPT = (
 )
 SOCKET = "uses a real socket: replace the transport by one that calls Node.send, or self.call"
 FILE = 'opens a file: give Objects files="written", or use a storage that calls Node.persist'
-LISTINGS = "Not all orders of the names in a directory were tried."
 SUBPROCESS = "starts a process: replace that by a plain call, or by a ThreadPoolExecutor"
 SECOND_LOOP = (
     "starts or stops an event loop, but the node's own is always running: await the coroutine "

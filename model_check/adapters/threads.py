@@ -40,7 +40,6 @@ from paxiom.model_check.semantics.purity.user_code import is_standard
 LOOP_IDENT = 1  # what get_ident() returns outside the simulated threads
 MAX_TRAIL = 8  # events; a thread that goes from one comprehension to the next must not age forever
 LOCAL = "makes a threading.local, which all simulated threads would share: replace it"
-RACES = "Threads switch only where they block, so races between two such points are not explored."
 
 
 class Fiber(int, Machinery):
@@ -113,7 +112,6 @@ class Fiber(int, Machinery):
 
     def resume(self, *, throws: bool = False) -> None:
         """Run it until it blocks or ends, perhaps from an exception. Its exceptions propagate."""
-        now.node.inexact.add(RACES)
         self._has_run = True
         self.greenlet.parent = self.greenlet.getcurrent()
         try:

@@ -1,4 +1,4 @@
-"""Checks the verdicts on existing code: a violation is confirmed, and a HOLDS is audited.
+"""Checks the verdicts on existing code: a violation is confirmed, and a complete search is audited.
 
 A search sees existing code only through the stored states of an adapter. To confirm a
 counterexample, its events are therefore given to live nodes, which are never stored or restored,
@@ -53,6 +53,7 @@ from paxiom.model_check.semantics.trace import Trace, gst_suffix
 MIN_AUDIT_BUDGET = 3_000  # checks; a larger search gets as many as it made handler calls
 IDLE_HOURS = 100  # for which the live nodes of a deadlock must stay as they are
 HANDLERS = "start", "recover", "receive", "fire", "request", "tick", "disconnected"
+INEXACT = "existing code is compared by stored states, which may leave something out"
 REMEDY = (
     "The nodes are nondeterministic, or their stored states leave something out. Capture all of a "
     "node's state, check caches= and horizon=, and route its clocks, random numbers and I/O "
@@ -63,24 +64,20 @@ REMEDY = (
 def vetted(model: Model, result: Result, handler_calls: int) -> Result:
     """Confirm the violation of a search, or audit a complete one; raise AdapterError on failure.
 
-    If stored states were inexact, HOLDS becomes PASSED. The violation of a temporal property then
-    makes the search INCOMPLETE, since real nodes need not return to the same state. A deadlock is
-    reported as usual.
+    With an adapter, HOLDS becomes PASSED. A lasso through partial states makes the search
+    INCOMPLETE, since real nodes need not return to the same state. A deadlock is reported as usual.
     """
-    if inexact := pop_inexactness(model):
-        verdict = Verdict.PASSED if result.verdict is Verdict.HOLDS else result.verdict
-        result = replace(result, verdict=verdict, inexact=inexact)
-        if (
-            result.violation
-            and _is_temporal(model, result.violation)
-            and _may_go_on(model, result.violation.trace)
-        ):
-            stopped = f"found a counterexample to {result.violation.name!r} that may not be real"
-            return replace(
-                result, verdict=Verdict.INCOMPLETE, violation=None, liveness=None, stopped=stopped
-            )
-    confirm(model, result.violation)
-    if result.violation or result.stopped or not adapters(model):
+    if not adapters(model):
+        return result
+    verdict = Verdict.PASSED if result.verdict is Verdict.HOLDS else result.verdict
+    result, violation = replace(result, verdict=verdict, inexact=INEXACT), result.violation
+    if violation and _is_temporal(model, violation) and _may_be_false(model, violation.trace):
+        stopped = f"found a counterexample to {violation.name!r} that may not be real"
+        return replace(
+            result, verdict=Verdict.INCOMPLETE, violation=None, liveness=None, stopped=stopped
+        )
+    confirm(model, violation)
+    if violation or result.stopped:
         return result
     start, budget = now(), max(MIN_AUDIT_BUDGET, handler_calls)
     checks = sum(each.audit(budget) for each in adapters(model))
@@ -101,9 +98,17 @@ def _may_go_on(model: Model, trace: Trace) -> bool:
     return has_cycle or bool(trace.end.flight) or any(requests) or any(timers)
 
 
-def pop_inexactness(model: Model) -> str:
-    """Return why the stored states offered since the last call were inexact, if they were."""
-    return " ".join(sorted({each.pop_inexactness() for each in adapters(model)} - {""}))
+def _may_be_false(model: Model, trace: Trace) -> bool:
+    """Whether a trace is no deadlock, and stays among states of which one is partial."""
+    if not _may_go_on(model, trace):
+        return False
+    cycle = () if trace.cycle_start is None else trace.steps[trace.cycle_start :]
+    for state in (trace.end, *(step.target for step in cycle if step.target)):
+        for node, local in zip(model.nodes, state.locals, strict=True):
+            adapter, is_up = model.protocol_of(node), local.status is Status.UP
+            if is_up and isinstance(adapter, Adapter) and adapter.is_partial(local.state):
+                return True
+    return False
 
 
 def confirm(model: Model, violation: Violation | None) -> None:

@@ -13,7 +13,7 @@ from typing import Any, Concatenate, ParamSpec, get_args, get_origin
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.explore.confirmation import pop_inexactness, vetted
+from paxiom.model_check.explore.confirmation import vetted
 from paxiom.model_check.explore.gaps import Gap
 from paxiom.model_check.explore.growth import growth_warnings
 from paxiom.model_check.explore.result import Result, Verdict
@@ -71,7 +71,6 @@ def with_coverage(
 
     @wraps(explore)
     def wrapper(model: Model, /, *limits: Limits.args, **keywords: Limits.kwargs) -> Result:
-        pop_inexactness(model)  # left by an earlier use of the same adapters
         coverage = _Coverage(model)
         with requiring_purity(model, coverage.record) as log:
             after_gst = model.after_gst and replace(model.after_gst)  # copies have no caches

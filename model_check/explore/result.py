@@ -24,8 +24,7 @@ class Verdict(Enum):
         INCOMPLETE: A limit, Ctrl-C or a solver ended the attempt, an axiom is unproved, or a
             behaviour leaves the bounds while a temporal property is pending.
         PASSED: Random walks, a sweep or a replay found no violation, which proves nothing about
-            what they did not visit. It is also the best verdict if the stored states of existing
-            code are inexact.
+            what they did not visit. It is also the verdict of a complete search of existing code.
         HOLDS: It is true in every reachable state within the bounds.
         PROVED: It is true for any number of nodes.
     """
@@ -127,8 +126,7 @@ class Result:
         components: The number of distinct components of global states.
         audit_checks: The number of checks for hidden state in existing code, all of which passed.
             It is None unless the model has an adapter and every state was visited.
-        inexact: Why the stored states of existing code left something out, if they did. The verdict
-            is then PASSED in place of HOLDS.
+        inexact: For a search of existing code, why the verdict is PASSED in place of HOLDS.
         gaps: For each coverage warning that could apply, whether it does. A sweep combines these.
     """
 

@@ -149,7 +149,7 @@ def _conclusion(
         walks = count(result.walks, "random walk")
         return f"no violation in {walks}; nothing is claimed about the states not visited", ""
     if result.inexact:
-        return "no violation within these bounds, but the stored states are inexact", ""
+        return "no violation in a complete search within these bounds and assumptions", ""
     is_liveness = any(each.kind.is_liveness for each in model.all_properties)
     where = "every reachable state" + " and fair behaviour" * is_liveness
     limits = "bounds and assumptions" if summary.assumptions else "bounds"
@@ -180,7 +180,8 @@ def _rows(
         yield "walks", f"{result.walks:,} of up to {limit}, with seed {result.seed}"
     else:
         yield "visited", _states(result)
-    if result.verdict is Verdict.HOLDS and bounds.is_fault_free(summary):
+    is_sampled = isinstance(result, RandomWalkResult | SweepResult)
+    if result and not is_sampled and bounds.is_fault_free(summary):
         yield "note", "no node failed and no message was lost; use --sweep to try faults"
 
 

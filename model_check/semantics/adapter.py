@@ -2,8 +2,9 @@
 
 An adapter represents a node by an immutable *stored state*, and merges nodes in which these are
 equal. A search is therefore only as good as that representation, and both verdicts are checked
-against it. A counterexample is confirmed on live nodes, which follow exactly its events. Before
-a search reports HOLDS, the adapter audits its stored states for anything that they leave out.
+against it. A counterexample is confirmed on live nodes, which follow exactly its events. After
+a complete search, the adapter audits its stored states for anything that they leave out. That is
+only a test, so the verdict is PASSED, and never HOLDS.
 """
 
 from abc import ABC, abstractmethod
@@ -91,8 +92,8 @@ class Adapter(Protocol[State, Hashable]):
     caches in private attributes, which ``__getstate__`` must leave out along with any subprocess.
 
     Attributes:
-        assumptions: What HOLDS assumes about the nodes, as clauses that can follow "assuming that",
-            such as "nodes with equal dumps behave alike".
+        assumptions: What a search assumes about the nodes, as clauses that can follow "assuming
+            that", such as "nodes with equal dumps behave alike".
         has_immutable_views: Whether views are immutable values. A view is then the default
             observation, and steps that leave it unchanged can be reduced.
     """
@@ -149,12 +150,13 @@ class Adapter(Protocol[State, Hashable]):
         """
         return nullcontext()
 
-    def pop_inexactness(self) -> str:
-        """Say why the states offered since the last call leave something out, with a remedy.
+    def has_stored_frames(self) -> bool:
+        """Whether any state so far was read from the frames of this Python."""
+        return False
 
-        Return "" if they are exact. A search over inexact states is at best PASSED.
-        """
-        return ""
+    def is_partial(self, state: State) -> bool:
+        """Whether a stored state is known to leave something out, so that a cycle may be false."""
+        return False
 
     @abstractmethod
     def audit(self, budget: int) -> int:

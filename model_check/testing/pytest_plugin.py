@@ -34,7 +34,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--paxiom-update-baseline",
         action="store_true",
-        help="Update the baseline with the counts of each model whose verdict is HOLDS.",
+        help="Update the baseline with the counts of each model whose search completes.",
     )
 
 

@@ -54,7 +54,7 @@ def test_the_library_holds(paxiom: Run, model: str, options: str, states: str) -
     """The counts come from an earlier prototype, with another adapter and wire protocol."""
     ran = paxiom("check", model, *options.split(), "--shortest")
 
-    assert ran.out.startswith("HOLDS"), ran.err
+    assert ran.out.startswith("PASSED"), ran.err
     assert f" {states} distinct states" in ran.out
     assert "no hidden state found" in ran.out
 

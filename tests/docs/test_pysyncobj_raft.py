@@ -68,8 +68,7 @@ def test_a_published_bug_is_fixed(release: str, name: str, bounds: str, tmp_path
     ran = check(LATEST, f"model.py --only '{name}' {bounds}", tmp_path)
 
     assert ran.code == 0, f"the bug of {release}: {ran.out}{ran.err}"
-    assert ran.out.startswith(f"PASSED  PySyncObj {LATEST}: no violation within these bounds")
-    assert "clamped to horizon=0" in ran.out
+    assert ran.out.startswith(f"PASSED  PySyncObj {LATEST}: no violation in a complete search")
     assert "no hidden state found" in ran.out
 
 

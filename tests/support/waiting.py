@@ -75,8 +75,3 @@ def raised(model: Model) -> str:
     report = check(model, reference=True, max_states=5_000)
     assert report.violated, str(report)
     return str(report)
-
-
-def inexactness(report: Report) -> str:
-    """Return why a search does not say HOLDS."""
-    return dict(report.rows).get("inexact", "")

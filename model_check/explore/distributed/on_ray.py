@@ -94,7 +94,7 @@ class Partition:
         )
 
     def explore(self, model: bytes, options: dict[str, Any]) -> tuple[Result, Start]:
-        """Run the search. The partitions' results differ only in warnings and inexactness.
+        """Run the search. The partitions' results differ only in warnings.
 
         Also return how the trace starts, if there is one.
         """
@@ -160,7 +160,7 @@ class _Partitions:
                     ray.get([actor.interrupt.remote() for actor in self.actors])
                 if on_progress and pending:
                     on_progress(ray.get(self.actors[0].progress.remote()))
-        first, start = max(results, key=lambda each: each[0].inexact)  # one that has a reason
+        first, start = results[0]
         warnings = [set(each.warnings) for each, _ in results]
         common = (each for each in first.warnings if all(each in reported for reported in warnings))
         return replace(first, warnings=tuple(common)), start

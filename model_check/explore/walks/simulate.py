@@ -13,7 +13,7 @@ import numpy as np
 import psutil
 
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.confirmation import confirm, pop_inexactness
+from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.engine.compiling import WALKS, prepare
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
@@ -103,12 +103,11 @@ def simulate(
     start_time = now()
     prepare(lambda: on_progress(Progress("compiling")) if on_progress else None, features=[WALKS])
     compile_seconds = now() - start_time
-    pop_inexactness(model)  # left by an earlier use of the same adapters
     with requiring_purity(model):
         simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, on_progress)
         with interruptible(simulator), simulator.pool:
             simulator.run()
-    result = replace(simulator.result(compile_seconds), inexact=pop_inexactness(model))
+    result = simulator.result(compile_seconds)
     confirm(model, result.violation)
     return result
 

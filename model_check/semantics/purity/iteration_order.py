@@ -14,7 +14,7 @@ import itertools
 import random
 import threading
 from collections import Counter, OrderedDict, deque
-from collections.abc import Callable, Iterator, Mapping, MappingView
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from copy import copy, deepcopy
 from functools import cache, cached_property, lru_cache, partial, reduce, singledispatchmethod
@@ -35,7 +35,6 @@ from typing import Any
 from paxiom.impl.protocol import Protocol
 from paxiom.model_check.semantics.purity.user_code import (
     definition,
-    is_standard,
     is_user_defined,
     module_of,
     nested_code,
@@ -43,11 +42,9 @@ from paxiom.model_check.semantics.purity.user_code import (
 from paxiom.model_check.semantics.values import field_names
 
 MAX_ROTATIONS = 16
-MAX_PERMUTED = 3  # for this size, rotations and their reversals give all permutations
 MAX_NOTHING_TO_ROTATE = 1 << 18
 # A cache, keyed by id(), of the values in which no set or mapping has more than one member.
 _nothing_to_rotate: dict[int, Any] = {}
-_originals: dict[int, tuple[CodeType, CodeType]] = {}  # by id() of a copy: its source, and the copy
 
 # Callables that iterate over an argument, and whose result may reveal the order.
 ITERATING_MODULES = {"itertools", "heapq", "statistics"}
@@ -85,8 +82,6 @@ class Rotation(threading.local):
     collections = 0  # the number of collections seen in the arguments
     orders = 0  # the number of rotations needed to bring every member to the front once
     unseeded = False  # whether a random generator was created without a seed
-    libraries = False  # whether the functions of installed libraries are copied too
-    dicts = False  # whether the caller has rotated the dicts in the arguments
 
 
 rotation = Rotation()
@@ -181,16 +176,12 @@ def _is_set(value: Any) -> bool:
 
 def rotated_members(value: Any) -> Any:
     """Return the members of a set in the current order, and any other value as it is."""
-    if rotation.dicts and isinstance(value, dict | MappingView) and len(value) > 1:
-        rotation.orders = max(rotation.orders, len(value))
     if not _is_set(value) or len(value) < 2 or not rotation.offset:  # noqa: PLR2004
         return value
     # One extra rotation is needed, because the real order may differ from every rotation of the
     # sorted members.
-    is_permuted = rotation.libraries and len(value) == MAX_PERMUTED
-    rotation.orders = max(rotation.orders, len(value) * (1 + is_permuted) + 1)
-    is_reversed = is_permuted and rotation.offset > len(value)
-    return _rotate(sorted(value, key=hash, reverse=is_reversed), rotation.offset)
+    rotation.orders = max(rotation.orders, len(value) + 1)
+    return _rotate(sorted(value, key=hash), rotation.offset)
 
 
 def rotating(function: Any) -> Any:
@@ -199,7 +190,7 @@ def rotating(function: Any) -> Any:
     if kind is MethodType:
         return MethodType(rotating(function.__func__), function.__self__)
     if kind is FunctionType or kind is type:
-        return _stand_in(function, libraries=rotation.libraries)
+        return _stand_in(function)
     if kind is MEMOIZED:
         return _memoized_copy(function, rotation.offset)
     if kind is partial:
@@ -221,7 +212,7 @@ def rotating(function: Any) -> Any:
 
 
 @lru_cache(4096)
-def _stand_in(function: Any, *, libraries: bool) -> Any:
+def _stand_in(function: Any) -> Any:
     """Return the stand-in for a class or a Python function."""
     if function is type:
         return lambda *arguments: (
@@ -237,19 +228,16 @@ def _stand_in(function: Any, *, libraries: bool) -> Any:
             return partial(_iterate, function)
         new: object = function.__new__
         is_plain = new is object.__new__ and not field_names(function)
-        is_copied = _is_copied(function, libraries=libraries)
-        return partial(_construct, function) if is_plain and is_copied else function
+        return partial(_construct, function) if is_plain and _is_copied(function) else function
     if package in MAPPING_MODULES and function.__name__ == "fromkeys":
         return lambda kind, keys, *value: function(kind, rotated_members(keys), *value)
     if module_of(function) == "functools" and hasattr(function, "dispatch"):
         return partial(_dispatch, function, ())
-    return _copy(function) if _is_copied(function, libraries=libraries) else function
+    return _copy(function) if _is_copied(function) else function
 
 
-def _is_copied(code: object, *, libraries: bool) -> bool:
-    module = module_of(code)
-    is_library = libraries and not is_standard(module)
-    return is_library or is_user_defined(code) or module.startswith("paxiom.impl.")
+def _is_copied(code: object) -> bool:
+    return is_user_defined(code) or module_of(code).startswith("paxiom.impl.")
 
 
 def _construct(kind: Any, /, *arguments: Any, **keywords: Any) -> Any:
@@ -406,18 +394,7 @@ def _code_with_hooks(code: CodeType) -> CodeType | None:
     module.body[0].body[0].body = [ast.Expr(hooked) if isinstance(node, ast.Lambda) else hooked]
     lazy_annotations = __future__.annotations.compiler_flag
     compiled = compile(ast.fix_missing_locations(module), "<rotating>", "exec", lazy_annotations)
-    clone = next(each for each in nested_code(compiled) if each.co_name == code.co_name)
-    sources = [*nested_code(code)]
-    for each in nested_code(clone):
-        if source := next((x for x in sources if x.co_name == each.co_name), None):
-            sources.remove(source)
-            _originals[id(each)] = source, each
-    return clone
-
-
-def original(code: CodeType) -> CodeType:
-    """Return the code of which ``code`` is a copy with hooks, or else ``code`` itself."""
-    return _originals.get(id(code), (code,))[0]
+    return next(each for each in nested_code(compiled) if each.co_name == code.co_name)
 
 
 class _Hooks(ast.NodeTransformer):

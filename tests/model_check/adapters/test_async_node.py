@@ -23,7 +23,7 @@ from paxiom import (
     StepError,
     check,
 )
-from support.waiting import N1, N2, Program, exactly, inexactness, model_of, node_of, raised
+from support.waiting import N1, N2, Program, exactly, model_of, node_of, raised
 
 VARIABLE = ContextVar("variable", default="unset")
 
@@ -349,9 +349,7 @@ def test_a_message_can_come_between_two_steps_of_a_task(
         node.leads = False
 
     kind = node_of(checks_then_acts, receive=receive, leads=True, preempt=preempt)
-    report = exactly(model_of(kind), *outcomes)
-
-    assert "lost" in outcomes or "preempt = True" in inexactness(report)
+    exactly(model_of(kind), *outcomes)
 
 
 def batches(node: Any, command: str) -> None:
@@ -374,9 +372,7 @@ def test_two_requests_can_come_in_one_iteration(handler: Any, *, preempt: bool) 
     kind = type("Batching", (AsyncNode,), {"request": handler, "batch": "", "preempt": preempt})
     model = model_of(kind, requests=Requests(nodes=(N1,), commands=("x",), per_node=2))
 
-    report = exactly(model, "x", *["xx"] * preempt)
-
-    assert preempt or "preempt = True" in inexactness(report)
+    exactly(model, "x", *["xx"] * preempt)
 
 
 # --- exceptions ----------------------------------------------------------------------------------

@@ -2,14 +2,13 @@
 
 import atexit
 import gc
-import io
 import os
 import pickle
 import shutil
 import stat
 import tempfile
 from collections import namedtuple
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -29,11 +28,10 @@ from paxiom import (
     Run,
     Subject,
     ThreadedNode,
-    Verdict,
     always,
     check,
 )
-from support.waiting import N1, N2, exactly, inexactness, model_of, never
+from support.waiting import N1, N2, exactly, model_of, never
 
 FILE = Path("data", "vote")
 ONCE = Requests(nodes=(N1,), commands=("update",))
@@ -187,25 +185,6 @@ def test_what_a_directory_cannot_follow_is_rejected(update: Update, error: str) 
         check(storing(update, files="synced"), reference=True)
 
 
-def write_raw(data: bytes, _: object) -> None:
-    with io.FileIO(FILE, "w") as file:
-        file.write(data)
-
-
-def write_and_undo(_: object) -> None:
-    with io.FileIO(FILE, "r+") as file:
-        for data in b"new", b"old":
-            file.seek(0)
-            file.write(data)
-
-
-@pytest.mark.parametrize(
-    "update", [partial(write_raw, b"new"), partial(write_raw, b"old"), write_and_undo]
-)
-def test_nothing_holds_after_a_write_that_was_not_seen(update: Update) -> None:
-    assert "by other means" in inexactness(check(storing(update), reference=True))
-
-
 @pytest.mark.parametrize(("text", "outcomes"), [("old", ()), ("x", ("xld", "x"))])
 def test_a_truncation_is_seen(text: str, outcomes: tuple[str, ...]) -> None:
     def update(_: object) -> None:
@@ -213,14 +192,14 @@ def test_a_truncation_is_seen(text: str, outcomes: tuple[str, ...]) -> None:
             file.write(text)
             file.truncate()
 
-    assert exactly(storing(update), "old", *outcomes).verdict is Verdict.HOLDS
+    exactly(storing(update), "old", *outcomes)
 
 
-def test_a_descriptor_that_is_left_open_is_inexact_and_is_closed() -> None:
+def test_a_descriptor_that_is_left_open_is_closed() -> None:
     model = storing(lambda _: os.open(FILE, os.O_RDONLY))
     before = len([*Path("/dev/fd").iterdir()])
 
-    assert "offset of a descriptor" in inexactness(check(model, reference=True))
+    assert check(model, reference=True)
     assert len([*Path("/dev/fd").iterdir()]) <= before
 
 
@@ -331,53 +310,7 @@ def test_a_directory_is_listed_in_both_orders(listing: Callable[[], list[str]]) 
                 Path(name).touch()
             self.outcome = "".join(listing())
 
-    report = exactly(model_of(Segments, files="written", requests=ONCE), "ab", "ba")
-
-    assert "Not all orders" in inexactness(report)
-
-
-@pytest.mark.parametrize("listing", [partial(Path().glob, "*"), lambda real=os.listdir: real()])
-def test_nothing_holds_after_any_listing(listing: Callable[[], Iterable[object]]) -> None:
-    def update(node: Any) -> None:
-        Path("other").touch()
-        node.outcome = len([*listing()])
-
-    assert "Not all orders" in inexactness(check(storing(update), reference=True))
-
-
-@pytest.mark.parametrize("place", ["timers", "observe"])
-def test_nothing_holds_after_a_listing_outside_an_event(place: str) -> None:
-    class Lister(Node):
-        def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
-            for each in "ab":
-                Path(each).touch()
-
-        def timers(self) -> list[str]:
-            return ["clean"] * (place == "timers" and not [*Path().iterdir()])
-
-        @property
-        def outcome(self) -> int:
-            return len([*Path().iterdir()]) if place == "observe" else 2
-
-    model = model_of(Lister, files="written")
-
-    for _ in "first", "second":
-        assert "Not all orders" in inexactness(exactly(model, 2))
-
-
-@pytest.mark.parametrize(
-    "update",
-    [
-        lambda _: os.path.getmtime(FILE),  # noqa: PTH204 - as libraries do
-        lambda _: FILE.stat().st_ctime_ns,
-        lambda _: FILE.stat()[stat.ST_MTIME],
-        lambda _: next(os.scandir(FILE.parent)).stat().st_atime,
-        lambda _: shutil.copytree("data", "copy", ignore=lambda *_: [str(FILE.stat().st_mtime)]),
-    ],
-)
-def test_reading_the_time_of_a_file_is_rejected(update: Update) -> None:
-    with pytest.raises(AdapterError, match=r"test_files.py, line \d+\) reads the time of a file"):
-        check(storing(update), reference=True)
+    exactly(model_of(Segments, files="written", requests=ONCE), "ab", "ba")
 
 
 def test_a_file_can_be_copied_with_its_times_and_measured() -> None:

@@ -42,4 +42,4 @@ def test_a_worker_has_the_patches_of_the_harness(
         outcome = workers.submit(Trial(space.origin, None, None)).result()
 
     assert outcome
-    assert outcome.result.verdict is Verdict.HOLDS
+    assert outcome.result.verdict is Verdict.PASSED

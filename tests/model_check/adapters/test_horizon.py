@@ -1,4 +1,4 @@
-"""A search in which a stored time was clamped to the horizon is PASSED, and never HOLDS."""
+"""What a horizon hides, and what a search then says."""
 
 import asyncio
 import json
@@ -33,6 +33,7 @@ from paxiom import (
     node_ids,
     reachable,
 )
+from paxiom.model_check.explore.confirmation import INEXACT
 from paxiom.model_check.refinement.chain import _link
 from paxiom.model_check.report.search import search_report
 from support.command import Run
@@ -109,7 +110,6 @@ def test_a_hidden_timeout_is_passed(explore: Explore, kind: type[Node]) -> None:
     assert explore(watchdog(10, kind=kind)).verdict is Verdict.VIOLATED
     assert result.verdict is Verdict.PASSED
     assert result
-    assert "horizon=1" in result.inexact
 
 
 @both_explorers
@@ -122,23 +122,6 @@ def test_a_lasso_over_clamped_times_is_no_counterexample(explore: Explore) -> No
 
 
 @both_explorers
-def test_a_horizon_that_clamps_nothing_holds(explore: Explore) -> None:
-    assert explore(watchdog(1, kind=Fed)).verdict is Verdict.HOLDS
-    assert explore(watchdog(0, kind=Fed)).verdict is Verdict.PASSED
-
-
-@both_explorers
-def test_each_check_of_an_adapter_has_its_own_verdict(explore: Explore) -> None:
-    whole = watchdog(2)
-    # The second tick is pruned, and the third would clamp.
-    short = replace(whole, bounds=(Bound("one tick", lambda dog: dog.ticks <= 1),))
-
-    found = [explore(each).verdict.name for each in (whole, short, whole, short)]
-
-    assert found == ["PASSED", "HOLDS", "PASSED", "HOLDS"]
-
-
-@both_explorers
 def test_no_property_holds(explore: Explore) -> None:
     model = watchdog()
 
@@ -148,12 +131,12 @@ def test_no_property_holds(explore: Explore) -> None:
 
 
 @both_explorers
-def test_clamping_after_gst_counts_in_every_check(explore: Explore) -> None:
+def test_no_property_holds_after_gst(explore: Explore) -> None:
     # Before GST, the second tick is pruned, and the third would clamp.
     model = replace(watchdog(2), bounds=(Bound("one tick", lambda dog: dog.ticks <= 1),))
     model = after_gst(model, finishes, election_timers=())
 
-    assert [verdicts(model, explore), verdicts(model, explore)] == [{"PASSED"}] * 2
+    assert verdicts(model, explore) == {"PASSED"}
 
 
 def test_another_adapter_after_gst_is_rejected() -> None:
@@ -162,22 +145,6 @@ def test_another_adapter_after_gst_is_rejected() -> None:
 
     with pytest.raises(AdapterError, match=r"give after_gst\(\) no other protocol="):
         check(model, reference=True)
-
-
-def test_a_resumed_search_remembers_the_clamping(tmp_path: Path) -> None:
-    def renewed() -> Model:  # only the steps before the checkpoint clamp
-        return replace(watchdog(0, kind=Once), properties=())
-
-    class Once(Watchdog):
-        def timers(self) -> list[str]:
-            return ["tick"] if self.ticks < 20 else []
-
-        def fire(self, timer: str) -> None:
-            FakeClock.sleep(1 if self.ticks == 0 else 0)
-            self.ticks += 1
-
-    assert check(renewed(), workers=2, max_states=5, checkpoint=tmp_path).stopped
-    assert check(renewed(), workers=2, resume=tmp_path).verdict is Verdict.PASSED
 
 
 def test_a_chain_does_not_hold() -> None:
@@ -191,10 +158,10 @@ def test_a_sweep_counts_the_configurations_as_exhausted() -> None:
     assert result
     assert result.sweep
     assert (len(result.sweep.exhausted), len(result.sweep.sampled)) == (2, 0)
-    assert "horizon=" in dict(result.rows)["inexact"]
+    assert dict(result.rows)["inexact"] == INEXACT
 
 
-def test_the_command_gives_the_reason_and_the_remedy(paxiom: Run, tmp_path: Path) -> None:
+def test_the_command_gives_the_reason(paxiom: Run, tmp_path: Path) -> None:
     command = "check", f"{__file__}:watchdog", "--reference", "--strict"
     ran = paxiom(*command, "--junit", str(tmp_path / "junit.xml"))
     record = json.loads(paxiom(*command, "--json").out)
@@ -202,9 +169,9 @@ def test_the_command_gives_the_reason_and_the_remedy(paxiom: Run, tmp_path: Path
     assert ran.code == 0
     assert ran.out.startswith("PASSED")
     assert "holds" not in ran.out.lower()
-    assert "Raise horizon=" in " ".join(ran.out.split())
-    assert (record["verdict"], "horizon=1" in dict(record["rows"])["inexact"]) == ("PASSED", True)
-    assert "clamped to horizon=1" in (tmp_path / "junit.xml").read_text()
+    assert "in a complete search" in " ".join(ran.out.split())
+    assert (record["verdict"], dict(record["rows"])["inexact"]) == ("PASSED", INEXACT)
+    assert INEXACT in (tmp_path / "junit.xml").read_text()
 
 
 @pytest.mark.thorough

@@ -1,4 +1,4 @@
-"""Idioms that hide state. In each, a live node goes wrong after a few ticks, so HOLDS is false."""
+"""Idioms that hide state. In each, a live node goes wrong after a few ticks."""
 
 import asyncio
 import heapq
@@ -18,7 +18,7 @@ from typing import Any, ClassVar
 import pytest
 
 from paxiom import AdapterError, FakeClock, Node, Objects, Verdict, check
-from support.waiting import N1, Program, inexactness, model_of, never, node_of
+from support.waiting import N1, Program, model_of, never, node_of
 
 LOCAL = threading.local()
 
@@ -229,10 +229,6 @@ def test_an_iterator_of_itertools_is_read_or_rejected() -> None:
         assert verdict(OwnCounter) is Verdict.VIOLATED
 
 
-async def picks(_: object) -> object:
-    return next(iter({1, 2}))
-
-
 def shares(_: object) -> None:
     time.sleep(1)
     ClassCounter.COUNTED += 1
@@ -244,7 +240,6 @@ def shares(_: object) -> None:
         (ClassCounter, "numbers"),
         (ThreadLocal, "LOCAL.retries"),
         (Milliseconds, "absolute time"),
-        (node_of(picks), "the order of a set"),
         (node_of(shares), "changes ClassCounter.COUNTED"),
     ],
 )
@@ -267,27 +262,6 @@ def waits_in_a_thread(_: object) -> bool:
     return True
 
 
-async def keeps_a_generator(node: Any) -> object:
-    node.kept = (each for each in "ab")
-    return next(node.kept)
-
-
-@pytest.mark.parametrize("program", [waits_in_a_task, keeps_a_generator, waits_in_a_thread])
-def test_a_search_that_stores_a_frame_passes_with_counts_and_a_reason(program: Program) -> None:
-    report = check(model_of(node_of(program), properties=(never("bad"),)), reference=True)
-
-    assert {each.verdict for each in report.walk()} == {Verdict.PASSED}
-    assert "distinct state" in str(report)
-    assert "CPython's internals" in inexactness(report)
-
-
-def test_a_search_that_stores_none_holds() -> None:
-    async def returns(_: object) -> str:
-        return "good"
-
-    assert verdict(node_of(returns)) is Verdict.HOLDS
-
-
 @pytest.mark.parametrize("program", [async_tally, waits_in_a_thread])
 def test_a_counterexample_needs_the_confirmation_of_fresh_nodes(program: Program) -> None:
     model = model_of(node_of(program), properties=(never(bad=True),))
@@ -295,3 +269,39 @@ def test_a_counterexample_needs_the_confirmation_of_fresh_nodes(program: Program
 
     with pytest.raises(AdapterError, match="live nodes do not confirm"):
         check(model, reference=True)
+
+
+class Ticket:
+    """Draws a number on entry, and checks it on exit."""
+
+    def __enter__(self) -> None:
+        time.sleep(1)
+        self.number = Node.choose([1, 2])
+
+    def __exit__(self, *_: object) -> None:
+        assert self.number == 1
+
+
+def within(_: object) -> str:
+    with Ticket():
+        time.sleep(1)
+    return "done"
+
+
+def returning(node: Any) -> object:
+    try:
+        time.sleep(1)
+        return node.choose("ab")
+    finally:
+        time.sleep(1)
+
+
+def adding(node: Any) -> object:
+    time.sleep(1)
+    return node.choose([1, 2]) + waits_in_a_thread(node)
+
+
+@pytest.mark.parametrize("program", [within, returning, adding])
+def test_the_audit_finds_what_a_thread_keeps_on_its_operand_stack(program: Program) -> None:
+    with pytest.raises(AdapterError, match="keep it in a variable"):
+        verdict(node_of(program))

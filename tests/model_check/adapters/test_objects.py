@@ -167,7 +167,7 @@ def test_mutable_paxos_has_the_states_of_the_built_in_one(
 
     mutable, built_in = explore(model(**options)), explore(paxos(**options))
 
-    assert mutable.verdict is Verdict.HOLDS
+    assert mutable.verdict is Verdict.PASSED
     assert (mutable.states, mutable.transitions) == (built_in.states, built_in.transitions)
 
 
@@ -228,7 +228,7 @@ def election(voter: type[Voter]) -> Model:
 
 @pytest.mark.thorough
 def test_a_crash_between_two_effects_is_explored_under_symmetry() -> None:
-    assert check(election(Voter), workers=1).verdict is Verdict.HOLDS
+    assert check(election(Voter), workers=1).verdict is Verdict.PASSED
     assert check(election(HastyVoter), workers=1).verdict is Verdict.VIOLATED
     assert simulate(election(HastyVoter), seed=0, workers=1).violated
 

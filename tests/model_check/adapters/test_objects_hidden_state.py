@@ -109,7 +109,7 @@ def test_a_cached_result_may_be_read_and_kept() -> None:
     def letters(message: str) -> list[str]:
         return [message]
 
-    assert verdict(lambda node, message: setattr(node, "kept", letters(message))) is Verdict.HOLDS
+    assert verdict(lambda node, message: setattr(node, "kept", letters(message))) is Verdict.PASSED
 
 
 def test_a_module_that_a_handler_imports_is_watched(
@@ -126,20 +126,6 @@ def test_a_module_that_a_handler_imports_is_watched(
         with pytest.raises(AdapterError, match=r"changes imported_late\.log"):
             verdict(handler)
     del sys.modules["imported_late"]
-
-
-class Peers(set[int]):
-    """A subclass of set."""
-
-
-@pytest.mark.parametrize("first", [lambda peers: next(iter(peers)), lambda peers: peers.pop()])
-def test_the_order_of_a_subclass_of_set_is_varied(first: Callable[[Peers], int]) -> None:
-    def handler(node: Any, _: str) -> None:
-        node.bad = bool(node.kept) and first(node.kept) == 2
-        node.kept = Peers({1, 2})
-
-    with pytest.raises(AdapterError, match="the order of a set"):
-        verdict(handler)
 
 
 def test_observe_may_not_depend_on_the_order_of_a_set() -> None:

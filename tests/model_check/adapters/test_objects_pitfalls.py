@@ -8,7 +8,6 @@ import gc
 import importlib
 import io
 import itertools
-import json
 import logging
 import operator
 import random
@@ -21,7 +20,6 @@ from collections import OrderedDict, deque
 from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any, ClassVar
 
@@ -205,54 +203,13 @@ def logs(node: Any, message: str) -> None:
     "handler", [coins_in_order, copy_is_no_alias, distant_deadline, logs, *ORDERED]
 )
 def test_an_unreachable_bug_is_not_reported(handler: Handler) -> None:
-    assert verdict(handler, FIFO) is Verdict.HOLDS
+    assert verdict(handler, FIFO) is Verdict.PASSED
 
 
 @pytest.mark.parametrize("handler", ORDERED)
 def test_without_dict_order_a_dependence_on_it_is_rejected(handler: Handler) -> None:
-    with pytest.raises(AdapterError, match="the order of a set or a dict"):
+    with pytest.raises(AdapterError, match="dict_order="):
         verdict(handler, dict_order=False)
-
-
-def popped(node: Any, _: str) -> None:
-    node.bad = bool(node.kept) and node.kept.pop() == "x"
-    node.kept = {"x", "y"}
-
-
-def one_permutation(node: Any, _: str) -> None:
-    node.bad = [*(node.kept or ())] == [1, 3, 2]
-    node.kept = frozenset({1, 2, 3})
-
-
-def local_set(node: Any, message: str) -> None:
-    node.bad = next(iter({message, "x"})) == "x"
-
-
-class Picker:
-    """Takes the first member of a set."""
-
-    def __init__(self) -> None:
-        self.first, _ = {"x", "y"}
-
-
-def set_in_a_constructor(node: Any, _: str) -> None:
-    node.bad = Picker().first == "x"
-
-
-@pytest.mark.parametrize("handler", [popped, one_permutation, local_set, set_in_a_constructor])
-def test_a_dependence_on_set_order_is_rejected(handler: Handler) -> None:
-    with pytest.raises(AdapterError, match="the order of a set"):
-        verdict(handler)
-
-
-@pytest.mark.parametrize("kind", [set, frozenset])
-@pytest.mark.parametrize("read", [bytes, str, partial(json.dumps, default=list)])
-def test_the_order_of_a_stored_set_is_varied_for_built_in_code(kind: type, read: Any) -> None:
-    def handler(node: Any, _: str) -> None:
-        node.seen, node.kept = node.kept and read(node.kept), kind({1, 2})
-
-    with pytest.raises(AdapterError, match="the order of a set"):
-        verdict(handler)
 
 
 class Shared:
@@ -315,7 +272,7 @@ def test_shared_state_is_rejected_in_every_search(handler: Handler, name: str) -
 
 def test_a_declared_cache_may_change(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Shared, "log", [])
-    assert verdict(class_list, caches=[Shared.log]) is Verdict.HOLDS
+    assert verdict(class_list, caches=[Shared.log]) is Verdict.PASSED
 
 
 def test_the_audit_finds_a_cache_that_matters(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -338,7 +295,6 @@ def count():
     calls += 1
 def pool(): Pool().idle.append(1)
 def late(): return monotonic() < 0
-def pick(): return set("xy").pop() == "x"
 """
 
 
@@ -348,7 +304,6 @@ def pick(): return set("xy").pop() == "x"
         ("count", r"changes installed_count\.calls"),
         ("pool", r"changes Pool\.idle"),
         ("late", r"late \(installed_late\.py, line 10\) reads the real clock.*FakeClock"),
-        ("pick", "the order of a set"),
     ],
 )
 def test_an_installed_library_is_watched(
@@ -449,7 +404,7 @@ def swallows(node: Any, message: str) -> None:
         (lambda node, _: node.persist([FakeClock.time()]), r"record\[0\] is a time"),
         (lambda node, _: node.choose([]), "at least one option"),
         (lambda node, _: node.emit("done"), "immutable Effect"),
-        (lambda node, _: setattr(node, "kept", {Picker.__new__(Picker)}), "values="),
+        (lambda node, _: setattr(node, "kept", {Shared()}), "values="),
         (lambda node, _: setattr(node, "kept", nested(10_000)), "cannot store self .Recursion"),
         (swallows, "message is a str_.*iterator"),
     ],
@@ -513,15 +468,6 @@ def test_work_left_to_an_event_loop_is_rejected_even_if_the_node_catches_that(me
         verdict(defers)
 
 
-def test_a_dict_in_the_order_of_a_set_is_named() -> None:
-    def indexes(node: Any, _: str) -> None:
-        node.seen = {"x", "y"}
-        node.kept = [{"next": dict.fromkeys(node.seen, 1)}]
-
-    with pytest.raises(AdapterError, match=r"at kept\[0\]\[next\]\..*dict_order=False"):
-        verdict(indexes)
-
-
 def test_a_callback_of_the_garbage_collector_is_not_the_nodes_code() -> None:
     def allocates(_: Any, __: str) -> None:
         assert [[] for _ in range(3_000)]
@@ -531,6 +477,6 @@ def test_a_callback_of_the_garbage_collector_is_not_the_nodes_code() -> None:
 
     gc.callbacks.append(callback)
     try:
-        assert verdict(allocates) is Verdict.HOLDS
+        assert verdict(allocates) is Verdict.PASSED
     finally:
         gc.callbacks.remove(callback)

@@ -120,7 +120,7 @@ def test_a_process_has_the_states_of_an_equivalent_protocol(
     result = explore(model)
     expected = explore(replace(model, protocol=Election(node_ids(3)), properties=()))
 
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is Verdict.PASSED
     assert (result.states, result.transitions) == (expected.states, expected.transitions)
 
 

@@ -62,7 +62,7 @@ def test_a_commit_counts_only_once_its_step_is_complete() -> None:
     """A crash before the write loses an entry that nobody has heard of."""
     crash = Faults(crashes=1)
     safety = [each for each in raft.SAFETY if each is not raft.log_validity]
-    assert check(model(Dictator, 1, *safety, some_commit, faults=crash)).verdict is Verdict.HOLDS
+    assert check(model(Dictator, 1, *safety, some_commit, faults=crash)).verdict is Verdict.PASSED
 
     violation = search(model(Forgetful, 1, durability, faults=crash)).violation
     assert violation

@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 
 from paxiom import AdapterError, Delivery, Network, Subject, ThreadedNode, at_terminal_states, check
-from support.waiting import N1, N2, Program, exactly, inexactness, model_of, node_of, raised
+from support.waiting import N1, N2, Program, exactly, model_of, node_of, raised
 
 
 def together(*functions: Callable[[], object]) -> None:
@@ -258,9 +258,7 @@ def test_the_outcomes_of_a_primitive(name: str) -> None:
     expected = (IndexError,) if program in (retrieves, iterates, maps, gives_up) else ()
     kind = node_of(program, serve=lambda _, __, message: message, expected_exceptions=expected)
 
-    report = exactly(model_of(kind), *outcomes)
-
-    assert "races between two such points are not explored" in inexactness(report)
+    exactly(model_of(kind), *outcomes)
 
 
 @pytest.mark.thorough(after=1)

@@ -21,12 +21,10 @@ from paxiom import (
     check,
     eventually,
     node_ids,
-    simulate,
 )
 from paxiom.model_check import api
 from paxiom.model_check.adapters import frames
-from paxiom.model_check.adapters.node import UNREADABLE
-from paxiom.model_check.adapters.threads import RACES
+from paxiom.model_check.adapters.frames import UNREADABLE
 from paxiom.model_check.explore.walks import simulate as walks
 from paxiom.model_check.model.errors import UserError
 from paxiom.testing import ProtocolMachine
@@ -69,11 +67,6 @@ def model(kind: type[Node], *properties: Any) -> Model:
 @pytest.fixture
 def unreadable(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(frames, "NEWEST", (3, 0))
-
-
-def test_walks_say_what_they_leave_out() -> None:
-    assert RACES in dict(simulate(model(Blocking), walks=1).rows)["inexact"]
-    assert "inexact" not in dict(simulate(election(holds=True), walks=1).rows)
 
 
 @pytest.mark.usefixtures("unreadable")
@@ -127,7 +120,7 @@ def test_walks_that_run_out_of_time_pass(monkeypatch: pytest.MonkeyPatch) -> Non
 
 @pytest.mark.usefixtures("unreadable")
 def test_nodes_without_suspended_code_are_searched() -> None:
-    assert check(election(holds=True)).verdict.name == "HOLDS"
+    assert "complete search" in check(election(holds=True)).summary
     trace = check(election(), shortest=True).trace
     assert trace
     assert trace.shortest

@@ -1,4 +1,4 @@
-"""Verdicts on existing code: every path confirms its counterexample, and HOLDS is audited."""
+"""Verdicts on existing code: every path confirms its counterexample, and none is HOLDS."""
 
 import json
 import pickle
@@ -40,6 +40,7 @@ from paxiom import (
     node_ids,
     step,
 )
+from paxiom import Run as Scripted
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.distributed.loading import pickled
@@ -327,7 +328,7 @@ def test_code_that_modifies_a_view_changes_nothing(*, reference: bool) -> None:
     explore = partial(search, reference=reference, reduce=False)
     plain = explore(pair("objects", "Voter", one_leader))
     vandalized = explore(pair("objects", "Voter", harmless, one_leader, bounds=(bound,)))
-    assert vandalized.verdict is Verdict.HOLDS
+    assert vandalized.verdict is Verdict.PASSED
     assert vandalized.states == plain.states
 
     violation = explore(pair("objects", "Voter", harmless, never_wins, bounds=(bound,))).violation
@@ -368,7 +369,7 @@ def test_unbounded_rounds_are_rejected(adapter: str) -> None:
 
 
 @pytest.mark.parametrize("options", [{}, {"reference": True}, {"sweep": True}], ids=str)
-def test_what_holds_is_audited(adapter: str, options: dict[str, Any]) -> None:
+def test_what_passes_is_audited(adapter: str, options: dict[str, Any]) -> None:
     model = pair(adapter, "Voter", one_leader)
 
     def ranged(lossy: Annotated[bool, Vary(False, True)] = False) -> Model:  # noqa: FBT002
@@ -388,6 +389,21 @@ def test_what_holds_is_audited(adapter: str, options: dict[str, Any]) -> None:
     vars(model.protocol)["audit"] = fail
     with pytest.raises(ModelError, match="hidden state"):
         checked()
+
+
+@pytest.mark.parametrize("reference", [False, True])
+def test_one_adapter_among_the_roles_makes_every_verdict_passed(
+    adapter: str, *, reference: bool
+) -> None:
+    voters = adapted(adapter, "Voter", node_ids(1))
+    protocol = Roles(voter=voters, outsider=Outsider((NodeId("o"),), voters.nodes[0]))
+    model = Model(protocol=protocol, properties=(always(Subject.NODES)(bool),))
+
+    for start in model, Scripted(model):
+        report = check(start, reference=reference and start is model)
+        assert {each.verdict for each in report.walk()} == {Verdict.PASSED}
+        assert (report.exit_code, report.stopped) == (0, None)
+        assert "complete search" in report.summary
 
 
 def test_an_adapter_can_be_sent_to_another_process(adapter: str) -> None:
@@ -416,7 +432,7 @@ def test_a_resumed_search_has_the_same_states_and_is_audited(adapter: str, tmp_p
     assert (stopped.verdict, stopped.audit_checks) == (Verdict.INCOMPLETE, None)
 
     resumed = search(pair(adapter, "Voter", one_leader), resume=tmp_path / "once")
-    assert (resumed.verdict, resumed.states) == (Verdict.HOLDS, whole.states)
+    assert (resumed.verdict, resumed.states) == (Verdict.PASSED, whole.states)
     assert resumed.audit_checks == whole.audit_checks
 
 

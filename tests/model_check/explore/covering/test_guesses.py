@@ -381,7 +381,7 @@ def test_the_limit_also_stops_a_node_of_an_adapter(monkeypatch: pytest.MonkeyPat
     protocol = Objects(Doubting, (N1, N2), caches=[CALLERS])
     model = replace(echo(endless), protocol=protocol, network=Network())
 
-    assert engine.explore(model, workers=1).verdict is Verdict.HOLDS
+    assert engine.explore(model, workers=1).verdict is Verdict.PASSED
     assert CALLERS
 
 
