@@ -1,8 +1,7 @@
 """A real directory for each live node, whose files are stored as part of the node's record.
 
-While a node runs, its directory is the working directory, and has the same path for all nodes. A
-node without one is rejected if it uses a file. PATCHES has what all kinds of node get in place of
-the standard library.
+While a node runs, its directory is the working directory, and has the same path for all nodes.
+PATCHES has what all kinds of node get in place of the standard library.
 """
 
 import atexit
@@ -15,16 +14,16 @@ import signal
 import tempfile
 import weakref
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import chdir, contextmanager, nullcontext, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import chain, count
 from pathlib import Path
 from typing import Any, ClassVar, Literal, Self
 
 from paxiom.model_check.adapters.contents import FILE_WRITERS, raw_file
+from paxiom.model_check.adapters.machine import REAL, UNAUDITED
 from paxiom.model_check.adapters.patching import Patches
 from paxiom.model_check.adapters.running import (
-    FILE,
     fail,
     is_exempt,
     now,
@@ -35,7 +34,6 @@ from paxiom.model_check.semantics.adapter import AdapterError
 Durability = Literal["written", "synced"]
 Files = dict[str, str | bytes | None]  # by relative path: text if it is UTF-8; None for a directory
 
-LINK = "makes a link, which a node's directory cannot hold: replace that by a copy or a rename"
 SEVERAL = (
     "a property of several nodes or states would see the files of only one: give the model an "
     "observe= that returns what the property needs"
@@ -59,7 +57,9 @@ class Directory:
         self.on_change, self.opened = on_change, weakref.WeakSet[io.IOBase]()
         self.keeps_unsynced, self._synced = durability == "written", dict[int, bytes]()  # by inode
         self._home = Path(tempfile.mkdtemp(prefix="paxiom-")).resolve()
-        self._remove = weakref.finalize(self, _remove, self._home)
+        self._remove = weakref.finalize(
+            self, _as_checker, shutil.rmtree, self._home, ignore_errors=True
+        )
         self.descriptors = dict[int, int]()  # the inode of each that os.open has returned
         self.is_descending: bool | None = None  # the order of listings, chosen once in an event
         self.path = self._home.with_name(f"paxiom-{os.getpid()}-{TOKEN}")
@@ -70,8 +70,13 @@ class Directory:
         outer, Directory._mounted = Directory._mounted, self
         aside = _moved(self.path, outer._home) if outer else nullcontext()  # noqa: SLF001
         try:
-            with aside, _moved(self._home, self.path), chdir(self.path):
-                yield
+            with aside, _moved(self._home, self.path):
+                previous = Path.cwd()
+                _as_checker(os.chdir, self.path)
+                try:
+                    yield
+                finally:
+                    _as_checker(os.chdir, previous)
         finally:
             Directory._mounted = outer
 
@@ -134,19 +139,21 @@ class Directory:
         self._remove()
 
 
-def _remove(home: Path) -> None:
+def _as_checker(function: Callable[..., object], /, *arguments: object, **keywords: object) -> None:
     outer, now.node = now.node, None  # another node may be running
-    shutil.rmtree(home, ignore_errors=True)
-    now.node = outer
+    try:
+        function(*arguments, **keywords)
+    finally:
+        now.node = outer
 
 
 @contextmanager
 def _moved(source: Path, target: Path) -> Iterator[None]:
-    _RENAME(source, target)
+    _as_checker(os.rename, source, target)
     try:
         yield
     finally:
-        _RENAME(target, source)
+        _as_checker(os.rename, target, source)
 
 
 def _bytes(path: os.DirEntry[str]) -> bytes:
@@ -160,18 +167,10 @@ def _text(data: bytes) -> str | bytes:
     return data
 
 
-def _confined(real: Callable[..., Any], paths: int, /, *arguments: Any, **keywords: Any) -> Any:
-    """Call a function whose first arguments are paths. A crash may come before or after it."""
+def _writing(real: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
+    """Call a function that may change files. A crash may come before or after it."""
     directory = now.node and now.node.directory
-    if not now.node or is_exempt() or not (directory or now.node.current):  # observe may log
-        return real(*arguments, **keywords)
-    given = (*arguments, *(keywords[x] for x in ("file", "path", "src", "dst") if x in keywords))
-    for each in (os.fsdecode(x) for x in given[:paths] if not isinstance(x, int)):
-        if not directory:
-            reject(FILE)
-        if not f"{os.path.abspath(each)}{os.sep}".startswith(f"{directory.path}{os.sep}"):  # noqa: PTH100
-            reject(f"uses {each!r}, outside the node's directory: give it a relative path")
-    if not directory:
+    if not directory or is_exempt():
         return real(*arguments, **keywords)
     directory.on_change()
     result = real(*arguments, **keywords)
@@ -188,14 +187,14 @@ def _open_descriptor(path: Any, flags: int, *arguments: Any, **keywords: Any) ->
     directory = now.node.directory
     if directory and flags & getattr(os, "O_DSYNC", 0) and not directory.keeps_unsynced:
         reject('opens a file with O_SYNC, which is not followed: use files="written"')
-    descriptor: int = _confined(_OPEN, 1, path, flags, *arguments, **keywords)
+    descriptor: int = _writing(_OPEN, path, flags, *arguments, **keywords)
     if directory and not is_exempt():
         directory.descriptors[descriptor] = os.fstat(descriptor).st_ino
     return descriptor
 
 
 def _write(method: Callable[..., Any], file: Callable[[], Any], *arguments: Any) -> Any:
-    return _confined(partial(method, file(), *arguments), 0)
+    return _writing(method, file(), *arguments)
 
 
 def _listed(entries: Iterable[Any]) -> list[Any]:
@@ -220,6 +219,10 @@ class _Scan(chain[Any]):
     __exit__ = close
 
 
+def _refuse(function: str, /, *_: object, **__: object) -> None:
+    reject(REAL.format(function))
+
+
 def _sync(file: Any) -> None:
     if now.node.directory:
         now.node.directory.sync(file)
@@ -242,21 +245,21 @@ def _dumps(obj: object, *arguments: Any, **keywords: Any) -> bytes:
     return file.getvalue()
 
 
-_OPEN, _MKDIR, _RENAME = os.open, os.mkdir, os.rename
+_OPEN, _MKDIR = os.open, os.mkdir
 _LISTDIR, _SCANDIR = os.listdir, os.scandir
 PATCHES = Patches()
-for _module, _names, _paths in (
-    (builtins, "open", 1),
-    (io, "open", 1),
-    (os, "mkdir rmdir remove unlink truncate ftruncate write pwrite writev utime", 1),
-    (os, "rename replace", 2),
+for _module, _names in (
+    (builtins, "open"),
+    (io, "open"),
+    (os, "mkdir rmdir remove unlink rename replace truncate ftruncate write pwrite writev"),
 ):
     for _name in filter(partial(hasattr, _module), _names.split()):
-        PATCHES.fake(_module, **{_name: partial(_confined, getattr(_module, _name), _paths)})
+        PATCHES.fake(_module, **{_name: partial(_writing, getattr(_module, _name))})
+for _name in filter(partial(hasattr, os), UNAUDITED):
+    PATCHES.fake(os, **{_name: partial(_refuse, f"os.{_name}")})
 PATCHES.fake(os, open=_open_descriptor)
 PATCHES.fake(os, listdir=lambda path=None: _listed(_LISTDIR(path)))
 PATCHES.fake(os, scandir=lambda path=None: _Scan(_listed(_SCANDIR(path))))
-PATCHES.fake(os, **dict.fromkeys(("link", "symlink"), lambda *_, **__: reject(LINK)))
 PATCHES.fake(os, **{name: _sync for name in ("fsync", "fdatasync") if hasattr(os, name)})
 PATCHES.fake(tempfile, _get_candidate_names=lambda: map(str, count()))
 PATCHES.fake(pickle, dump=_dump, dumps=_dumps)

@@ -1,4 +1,4 @@
-"""Detect that a node uses anything outside itself: shared variables, clocks, randomness or I/O.
+"""Detect that a node uses anything outside itself: shared variables, clocks or randomness.
 
 A static scan would reject most libraries, for code that a harness never reaches. So each event runs
 under a profile function, which sees every function that is called. The first time that a function
@@ -9,6 +9,7 @@ import dis
 import gc
 import itertools
 import logging
+import os
 import socket
 import sys
 import threading
@@ -32,8 +33,8 @@ from frozendict import frozendict
 
 from paxiom.model_check.adapters.contents import LOCK, RLOCK, attributes_of, captured_by, layout
 from paxiom.model_check.adapters.freezing import ATOMS, SCALARS
+from paxiom.model_check.adapters.machine import REAL, UNAUDITED
 from paxiom.model_check.adapters.running import (
-    FILE,
     SECOND_LOOP,
     SOCKET,
     SUBPROCESS,
@@ -51,14 +52,12 @@ IMPURITIES = {
     RANDOM: "draws a random number: replace that by a constant, or by Node.choose",
 }
 THREAD = "starts a real thread: subclass ThreadedNode, which simulates threading.Thread"
+SLEEP = "calls the real time.sleep: let the harness replace that by paxiom.FakeClock.sleep"
 EVENT_LOOP = "uses an asyncio event loop, which no event would run: subclass AsyncNode"
 EVENT_LOOP_FUNCTIONS = {"get_event_loop", "create_task", "ensure_future"}
 # What a function does wrong, by a prefix of its module and qualified name.
 FORBIDDEN = {
-    "socket.socket.__init__": SOCKET,
-    "socket.getaddrinfo": SOCKET,
     "socket.socketpair": SOCKET,
-    "subprocess.": SUBPROCESS,
     "multiprocessing.process.BaseProcess.start": SUBPROCESS,
     "multiprocessing.context.BaseContext.Pool": SUBPROCESS,
     "concurrent.futures.process.": SUBPROCESS,
@@ -66,14 +65,12 @@ FORBIDDEN = {
     "asyncio.base_events.BaseEventLoop.": SECOND_LOOP,
     "asyncio.events.new_event_loop": SECOND_LOOP,
 }
-PROCESS_FUNCTIONS = "fork", "system", "posix_spawn", "posix_spawnp", "execv", "execve"
 # The names of the built-in functions that _check_built_in() can object to.
 SUSPECTS = frozenset(
     """time time_ns monotonic monotonic_ns perf_counter perf_counter_ns process_time clock_gettime
-    localtime gmtime now utcnow today random getrandbits urandom getrandom start_new_thread
-    start_joinable_thread open bind connect connect_ex send sendall sendto recv
-    gethostbyname gethostbyname_ex gethostbyaddr getnameinfo select poll""".split()  # noqa: SIM905
-).union(PROCESS_FUNCTIONS)
+    localtime gmtime now utcnow today sleep random getrandbits urandom getrandom
+    start_new_thread start_joinable_thread send sendall recv select poll""".split()  # noqa: SIM905
+).union(UNAUDITED)
 METHOD_PARTS = "__func__", "__self__", "fget", "fset"
 STATE_IN_REPR = itertools.count, LOCK, RLOCK
 LOCAL = threading.local  # that name is replaced while nodes run
@@ -368,10 +365,10 @@ def _differs(snapshot: Snapshot) -> bool:
 def _impurity(function: Any) -> str | None:
     if isinstance(function.__self__, socket.socket) or function.__module__ in ("_socket", "select"):
         return SOCKET
-    if function.__name__ in PROCESS_FUNCTIONS:
-        return SUBPROCESS if isinstance(function.__self__, ModuleType) else None
+    if (function.__module__, function.__name__) == ("time", "sleep"):
+        return SLEEP
     if function.__name__.startswith("start_"):
         return THREAD
-    if function.__name__ == "open":
-        return FILE if isinstance(function.__self__, ModuleType) else None
+    if function.__name__ in UNAUDITED and function.__module__ == os.name:
+        return REAL.format(f"os.{function.__name__}")
     return IMPURITIES.get(impurity_of(function) or ("", ""))

@@ -18,6 +18,7 @@ from paxiom.model_check.adapters.differences import difference
 from paxiom.model_check.adapters.files import PATCHES, Directory, Durability, Files
 from paxiom.model_check.adapters.freezing import Freezer, Opaque, Seen, is_typed
 from paxiom.model_check.adapters.isolation import Isolation
+from paxiom.model_check.adapters.machine import guard_machine
 from paxiom.model_check.adapters.replaying import BOOTS, MAX_CHOICES, MAX_RUNS, Choices, Event
 from paxiom.model_check.adapters.running import EPOCH, fail, now, reject
 from paxiom.model_check.adapters.supervision import supervised
@@ -142,6 +143,7 @@ class LiveObject(LiveNode):
     horizon: ClassVar[float] = float("inf")  # the default
 
     def __init__(self, harness: Harness, seconds: float = EPOCH) -> None:
+        guard_machine()
         self.harness, self.seconds = harness, seconds
         self.node: Any = None
         self.current: Any = None

@@ -1,7 +1,6 @@
 """A library that knows nothing of paxiom. A comment marks each line that a test expects."""
 
 import asyncio
-import os
 import threading
 import time
 from pathlib import Path
@@ -42,9 +41,8 @@ class Tally:
         seconds = int(now)  # by_time
         self.total = seconds
 
-    def by_environment(self) -> None:
-        count = len(os.getenv("TALLY", ""))  # by_environment
-        os.environ["TALLY"] = "x" * (count + 1)
+    def by_cache(self, shared: list[object]) -> None:
+        count = len(shared)  # by_cache
         self.total = count
 
 

@@ -1,6 +1,5 @@
 """An execution that cannot be repeated is rejected with the line at which it goes astray."""
 
-import os
 import re
 from typing import Any
 
@@ -28,14 +27,14 @@ def rejection(base: type[Node], act: Any, *caches: object) -> str:
 
 
 @pytest.mark.parametrize("base", [Node, AsyncNode, ThreadedNode])
-@pytest.mark.parametrize("cause", ["by_time", "by_address", "by_environment"])
-def test_the_line_is_named(monkeypatch: pytest.MonkeyPatch, base: type[Node], cause: str) -> None:
-    monkeypatch.setenv("TALLY", "")
+@pytest.mark.parametrize("cause", ["by_time", "by_address", "by_cache"])
+def test_the_line_is_named(base: type[Node], cause: str) -> None:
     kept = list[object]()  # or a new node might get the address of an old one
 
     def act(library: tally.Tally) -> None:
         kept.append(library)
-        getattr(library, cause)(*[FakeClock.time()] * (cause == "by_time"))
+        arguments: Any = {"by_time": [FakeClock.time()], "by_address": [], "by_cache": [kept]}
+        getattr(library, cause)(*arguments[cause])
 
     message = rejection(base, act, kept)
 
@@ -51,12 +50,12 @@ def test_a_value_that_is_only_sent_is_traced_too() -> None:
     assert f"send (test_divergence.py, line {line})" in rejection(Node, send)
 
 
-def test_the_handler_is_named_if_the_difference_does_not_recur(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_the_handler_is_named_if_the_difference_does_not_recur() -> None:
+    shared = [1]
+
     def once(library: tally.Tally) -> None:
-        library.total = int(os.environ.pop("TALLY", "0"))
+        library.total = shared.pop() if shared else 0
 
-    monkeypatch.setenv("TALLY", "1")
+    message = rejection(Node, once, shared)
 
-    assert re.search(r"Astray\.request \(test_divergence\.py, line \d+\)", rejection(Node, once))
+    assert re.search(r"Astray\.request \(test_divergence\.py, line \d+\)", message)
