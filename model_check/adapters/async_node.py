@@ -21,7 +21,6 @@ from paxiom.model_check.adapters.node import Harness, LiveObject, Node, Run, Sil
 from paxiom.model_check.adapters.replaying import Event
 from paxiom.model_check.adapters.running import (
     EPOCH,
-    Rejected,
     break_out,
     fail,
     now,
@@ -190,9 +189,11 @@ class LiveLoop(LiveObject):
         """
         self.loop.is_closing, self.current = True, SilentRun(self.harness.freezer, ())
         with supervised():
+            hook, sys.unraisablehook = sys.unraisablehook, lambda _: None  # a __del__ may fail now
             try:
                 self._end_all()
             finally:
+                sys.unraisablehook = hook
                 super().close()
 
     def _end_all(self) -> None:
@@ -200,7 +201,7 @@ class LiveLoop(LiveObject):
         if self.loop.tasks or self.loop.threads:
             with self.active(), isolation.undoing():
                 for end in islice(_unfinished(self.loop), MAX_SCHEDULED):
-                    with suppress(Exception, Rejected), tracing(sys.gettrace()):
+                    with suppress(BaseException), tracing(sys.gettrace()):
                         isolation.profiled(end)
                     now.error = now.error if isinstance(now.error, StuckError) else None
 

@@ -2,12 +2,14 @@
 
 import asyncio
 import builtins
+import gc
 import os
 import queue
 import signal
 import sys
 import threading
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
@@ -17,7 +19,7 @@ from typing import Any
 import pytest
 from greenlet import getcurrent
 
-from paxiom import Faults, Run, Verdict, check
+from paxiom import Faults, Run, ThreadedNode, Verdict, check
 from support.waiting import N1, Program, exactly, model_of, never, node_of
 
 STARTED = list[Any]()  # coroutines and greenlets
@@ -124,7 +126,7 @@ def throw_interrupt(_: object) -> None:
 
 def process_state() -> object:
     modules = asyncio.tasks, time, threading, queue, os, builtins, Thread, ThreadPoolExecutor
-    hooks = sys.gettrace(), sys.getprofile(), sys.get_asyncgen_hooks()
+    hooks = sys.gettrace(), sys.getprofile(), sys.get_asyncgen_hooks(), sys.unraisablehook
     signals = [*map(signal.getsignal, (signal.SIGALRM, signal.SIGINT))]
     with pytest.raises(RuntimeError, match="no running event loop"):
         asyncio.get_running_loop()
@@ -189,3 +191,43 @@ def test_a_node_cannot_handle_signals() -> None:
 
     assert check(model_of(kind), reference=True)
     assert signal.getsignal(signal.SIGUSR1) == before
+
+
+class Session:
+    """Says goodbye when it is dropped."""
+
+    def __init__(self, goodbye: Callable[[], object]) -> None:
+        self.goodbye = goodbye
+
+    def __del__(self) -> None:
+        self.goodbye()
+
+
+@pytest.mark.parametrize(
+    "goodbye",
+    [lambda: ThreadedNode.call(N1, "bye"), lambda: time.sleep(1), lambda: Path("bye").touch()],
+)
+def test_the_finalizers_of_a_discarded_thread_print_nothing(
+    goodbye: Callable[[], object], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def holds(node: Any) -> None:
+        node.outcome, _session = "open", Session(goodbye)
+        threading.Event().wait()
+
+    monkeypatch.setattr(sys, "unraisablehook", (printed := list[object]()).append)
+    exactly(model_of(node_of(holds)), "open")
+    gc.collect()
+
+    assert not printed
+
+
+@pytest.mark.parametrize("kind", [SystemExit, asyncio.CancelledError, GeneratorExit])
+def test_a_discarded_task_may_raise_anything(kind: type[BaseException]) -> None:
+    async def raises(node: Any) -> None:
+        try:
+            node.outcome = "waiting"
+            await asyncio.Event().wait()
+        finally:
+            raise kind
+
+    exactly(model_of(node_of(raises)), "waiting")
