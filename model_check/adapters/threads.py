@@ -239,10 +239,15 @@ def _run(thread: threading.Thread) -> None:
 def _join(self: Any, timeout: float | None = None) -> None:
     if self._ident in (None, now.thread):
         raise RuntimeError("a thread can be joined only by another one, after its start")
-    self._ident.join(timeout)
+    if self is threading.main_thread():
+        wait_until(lambda: False, [], timeout)
+    else:
+        self._ident.join(timeout)
 
 
 def _is_alive(self: Any) -> bool:
+    if self is threading.main_thread():  # it runs as long as the node
+        return True
     return isinstance(self._ident, Fiber) and not self._ident.greenlet.dead
 
 

@@ -179,6 +179,11 @@ def enumerates(_: object) -> int:
     return len({each.name for each in threading.enumerate() if each in threads})
 
 
+def outlives(_: object) -> object:
+    threading.main_thread().join(1)
+    return threading.main_thread().is_alive(), all(x.is_alive() for x in threading.enumerate())
+
+
 def tallies(node: Any) -> int:
     def vote() -> Any:
         sleep(1)
@@ -242,6 +247,7 @@ CASES: dict[str, tuple[Any, ...]] = {
     "set of threads": (keeps_a_set, 0),
     "ident of one worker": (one_worker, 1),
     "enumerate and names": (enumerates, 2),
+    "main thread": (outlives, (True, True)),
     "comprehension": (tallies, 0, 1, 2),
     "sleep": (measures, 3),
     "call": (calls, "first", "second"),
