@@ -49,6 +49,7 @@ EMPTY: tuple[Json, ...] = (None, [], {"$set": []}, {"$map": []})
 ANONYMOUS = "Object"  # the class of JSON objects without a type, which only their keys explain
 MAX_INLINE = 40  # a dataclass whose text has more characters is compared field by field
 UNQUOTED_STRING = re.compile(r"(?!(?:None|True|False)$)[^\W\d][\w.:@/-]*")
+ASCII_TEXT = re.compile(r"(?:[2-6][0-9a-f]|7[0-9a-e]|0[9ad])*")  # in hexadecimal
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
 
 
@@ -218,6 +219,8 @@ def short(value: Json) -> str:
             if len(digits) > 2 * MAX_SHOWN_BYTES:
                 checksum = zlib.crc32(digits.encode())
                 digits = f"{digits[:8]}... ({len(digits) // 2:,} bytes, CRC {checksum:08x})"
+            elif ASCII_TEXT.fullmatch(digits):
+                return repr(bytes.fromhex(digits))
             return plain(f"0x{digits}")
         case {"$": str(name)}:
             parts = {field: each for field, each in value.items() if field != "$"}

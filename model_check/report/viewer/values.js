@@ -2,6 +2,7 @@
 
 const BARE = /^(?!(?:None|True|False)$)[\p{L}_][\p{L}\p{N}_.:@/-]*$/u;
 const INVISIBLE = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu;
+const ASCII_TEXT = /^(?:[2-6][0-9a-f]|7[0-9a-e]|0[9ad])*$/; // in hexadecimal
 const FEW_FIELDS = 3; // a record with more fields is shown without the empty ones
 const ANONYMOUS = "Object"; // the class of JSON objects without a type, which only their keys explain
 
@@ -27,7 +28,7 @@ export const fieldsOf = (value) => Object.keys(value).filter((name) => !name.sta
 export const plain = (text) =>
   text.replace(INVISIBLE, (each) => {
     const code = each.codePointAt(0);
-    if (code === 10) return "\\n";
+    if ("\t\n\r".includes(each)) return JSON.stringify(each).slice(1, -1);
     if (code < 256) return `\\x${code.toString(16).padStart(2, "0")}`;
     return code < 65536
       ? `\\u${code.toString(16).padStart(4, "0")}`
@@ -59,7 +60,10 @@ function shortObject(value) {
   for (const key of ["$int", "$float", "$repr"]) {
     if (typeof value[key] === "string") return plain(value[key]);
   }
-  if (typeof value.$bytes === "string") return plain(`0x${value.$bytes}`);
+  if (typeof value.$bytes === "string") {
+    if (!ASCII_TEXT.test(value.$bytes)) return plain(`0x${value.$bytes}`);
+    return `b${quoted(decodeURIComponent(value.$bytes.replace(/../g, "%$&")))}`;
+  }
   if (typeof value.$ === "string") return `${plain(value.$)}(${args(value)})`;
   const parts = Object.entries(value).map(([key, each]) => `${plain(key)}: ${short(each)}`);
   return `{${parts.join(", ")}}`;

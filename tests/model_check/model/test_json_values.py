@@ -174,6 +174,7 @@ def test_the_form_of_a_set_does_not_depend_on_insertion_order(
         (MappingProxyType({N1: A}), "{n1: a}"),
         (Colour.RED, "RED"),
         (b"\x01", "0x01"),
+        (b"GET a\r\n", r"b'GET a\r\n'"),
         (2**60, "0x1000000000000000"),
         (Accept(Ballot(1, N1), A), "Accept(ballot=Ballot(1, n1), value=a)"),
         (Promise(Ballot(1, N1), None), "Promise(ballot=Ballot(1, n1), accepted=None)"),

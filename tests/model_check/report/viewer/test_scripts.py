@@ -39,6 +39,7 @@ ODD = [
     {"$": "Named", "$text": "its own <b>text</b>"},
     {"$enum": "Timer", "name": "RETRY"},
     {"$bytes": "00ff"},
+    {"$bytes": b"it's\t100%\r\n".hex()},
     {"$int": "0x20000000000001"},
     {"$float": "nan"},
     {"$repr": "<object>"},
