@@ -21,7 +21,7 @@ from typing import Any
 from paxiom.impl.protocol import Effect, Protocol, Step
 from paxiom.impl.service import Service
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
-from paxiom.model_check.adapters.running import module_name, tracing
+from paxiom.model_check.adapters.running import is_exempt, module_name, tracing
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
@@ -117,7 +117,7 @@ def _tracer(calls: list[_Call], frame: FrameType, *_event: object) -> Callable[.
 
 def _adapted_tracer(calls: list[_Call], frame: FrameType, *_event: object) -> Any:
     """Append a function to ``calls`` when it starts or resumes: a blocked thread never returns."""
-    if is_standard(module_name(frame)) or frame.f_code.co_name.startswith("<"):
+    if is_standard(module_name(frame)) or frame.f_code.co_name.startswith("<") or is_exempt():
         return None
     calls.append(call := _Call(frame, [], is_own=True, started=len(calls)))
 

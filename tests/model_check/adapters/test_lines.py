@@ -1,6 +1,7 @@
 """The steps of existing code lead to the lines of its library, and to the debugger."""
 
 import io
+import logging
 import re
 import signal
 import sys
@@ -62,6 +63,21 @@ def test_the_line_is_in_the_library_and_follows_the_choice() -> None:
         shown[step.changes[0]["after"]] = step.lines.function, step.lines.line
 
     assert shown == {1: ("Tally.add", marked("one")), 2: ("Tally.add", marked("two"))}
+
+
+def test_the_line_is_not_one_that_a_log_message_calls() -> None:
+    class Counting(logging.Handler):
+        def emit(self, record: logging.LogRecord) -> None:
+            tally.Tally().add(1)
+
+    class Logging(Plain):
+        def fire(self, timer: str) -> None:
+            Counting().handle(logging.makeLogRecord({}))
+
+    [step] = fired(Logging, "add")[1].steps
+
+    assert step.lines
+    assert step.lines.function.endswith("Logging.fire")
 
 
 def test_the_line_of_an_exception_is_where_it_is_raised() -> None:
