@@ -160,6 +160,80 @@ async def names(log: list[Any]) -> None:
     log.append(len({create_task(sleep(0)).get_name() for _ in "ab"}))
 
 
+async def waits_within_groups(log: list[Any]) -> None:
+    try:
+        async with asyncio.TaskGroup() as outer:
+            outer.create_task(work(log, "a", 5))
+            async with asyncio.TaskGroup() as inner:
+                inner.create_task(work(log, "bad", 2))
+                await work(log, "b", 1)
+                await work(log, "c", 3)
+    except* ValueError as errors:
+        log.append(repr(errors))
+
+
+async def times_out_a_group(log: list[Any]) -> None:
+    with suppress(TimeoutError):
+        async with asyncio.timeout(1) as limit, asyncio.TaskGroup() as group:
+            group.create_task(work(log, "a", 5))
+            limit.reschedule(asyncio.get_running_loop().time() + 3)
+            await work(log, "b", 2)
+            await work(log, "c", 2)
+    log.append(limit.expired())
+
+
+async def barriers(log: list[Any]) -> None:
+    barrier = asyncio.Barrier(2)
+    log += await asyncio.gather(barrier.wait(), barrier.wait())
+    late = asyncio.gather(barrier.wait(), return_exceptions=True)
+    await sleep(1)
+    await barrier.abort()
+    log += map(repr, await late)
+
+
+async def cancels_waiters(log: list[Any]) -> None:
+    for lock in asyncio.Lock(), asyncio.BoundedSemaphore():
+        async with lock:
+            tasks = [create_task(work(log, each, 1, lock)) for each in "abc"]
+            await sleep(1)
+        tasks[0].cancel()  # it has just been woken, and must pass that on
+        await asyncio.wait(tasks)
+        log.append(lock.locked())
+
+
+async def gives_up_waiting(log: list[Any]) -> None:
+    queue, condition = asyncio.PriorityQueue[int](), asyncio.Condition()
+    async with condition:
+        for wait in queue.get, condition.wait:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(create_task(wait()), 1)
+            log.append(condition.locked())
+    for each in 2, 1:
+        queue.put_nowait(each)
+    log.append(await queue.get())
+
+
+async def shields(log: list[Any]) -> None:
+    task = create_task(work(log, "a", 3))
+    with suppress(TimeoutError):
+        await asyncio.wait_for(asyncio.shield(task), 1)
+    log += len((await asyncio.wait([task], timeout=1))[1]), await task
+
+
+async def completes(log: list[Any]) -> None:
+    jobs = work(log, "a", 3), work(log, "bad", 2), work(log, "b", 1)
+    for each in asyncio.as_completed([*map(create_task, jobs)]):
+        with suppress(ValueError):
+            log.append(await each)
+
+
+async def leaves_a_gathering(log: list[Any]) -> None:
+    with suppress(ValueError):
+        await asyncio.gather(work(log, "bad", 1), work(log, "bad", 2), work(log, "a", 3))
+    with suppress(TimeoutError):
+        await asyncio.wait_for(asyncio.gather(work(log, "b", 4), work(log, "c", 0.5)), 3)
+
+
 class Impatient(asyncio.SelectorEventLoop):
     """The loop of asyncio, which skips the time that it would wait."""
 
@@ -179,7 +253,8 @@ class Impatient(asyncio.SelectorEventLoop):
     "program",
     [
         *(futures, yields, gathers, locks, conditions, queues, timeouts, groups, cancels),
-        *(generates, overdue, ties, tokens, names),
+        *(generates, overdue, ties, tokens, names, waits_within_groups, times_out_a_group),
+        *(barriers, cancels_waiters, gives_up_waiting, shields, completes, leaves_a_gathering),
     ],
 )
 def test_events_come_in_the_order_of_asyncios_own_loop(program: Program) -> None:

@@ -6,7 +6,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from concurrent.futures import Future, ThreadPoolExecutor, as_completed
+from concurrent.futures import FIRST_EXCEPTION, Future, ThreadPoolExecutor, as_completed, wait
 from contextlib import suppress
 from functools import partial
 from itertools import permutations
@@ -80,7 +80,7 @@ def reenters(_: object) -> object:
 def notifies(_: object) -> str:
     condition, log = threading.Condition(), list[str]()
 
-    def wait() -> None:
+    def waits() -> None:
         with condition:
             log.append("woken" if condition.wait(1) else "missed")
 
@@ -88,7 +88,7 @@ def notifies(_: object) -> str:
         with condition:
             condition.notify()
 
-    together(wait, notify)
+    together(waits, notify)
     return log[0]
 
 
@@ -265,6 +265,107 @@ def test_the_outcomes_of_a_primitive(name: str) -> None:
     kind = node_of(program, serve=lambda _, __, message: message, expected_exceptions=expected)
 
     exactly(model_of(kind), *outcomes)
+
+
+# Each of these has one result on real threads. What it waits for with a timeout never happens.
+BRIEFLY = 0.002
+
+
+def attempt(function: Callable[..., object], *arguments: object) -> object:
+    try:
+        return function(*arguments)
+    except Exception as error:  # noqa: BLE001 - its class is the result
+        return type(error).__name__
+
+
+def misuses_locks(log: list[object]) -> None:
+    lock, owned = Lock(), threading.RLock()
+    log += attempt(lock.release), attempt(threading.BoundedSemaphore().release)
+    with lock, owned:
+        together(lambda: log.extend([attempt(owned.release), lock.acquire(timeout=BRIEFLY)]))
+    log += lock.locked(), attempt(threading.Condition().notify)
+
+
+def takes_turns(log: list[object]) -> None:
+    condition = threading.Condition()
+
+    def take(turn: int) -> None:
+        with condition:
+            condition.wait_for(lambda: len(log) == turn)
+            log.append(turn)
+            condition.notify_all()
+
+    together(*(partial(take, each) for each in (2, 0, 1)))
+    with condition:
+        log.append(condition.wait_for(lambda: not log, BRIEFLY))
+
+
+def signals(log: list[object]) -> None:
+    event, permits = threading.Event(), threading.Semaphore(0)
+
+    def release() -> None:
+        event.wait()
+        permits.release(2)
+
+    together(release, event.set)
+    event.clear()
+    log += event.wait(BRIEFLY), *map(partial(permits.acquire, True), [BRIEFLY] * 3)  # noqa: FBT003
+
+
+def breaks_a_barrier(log: list[object]) -> None:
+    barrier, places = threading.Barrier(2, partial(log.append, "met")), set[int]()
+    together(*[lambda: places.add(barrier.wait())] * 2)
+    log += len(places), attempt(barrier.wait, BRIEFLY), barrier.broken
+    barrier.reset()
+    together(lambda: log.append(attempt(barrier.wait)), barrier.abort)
+
+
+def fills_queues(log: list[object]) -> None:
+    box = queue.LifoQueue[int](2)
+
+    def drain() -> None:
+        while box.qsize():
+            log.append(box.get())
+            box.task_done()
+
+    log += [attempt(partial(box.put, each, timeout=BRIEFLY)) for each in range(3)]
+    together(box.join, drain)
+    log += attempt(box.get_nowait), attempt(box.task_done)
+
+
+def cancels_jobs(log: list[object]) -> None:
+    gate = threading.Event()
+    with ThreadPoolExecutor(1) as pool:
+        first, second = pool.submit(gate.wait), pool.submit(log.append, "ran")
+        log += attempt(first.result, BRIEFLY), second.cancel()
+        failing: Any = pool.submit(list[int]().pop)
+        gate.set()
+        wait([first, failing], return_when=FIRST_EXCEPTION)
+        log += first.result(), attempt(second.result), attempt(failing.result)
+    log.append(attempt(pool.submit, print))
+
+
+def misuses_threads(log: list[object]) -> None:
+    thread = Thread(target=lambda: log.append(attempt(threading.current_thread().join)))
+    log.append(attempt(thread.join))
+    thread.start()
+    thread.join()
+    log += attempt(thread.start), thread.is_alive(), threading.main_thread().is_alive()
+
+
+@pytest.mark.parametrize(
+    "program",
+    [
+        *(misuses_locks, takes_turns, signals, breaks_a_barrier, fills_queues, cancels_jobs),
+        misuses_threads,
+    ],
+)
+def test_every_schedule_gives_the_result_of_real_threads(program: Program) -> None:
+    def logged(_: object) -> tuple[object, ...]:
+        program(log := list[object]())
+        return (*log,)
+
+    exactly(model_of(node_of(logged)), logged(None))
 
 
 @pytest.mark.thorough(after=1)
