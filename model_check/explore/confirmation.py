@@ -161,6 +161,8 @@ class _Cluster:
 
     def __init__(self, model: Model, violated: str) -> None:
         self.model, self.violated, self.steps = model, violated, 0
+        # A timer whose budget is 0 has no handler to call, but may still fire after GST.
+        self.unbudgeted = replace(model, timer_budgets={})
         self.nodes: dict[NodeId, tuple[LiveNode, LiveState]] = {}
         self.disks: dict[NodeId, object] = {}
         # For each stored message, the payloads of all its copies so far, oldest first.
@@ -193,7 +195,7 @@ class _Cluster:
         node, event, after = step.node, step.event, step.outcome.local
         self.steps += 1
         local = self.state.locals[self.model.nodes.index(node)]
-        call = handler_call_for(self.model, node, local, event)
+        call = handler_call_for(self.unbudgeted, node, local, event)
         if call and (local.status is Status.UP or isinstance(event, Recover)):
             envelope = event.envelope if isinstance(event, Deliver) else None
             self._handle(node, call, step.outcome, envelope)

@@ -222,3 +222,10 @@ def test_existing_code_accepts_every_heartbeat() -> None:
 
     assert result
     assert "accept every heartbeat" in " ".join(str(result).split())
+
+
+def test_live_nodes_fire_a_timer_after_gst_that_had_no_budget_before() -> None:
+    budgets = {"beat": 1, "election": 0}
+    model = model_of(Objects(Mutable, (N1, N2)), timer_budgets=budgets, observe=lambda at: at.role)
+
+    assert check(after_gst(model, UNDISTURBED)).violated == UNDISTURBED.name
