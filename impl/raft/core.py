@@ -148,6 +148,13 @@ class Leader:
 
     peers: frozenset[Peer]
 
+    def peer(self, node: NodeId) -> Peer | None:
+        """Return the leader's view of ``node``, or None if it does not replicate to that node.
+
+        Such a node may still respond, in the current term, to a request of an earlier term.
+        """
+        return next((peer for peer in self.peers if peer.node == node), None)
+
 
 @dataclass(frozen=True, slots=True)
 class Retired:
@@ -555,7 +562,9 @@ class Raft(LogProtocol[Server, Message]):
         """Update the peer's indexes and the commit index, and send any missing entries (§5.3)."""
         if not isinstance(server.role, Leader) or response.term != server.term:
             return None
-        before = next(peer for peer in server.role.peers if peer.node == source)
+        before = server.role.peer(source)
+        if before is None:
+            return None
         update = self.after_success if response.success else self.after_rejection
         peer = update(before, response.index)
         if peer == before:

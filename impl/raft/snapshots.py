@@ -303,8 +303,8 @@ class SnapshotRaft(Raft):
         """Leader: send the next chunk, or start over if the snapshot changed (RAFT Figure 13)."""
         if not isinstance(server.role, Leader) or response.term != server.term:
             return None
-        peer = next(each for each in server.role.peers if each.node == source)
-        if not self.needs_snapshot(server.log, peer):
+        peer = server.role.peer(source)
+        if peer is None or not self.needs_snapshot(server.log, peer):
             return None
         snapshot = compacted(server.log).snapshot
         chunks = self.cut(snapshot.machine)

@@ -115,8 +115,8 @@ class TransferRaft(PreVoteRaft):
         if not after.leaving or response.term != after.term:
             return step
         assert isinstance(after.role, Leader)
-        peer = next(each for each in after.role.peers if each.node == source)
-        if not self.may_transfer_to(after, peer):
+        peer = after.role.peer(source)
+        if peer is None or not self.may_transfer_to(after, peer):
             return step
         effects = (*(step.effects if step else ()), Send(source, TimeoutNow(after.term)))
         return Step(replace(after, transferee=source), effects)

@@ -1,5 +1,6 @@
 """Interactions between Raft's extensions."""
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -7,9 +8,10 @@ import pytest
 from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import Lead, Reply
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft import Timer
+from paxiom.impl.raft import AppendEntriesResponse, Leader, Timer
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.lease import LeaseServer
+from paxiom.impl.raft.snapshots import InstallSnapshotResponse
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import ConfChange, Rejection
 from support.cluster import Cluster
@@ -61,3 +63,21 @@ def test_a_witness_takes_no_role_that_needs_data() -> None:
     assert refused == Rejection("only witnesses, which store no data, would remain")
     cluster.request(N1, TransferLeadership())
     assert leaders(cluster) == [N1, N3]
+
+
+@pytest.mark.parametrize("is_leaving", [False, True])
+@pytest.mark.parametrize(
+    "response", [AppendEntriesResponse(1, success=False, index=0), InstallSnapshotResponse(1, 1, 0)]
+)
+def test_a_leader_ignores_a_response_from_a_server_that_is_not_a_member(
+    response: Any, *, is_leaving: bool
+) -> None:
+    """The leader may have sent the request in an earlier term, under another configuration."""
+    cluster = Cluster(FullRaft(nodes=NODES, quorum=majority((N1, N2))))
+    cluster.fire(N1, Timer.ELECTION)
+    leader = replace(cluster.nodes[N1], leaving=is_leaving)
+
+    step = cluster.protocol.receive(leader, N3, response)
+
+    assert isinstance(leader.role, Leader)
+    assert (step.state.role, step.effects) == (leader.role, ())
