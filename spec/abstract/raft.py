@@ -230,3 +230,10 @@ class Raft(RaftProtocol):
         """A leader's own entry is overwritten by one of a later term."""
         wrote_entry = self.leader(n, t) & self.term_log(t, i, t, v)
         return self.quorums_have_two_servers() & wrote_entry & (t < u) & self.log(n, i, u, w)
+
+    @reachable("campaign", "grant", "elect", "append_unwritten", "store")
+    def only_a_follower_has_an_entry(
+        self, n: Node, m: Node, t: Term, i: Index, v: Value
+    ) -> Formula:
+        """A follower stores an entry that its leader never wrote."""
+        return self.leader(n, t) & self.log(m, i, t, v) & ~self.log(n, i, t, v)

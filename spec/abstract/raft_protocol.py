@@ -5,7 +5,8 @@ request describes its last log entry, and each server votes at most once per ter
 to its log and never overwrites an entry. A follower accepts any number of entries at once if its
 log matches the leader's at the preceding index, and it deletes entries only on a conflict. The spec
 also models acknowledgements, a commit index for each term, and the application of committed
-entries. Crashes are stuttering steps, because the term, the vote and the log survive them.
+entries. Crashes are stuttering steps, because the term, the vote and the log survive them. Only an
+entry that the leader has sent but not yet written does not (Ongaro's thesis, 2014, cited as OD).
 
 There is no explicit network: an action reads the contents of a message from the sender's relations.
 A RequestVote request is a tuple of ``campaigned``. An AppendEntries request is a segment of
@@ -69,7 +70,7 @@ class RaftProtocol(Spec):
     index_0: Index  # the index before the first entry
 
     seen: Relation[Node, Term]  # the server's term is this one or a later one
-    left: Relation[Node, Term]  # the server's term is a later one
+    left: Relation[Node, Term]  # the server's term is a later one, or it crashed as leader
     campaigned: Relation[Node, Term, Index, Term]  # the server's RequestVote, with its last entry
     vote: Relation[Node, Term, Node]
     leader: Relation[Node, Term]
@@ -197,6 +198,18 @@ class RaftProtocol(Spec):
             self.filled.add(t, i),
             self.acked.add(n, t, i),
         )
+
+    @action
+    def append_unwritten(self, n: Node, t: Term, i: Index, v: Value) -> Action:
+        """An entry arrives whose leader crashed between sending and writing it (OD 10.2.1).
+
+        The leader neither stores nor acknowledges the entry, and takes no further part in the term.
+        """
+        return when(
+            self.leader(n, t),
+            i != self.index_0,
+            forall(Index, lambda j: iff(self.filled(t, j), (self.index_0 < j) & (j < i))),
+        ).then(self.term_log.add(t, i, t, v), self.filled.add(t, i), self.left.add(n, t))
 
     @action
     def store(self, n: Node, t: Term, p: Index, u: Term, i: Index, x: Term, v: Value) -> Action:

@@ -193,7 +193,7 @@ def test_hotstuff_needs_all_guards_but_those_declared_unneeded() -> None:
     require_exactly(list(audit(system)), needed=needed, unneeded=unneeded)
 
 
-@pytest.mark.slow  # minutes: sixty omissions, each with those of 260 obligations that use it
+@pytest.mark.slow  # minutes: sixty omissions, each with those of 286 obligations that use it
 def test_raft_needs_all_guards_but_those_declared_unneeded() -> None:
     system = Raft().system
     guards = {

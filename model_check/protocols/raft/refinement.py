@@ -6,7 +6,9 @@
   last term of the candidate's log.
 - ``leader``, ``term_log``, ``filled``: a node becomes leader, or persists an entry that is not yet
   in ``term_log``, the log of the leader of the entry's term. Only that leader can have created the
-  entry, so the node is recorded as the leader, even if it crashes before it emits ``Lead``.
+  entry, so the node is recorded as the leader, even if it crashes before it emits ``Lead``. But if
+  another node leads that term, then that leader crashed between sending and writing the entry, and
+  is recorded as having ``left`` the term.
 - ``acked``: a follower acknowledges a prefix of the leader's log, or a leader persists its own
   entry.
 - ``commit_index``: a node applies an entry that is not yet recorded as committed in the node's term
@@ -16,9 +18,9 @@
 - ``applied``: a node applies an entry. The fact includes the term in which the entry was committed.
   That is the highest term whose commit index covers the entry, ignoring terms above the node's own.
 
-RequestVote and AppendEntries are not recorded. They only repeat persisted state, and an incorrect
-message is still detected when its receiver takes a step that the spec does not allow. Recording
-these messages would also break node symmetry, because a leader sends to its peers in a fixed order.
+RequestVote and AppendEntries are not recorded. An incorrect message is still detected when its
+receiver takes a step that the spec does not allow. Recording these messages would also break node
+symmetry, because a leader sends to its peers in a fixed order.
 
 The spec uses the same terms and indexes as the implementation; its constants ``term_0`` and
 ``index_0`` are both 0. The spec's values are the commands, and None stands for a no-op.
@@ -95,7 +97,7 @@ class RaftMapping(RaftMappingBase):
     def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
         """Record the persisted vote and log.
 
-        A node that persists a new entry is recorded as the leader of the entry's term.
+        A new entry is attributed to the leader of its term; if there is none yet, to ``node``.
         """
         vote, before = Fact("vote", (node, stable.term, stable.vote)), log_of(facts, node)
         if stable.vote == node and vote not in facts:
@@ -106,9 +108,12 @@ class RaftMapping(RaftMappingBase):
         for index, entry in log.items():
             if Fact("term_log", (entry.term, index, *entry_arguments(entry))) not in facts:
                 prefix = {at: each for at, each in log.items() if at <= index}
-                facts |= leader_facts(node, entry.term, prefix) | {
-                    Fact("acked", (node, entry.term, index))
-                }
+                leader = leader_of(facts, entry.term) or node
+                facts |= leader_facts(leader, entry.term, prefix)
+                if leader == node:
+                    facts |= {Fact("acked", (node, entry.term, index))}
+                else:
+                    facts |= {Fact("left", (leader, entry.term))}
         kept = (each for each in facts if each.relation != "log" or each.arguments[0] != node)
         return frozenset(kept) | {
             Fact("log", (node, at, *entry_arguments(each))) for at, each in log.items()
@@ -170,6 +175,13 @@ def leader_facts(node: NodeId, term: int, log: IndexedLog) -> Facts:
             *(Fact("filled", (term, at)) for at in log),
         )
     )
+
+
+def leader_of(facts: Facts, term: int) -> NodeId | None:
+    """Return the leader of a term, if it has one."""
+    leaders = (each.arguments for each in facts if each.relation == "leader")
+    nodes = (node for node, led in leaders if led == term and isinstance(node, NodeId))
+    return min(nodes, default=None)
 
 
 def log_of(facts: Facts, node: NodeId) -> IndexedLog:
