@@ -353,3 +353,15 @@ class RaftMembership(RaftMembershipLogs):
             & self.members(e, m)
             & self.committed(e)
         )
+
+    def is_unwritten(self, n: Node, follower: Node, e: Entry) -> Formula:
+        """The follower stores an entry that its leader ``n`` never wrote."""
+        return self.leader(n, self.term(e)) & self.end(follower, e) & ~self.acked(n, e)
+
+    @reachable("campaign", "elect", "append_unwritten", "store")
+    def only_a_follower_has_an_entry(self, n: Node, follower: Node, e: Entry) -> Formula:
+        return self.is_unwritten(n, follower, e)
+
+    @reachable("campaign", "elect", "append", "commit", "change_unwritten", "store")
+    def only_a_follower_has_a_change(self, n: Node, follower: Node, e: Entry) -> Formula:
+        return self.is_unwritten(n, follower, e) & self.last_change(e, e)

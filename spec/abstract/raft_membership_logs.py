@@ -80,8 +80,10 @@ class RaftMembershipLogs(RaftMembershipProtocol):
 
     @invariant
     def leader_acks_the_entries_of_its_term(self, n: Node, t: Term, e: Entry) -> Formula:
+        """A leader that has left its term may have crashed before it wrote its last entry."""
         of_term = self.exists_in_a_log(e) & (self.term(e) == t)
-        return implies(self.leader(n, t), self.seen(n, t) & implies(of_term, self.acked(n, e)))
+        has_acked = self.acked(n, e) | self.left(n, t)
+        return implies(self.leader(n, t), self.seen(n, t) & implies(of_term, has_acked))
 
     # --- logs
 

@@ -16,8 +16,8 @@ so messages may be lost, duplicated and reordered. Not modelled: which servers t
 to; learners; when a removed server steps down; compaction; reads.
 
 Source: Ongaro, Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)",
-2014 (RAFT), section 6; Ongaro's thesis, 2014 (OD), section 4.1; Ongaro, "Bug in single-server
-membership changes", raft-dev mailing list, 2015 (OB).
+2014 (RAFT), section 6; Ongaro's thesis, 2014 (OD), sections 4.1 and 10.2.1; Ongaro, "Bug in
+single-server membership changes", raft-dev mailing list, 2015 (OB).
 """
 
 from paxiom.spec.logic.formulas import (
@@ -69,7 +69,7 @@ class RaftMembershipProtocol(Spec):
     first: Members  # the initial configuration
 
     seen: Relation[Node, Term]  # the server's term is this one or a later one
-    left: Relation[Node, Term]  # the server's term is a later one
+    left: Relation[Node, Term]  # the server's term is a later one, or it crashed as leader
     campaigned: Relation[Node, Term, Entry]  # the server requested votes, with this last entry
     vote: Relation[Node, Term, Node]
     leader: Relation[Node, Term]
@@ -211,25 +211,38 @@ class RaftMembershipProtocol(Spec):
 
     # --- replication
 
-    def may_extend(self, n: Node, t: Term, end: Entry, e: Entry) -> tuple[Formula, ...]:
-        """The server leads, its log ends at ``end``, and ``e`` is a later entry of term ``t``."""
-        leads = self.leader(n, t), ~self.left(n, t)
-        return (*leads, self.term_end(t, end), end < e, self.term(e) == t)
+    def may_extend(self, n: Node, t: Term, end: Entry, a: Entry, e: Entry) -> tuple[Formula, ...]:
+        """The server was elected in ``t``, and ``e`` is an entry of ``t`` after ``end``.
 
-    def extend(self, n: Node, t: Term, end: Entry, e: Entry) -> tuple[Update, ...]:
-        """Append an entry to the leader's log; the leader thereby acknowledges it (RAFT 5.3)."""
+        The log of that term ends at ``end``, and its latest configuration entry is ``a``.
+        """
+        is_next = self.term_end(t, end), end < e, self.term(e) == t
+        return (self.leader(n, t), *is_next, self.last_change(end, a))
+
+    def may_reconfigure(
+        self, t: Term, a: Entry, k: Entry, m: Members, new: Members
+    ) -> tuple[Formula, ...]:
+        """The last change ``a`` and an entry ``k`` of term ``t`` are committed (OB)."""
+        is_committed = self.committed(k), self.term(k) == t, a <= k
+        return (self.members(a, m), *is_committed, self.may_follow(m, new))
+
+    def extend(self, t: Term, end: Entry, a: Entry, e: Entry) -> tuple[Update, ...]:
+        """Append ``e`` to the log of term ``t``; its latest configuration entry becomes ``a``."""
         return (
             self.contains.add_where(lambda x, d: (x == e) & ((d == e) | self.contains(end, d))),
             self.term_end.becomes(lambda u, x: either(u == t, x == e, self.term_end(u, x))),
-            self.now_ends_with(n, e),
-            self.acked.add(n, e),
+            self.last_change.add(e, a),
         )
+
+    def write(self, n: Node, e: Entry) -> tuple[Update, ...]:
+        """The leader stores its entry, and thereby acknowledges it (RAFT 5.3)."""
+        return self.now_ends_with(n, e), self.acked.add(n, e)
 
     @action
     def append(self, n: Node, t: Term, end: Entry, a: Entry, e: Entry) -> Action:
         """Leader: append an ordinary entry (RAFT 5.3)."""
-        return when(*self.may_extend(n, t, end, e), self.last_change(end, a)).then(
-            *self.extend(n, t, end, e), self.last_change.add(e, a)
+        return when(~self.left(n, t), *self.may_extend(n, t, end, a, e)).then(
+            *self.extend(t, end, a, e), *self.write(n, e)
         )
 
     @action
@@ -238,14 +251,29 @@ class RaftMembershipProtocol(Spec):
     ) -> Action:
         """Leader: reconfigure, once the last change and an entry of its term are committed (OB)."""
         return when(
-            *self.may_extend(n, t, end, e),
-            self.last_change(end, a),
-            self.members(a, m),
-            self.committed(k),
-            self.term(k) == t,
-            a <= k,
-            self.may_follow(m, new),
-        ).then(*self.extend(n, t, end, e), self.last_change.add(e, e), self.members.add(e, new))
+            ~self.left(n, t),
+            *self.may_extend(n, t, end, a, e),
+            *self.may_reconfigure(t, a, k, m, new),
+        ).then(*self.extend(t, end, e, e), self.members.add(e, new), *self.write(n, e))
+
+    @action
+    def append_unwritten(self, n: Node, t: Term, end: Entry, a: Entry, e: Entry) -> Action:
+        """An entry arrives whose leader crashed between sending and writing it (OD 10.2.1).
+
+        The leader neither stores nor acknowledges the entry, and takes no further part in the term.
+        """
+        return when(*self.may_extend(n, t, end, a, e)).then(
+            *self.extend(t, end, a, e), self.left.add(n, t)
+        )
+
+    @action
+    def change_unwritten(
+        self, n: Node, t: Term, end: Entry, a: Entry, e: Entry, k: Entry, m: Members, new: Members
+    ) -> Action:
+        """Like ``append_unwritten``, for a configuration entry."""
+        return when(*self.may_extend(n, t, end, a, e), *self.may_reconfigure(t, a, k, m, new)).then(
+            *self.extend(t, end, e, e), self.members.add(e, new), self.left.add(n, t)
+        )
 
     @action
     def store(self, n: Node, t: Term, end: Entry, e: Entry, own_end: Entry) -> Action:

@@ -31,7 +31,7 @@ def test_the_heart_of_the_proof_is_in_epr() -> None:
 def test_everything_is_proved_by_both_solvers() -> None:
     proofs = list(prove_all(RaftMembership().system, Options(cross_check=True)))
 
-    assert len(proofs) == 11 * 66
+    assert len(proofs) == 13 * 66
     assert {each.outcome for each in proofs} == {ProofOutcome.PROVED}
     assert {each.cross_check for each in proofs} == {SatResult.UNSAT}
     assert not any(each.cycle for each in proofs)

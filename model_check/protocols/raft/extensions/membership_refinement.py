@@ -10,7 +10,8 @@ follows.
   the candidate's log.
 - ``contains``, ``last_change``, ``members``: a node persists an entry that is not yet in any log.
   Only the leader of the entry's term can have created it, so the node is recorded as that leader,
-  even if it crashes before it emits ``Lead``.
+  even if it crashes before it emits ``Lead``. But if another node leads that term, then that leader
+  crashed between sending and writing the entry, and is recorded as having ``left`` the term.
 - ``leader``, ``term_end``, ``elected``, ``deposed``: a node becomes leader. Its quorum consists of
   all nodes that have voted for it so far.
 - ``acked``: a follower sends an acknowledgement, or a leader persists its own entry.
@@ -33,7 +34,7 @@ from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import ConfChange
 from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.protocols.quorums import members as members_of_sets
-from paxiom.model_check.protocols.raft.refinement import RaftMappingBase, entered_term
+from paxiom.model_check.protocols.raft.refinement import RaftMappingBase, entered_term, leader_of
 from paxiom.model_check.refinement.facts import Fact, Facts
 from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract import raft_membership_protocol as spec
@@ -82,7 +83,7 @@ class MembershipMapping(RaftMappingBase):
     def record_persist(self, facts: Facts, node: NodeId, stable: Stable) -> Facts:
         """Record the persisted vote and log.
 
-        A node that persists a new entry is recorded as the leader of the entry's term.
+        A new entry is attributed to the leader of its term; if there is none yet, to ``node``.
         """
         end = unique(facts, "end", node)
         if stable.vote is not None:
@@ -105,9 +106,10 @@ class MembershipMapping(RaftMappingBase):
     def record_entry(
         self, facts: Facts, node: NodeId, previous: Position, position: Position, entry: Entry
     ) -> Facts:
-        """Record that ``node``, as leader, appends ``entry`` to its log after ``previous``."""
+        """Record that ``entry`` follows ``previous``, and that ``node`` stores it first."""
         term, _ = position
-        facts = self.record_leader(facts, node, term)
+        leader = leader_of(facts, term) or node
+        facts = self.record_leader(facts, leader, term)
         last = unique(facts, "last_change", previous)
         if isinstance(entry.command, Configuration):
             facts = self.commit_next(facts, term, last)
@@ -118,7 +120,7 @@ class MembershipMapping(RaftMappingBase):
         return (facts - ends) | {
             Fact("term_end", (term, position)),
             Fact("last_change", (position, last)),
-            Fact("acked", (node, position)),
+            Fact("acked", (node, position)) if leader == node else Fact("left", (leader, term)),
             *(Fact("contains", (position, each)) for each in (*earlier_positions, position)),
         }
 
