@@ -126,26 +126,26 @@ def write_path() -> None:
     client, leader, follower = 80, 340, 620
     shapes = []
     for x, name in ((client, "client"), (leader, "leader"), (follower, "follower")):
-        shapes += [f'<path d="M{x} 40V345" stroke="#999"/>', box((x - 50, 12), (100, 28), name)]
+        shapes += [f'<path d="M{x} 40V305" stroke="#999"/>', box((x - 50, 12), (100, 28), name)]
     for y, source, to, label in (
         (72, client, leader, "Put('x', '1')"),
-        (150, leader, follower, "AppendEntries"),
-        (228, follower, leader, "AppendEntriesResponse"),
-        (320, leader, client, "response"),
+        (100, leader, follower, "AppendEntries"),
+        (188, follower, leader, "AppendEntriesResponse"),
+        (280, leader, client, "response"),
     ):
         shapes += [arrow((source, y), (to, y)), text((source + to) / 2, y - 12, label)]
     persist = "Persist: append to the\nwrite-ahead log, fsync"
     shapes += [
-        box((leader - 85, 84), (170, 44), persist, AMBER),
-        box((follower - 85, 162), (170, 44), persist, AMBER),
+        box((leader - 85, 112), (170, 44), persist, AMBER),
+        box((follower - 85, 112), (170, 44), persist, AMBER),
         box(
-            (leader - 115, 244),
+            (leader - 115, 204),
             (230, 44),
             "a majority has the entry:\ncommit it, and Apply it",
             GREEN,
         ),
     ]
-    save("write-path", 355, shapes)
+    save("write-path", 315, shapes)
 
 
 def lasso() -> None:

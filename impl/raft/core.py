@@ -25,8 +25,9 @@ Departures. A server that denies its vote responds only if the candidate's term 
 denials carry no information. The conflict hint is an index without its term, so the leader may
 resend uncommitted entries of that term that the follower already has. A rejection never increases
 nextIndex and always leaves it above matchIndex, so late or repeated rejections do no harm. A leader
-sends entries as soon as it has them, and again with every heartbeat. Servers that do not lead
-ignore client requests; ``leader_hint`` says where to redirect them.
+sends entries as soon as it has them, even before it has written them, and again with every
+heartbeat. Servers that do not lead ignore client requests; ``leader_hint`` says where to redirect
+them.
 
 The other modules of this package add pre-vote, leadership transfer, ReadIndex, snapshots and
 membership changes. Real clusters run the combination of all these extensions,
@@ -200,6 +201,11 @@ def extended(log: Log, *entries: Entry) -> Log:
     return log + entries
 
 
+def sends_entries(effect: Effect) -> bool:
+    """Return whether ``effect`` sends AppendEntries."""
+    return isinstance(effect, Send) and isinstance(effect.message, AppendEntries)
+
+
 # --- the protocol -----------------------------------------------------------------------------
 
 
@@ -358,6 +364,15 @@ class Raft(LogProtocol[Server, Message]):
         """Update stable storage before responding to RPCs (RAFT Figure 2)."""
         return (*durable, *others)
 
+    def may_send_before_write(self, before: Server, after: Server) -> bool:
+        """A leader replicates entries while it writes them (OD §10.2.1).
+
+        AppendEntries also carries the term and the commit index, so the step must change neither:
+        a sole voter wins an election, or commits an entry, by this very write.
+        """
+        is_leader = isinstance(before.role, Leader)
+        return is_leader and (after.term, after.commit) == (before.term, before.commit)
+
     def after_restart(self, node: NodeId, stable: Stable) -> Server:
         """Restart as a follower with commit index 0 (RAFT Figure 2)."""
         return self.state(node, stable)
@@ -458,7 +473,10 @@ class Raft(LogProtocol[Server, Message]):
         fresh = range(after.applied + 1, min(after.commit, after.last_index) + 1)
         apply = tuple(Apply(index, after.log[index - 1], after.term) for index in fresh)
         after = replace(after, applied=max(after.applied, *fresh)) if fresh else after
-        return Step(after, self.order_effects(durable, (*step.effects, *apply)))
+        effects = self.order_effects(durable, (*step.effects, *apply))
+        if durable and self.may_send_before_write(before, after):
+            effects = tuple(sorted(effects, key=lambda effect: not sends_entries(effect)))
+        return Step(after, effects)
 
     # Elections.
 

@@ -5,14 +5,15 @@ from typing import Any
 import pytest
 
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.protocol import Apply
+from paxiom.impl.protocol import Apply, Lead, Persist, Send
 from paxiom.impl.quorum import majority
-from paxiom.impl.raft import Follower, Leader, Timer
+from paxiom.impl.raft import Entry, Follower, Leader, Stable, Timer
 from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.requests import ConfChange, Rejection
 from support.cluster import Cluster
+from support.raft_servers import kinds
 
 N1, N2, N3, N4 = NODES = node_ids(4)
 
@@ -41,6 +42,18 @@ def rejection(cluster: Cluster, change: ConfChange) -> str:
     assert found
     assert cluster.protocol.request(cluster.nodes[N1], change) is None
     return found.reason
+
+
+def test_a_sole_voter_writes_before_it_sends_a_new_term_or_commit_index() -> None:
+    protocol = Membership(nodes=NODES, quorum=majority((N1,)), noop=False)
+    learner = Entry(1, Configuration(of(N1), learners=of(N2)))
+    elected = protocol.fire(protocol.after_restart(N1, Stable(1, N1, (learner,))), Timer.ELECTION)
+    committed = protocol.request(elected.state, "x")
+
+    assert committed is not None
+    assert (elected.state.commit, committed.state.commit) == (0, 2)
+    assert kinds(elected) == [Persist, Lead, Send]
+    assert kinds(committed) == [Persist, Send, Apply, Apply]
 
 
 def test_one_server_is_added_at_once(cluster: Cluster) -> None:

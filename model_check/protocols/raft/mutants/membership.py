@@ -11,6 +11,7 @@ from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.parameters import LOW_CAPACITY
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.membership import raft_membership
+from paxiom.model_check.protocols.raft.mutants.elections import CRASH
 from paxiom.model_check.protocols.raft.recovery import RecoveringRaft, raft_recovery
 
 
@@ -191,6 +192,27 @@ class RemovedLeaderStays(Membership):
 
     def is_removed(self, server: Server) -> bool:
         return False
+
+
+@mutant(
+    raft_membership,
+    "electable nodes are complete",
+    nodes=1,
+    spare=2,
+    learners=True,
+    terms=1,
+    max_log=3,
+    requests=2,
+    faults=CRASH,
+)
+class AlwaysSendsBeforeWriting(Membership):
+    """A leader sends AppendEntries before its write, even if it commits by that write alone.
+
+    A learner then applies an entry that the sole voter may lose.
+    """
+
+    def may_send_before_write(self, before: Server, after: Server) -> bool:
+        return True
 
 
 @mutant(

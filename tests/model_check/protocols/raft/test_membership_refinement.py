@@ -23,7 +23,7 @@ ONE_REPLACES_ANOTHER = {"nodes": 1, "spare": 1, "add": 1, "remove": 1}
         pytest.param({**ONE_REPLACES_ANOTHER, "terms": 1, "max_log": 3}, id="joint consensus"),
         pytest.param({**ONE_LEAVES, "terms": 2, "max_log": 2}, id="two terms"),
         pytest.param(
-            {**ONE_LEAVES, "terms": 1, "max_log": 2, "faults": Faults(crashes=1)}, id="crash"
+            {**ONE_LEAVES, "terms": 2, "max_log": 2, "faults": Faults(crashes=1)}, id="crash"
         ),
         pytest.param(
             {"nodes": 2, "terms": 2, "max_log": 2}, id="one joins", marks=pytest.mark.slow

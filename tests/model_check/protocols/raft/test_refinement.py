@@ -27,6 +27,10 @@ ZOO = {mutant.protocol.__name__: mutant for mutant in killed("raft")}
             {"nodes": 3, "terms": 1, "max_log": 2, "faults": Faults(crashes=1)}, id="a crash"
         ),
         pytest.param(
+            {"nodes": 2, "terms": 2, "max_log": 2, "requests": 1, "faults": Faults(crashes=1)},
+            id="an unwritten entry",
+        ),
+        pytest.param(
             {"nodes": 3, "terms": 2, "max_log": 1}, id="three servers", marks=pytest.mark.slow
         ),
     ],

@@ -442,7 +442,7 @@ def test_it_fails_with_the_fix_reverted(
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("revert", "seed"),
-    [(a_wrong_checksum_is_a_torn_write, 1), (clients_retry_in_a_new_session, 17)],
+    [(a_wrong_checksum_is_a_torn_write, 0), (clients_retry_in_a_new_session, 12)],
 )
 def test_a_random_schedule_finds_it_too(
     revert: Callable[[Patch], None], seed: int, monkeypatch: Patch

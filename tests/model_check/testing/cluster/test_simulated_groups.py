@@ -84,4 +84,4 @@ def test_a_response_before_the_shared_write_is_detected(monkeypatch: pytest.Monk
         shared.clock.call_at(shared.clock.now(), partial(done, None))
 
     monkeypatch.setattr(SharedJournal, "write", answer_first)
-    assert run(STORE, 3).has_failed
+    assert run(STORE, 8).has_failed

@@ -199,6 +199,26 @@ def test_a_client_recovers_from_a_lost_message(link: tuple[str, str]) -> None:
     assert [bool(call.result) for call in simulation.recorder.calls.values()] == [True]
 
 
+def test_a_write_waits_for_one_sync_not_two_in_a_row(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The leader and its followers sync at the same time."""
+    sync = 0.1
+    monkeypatch.setattr("paxiom.model_check.testing.cluster.world.STALL", sync)
+    monkeypatch.setattr("paxiom.model_check.testing.cluster.cluster.LOSS_RATE", 0)
+    simulation = Simulation(kv(), seed=1, clients=1)
+    simulation.wait_for_leaders()
+    simulation.call(0, Put("x", "a"))  # opens the session
+    simulation.world.run(1)
+    simulation.delay = sync / 1000
+    for machine in simulation.machines.values():
+        machine.disk.seconds, machine.disk.is_slow = sync / 1000, True
+    simulation.call(0, Put("x", "b"))
+
+    simulation.world.run(0.9 * sync)
+    assert not simulation.is_free(0)
+    simulation.world.run(0.6 * sync)
+    assert [bool(call.result) for call in simulation.recorder.calls.values()] == [True, True]
+
+
 def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
     """Its Recovery messages must not reset the backups' timers: it waits for a new primary."""
     simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
