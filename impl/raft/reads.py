@@ -183,10 +183,15 @@ class ReadIndexRaft(Raft):
         return tuple(Send(node, request) for node in self.peers_of(server))
 
     def on_confirm(self, server: Server, source: NodeId, request: Confirm) -> Step[Server]:
-        """Treat the request as a heartbeat, and respond with the current term."""
-        if request.term == server.term:
-            server = self.follow(server, source)
-        return Step(server, (Send(source, Confirmed(server.term, request.number)),))
+        """Treat the request as a heartbeat, and respond with the current term.
+
+        A request of an earlier term confirms no round: its sender may lead again in this term, and
+        number its rounds from 1.
+        """
+        if request.term < server.term:
+            return Step(server, (Send(source, Confirmed(server.term, 0)),))
+        response = Send(source, Confirmed(server.term, request.number))
+        return Step(self.follow(server, source), (response,))
 
     def on_confirmed(
         self, server: Server, source: NodeId, response: Confirmed
@@ -215,7 +220,7 @@ class FollowerReadRaft(ReadIndexRaft):
     """Raft whose followers also serve reads, with a read index from the leader.
 
     If a message is lost, the response to a later request covers the earlier read, or the client
-    retries.
+    retries. A known limit: a response from before a restart in this term covers new reads too.
     """
 
     def read(self, state: Server, command: Hashable) -> Step[Server] | None:

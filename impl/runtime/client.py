@@ -355,8 +355,8 @@ def connect(
         *others: Addresses to try if that node is down.
         certificates: A directory with ``ca.pem``, ``cert.pem`` and ``key.pem``, for TLS.
         timeout: The seconds that a call may take, retries included.
-        follower_reads: Send read-only operations to all nodes in turn; the reads are still
-            linearizable.
+        follower_reads: Send read-only operations to all nodes in turn. docs/reference/guarantees.md
+            says when these reads are linearizable.
 
     Raises:
         RefusedError: An address or the certificates are invalid.
