@@ -266,3 +266,4 @@ PATCHES.fake(pickle, dump=_dump, dumps=_dumps)
 PATCHES.replace(pickle, "Pickler", _Pickler)
 PATCHES.fake(atexit, register=lambda function, /, *_, **__: function)  # a node only ever crashes
 PATCHES.fake(signal, signal=lambda *_: signal.SIG_DFL)
+PATCHES.fake(signal, raise_signal=partial(_refuse, "signal.raise_signal"))

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
 from itertools import count, takewhile
-from typing import Any, NoReturn
+from typing import Any, NoReturn, cast
 
 from paxiom.model_check.adapters.clock import DIGITS, Deadline, FakeClock
 from paxiom.model_check.adapters.contents import Machinery
@@ -46,10 +46,9 @@ _FUTURE = asyncio.Future  # that name is replaced while nodes run
 
 
 def _exception_of(future: Any) -> BaseException | None:
-    """Retrieve an exception. A failed assert is kept from asyncio's helpers, which may drop it."""
-    is_helper = module_name(sys._getframe(1)) == asyncio.tasks.__name__
-    if is_helper and isinstance(future._exception, AssertionError):
-        return future._exception
+    """Retrieve an exception, unless one of asyncio's helpers asks, which may then drop it."""
+    if module_name(sys._getframe(1)) == asyncio.tasks.__name__ and future._exception is not None:
+        return cast("BaseException", future._exception)
     return _FUTURE.exception(future)
 
 
@@ -61,6 +60,9 @@ class Task(asyncio.Task[Any]):
 
     def __hash__(self) -> int:
         return id(self) >> 4 if self._log_destroy_pending else 0
+
+    def cancel(self, msg: Any = None) -> bool:
+        return not self.done() and super().cancel(msg)  # which would count as a retrieval
 
 
 class _StandIn(type):
@@ -81,6 +83,9 @@ class Future(asyncio.Future[Any], metaclass=_StandIn):
     def __hash__(self) -> int:
         return 0
 
+    def cancel(self, msg: Any = None) -> bool:
+        return not self.done() and super().cancel(msg)
+
     def set_exception(self, exception: type | BaseException, /) -> None:
         _FUTURE.set_exception(self, exception)
         if isinstance(loop := self.get_loop(), Loop):
@@ -100,8 +105,14 @@ class Gathering(Future, asyncio.tasks._GatheringFuture):  # type: ignore[name-de
 
 
 def _retrieve(child: asyncio.Future[Any]) -> None:
-    if not isinstance(child._exception, AssertionError):
+    if not _has_failed_assert(child._exception):
         child._log_traceback = False
+
+
+def _has_failed_assert(error: BaseException | None) -> bool:
+    if isinstance(error, BaseExceptionGroup):
+        return error.subgroup(AssertionError) is not None
+    return isinstance(error, AssertionError)
 
 
 _Base: Any = asyncio.AbstractEventLoop  # the methods that Loop lacks are added below
@@ -234,7 +245,10 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
 
     def _fail_unretrieved(self, error: BaseException) -> None:
         line = f"expected_exceptions = ({type(error).__name__},)"
-        vars(error)["__notes__"] = [f"never retrieved; to allow that, give the node's class {line}"]
+        advice = (
+            "" if _has_failed_assert(error) else f"; to allow that, give the node's class {line}"
+        )
+        vars(error)["__notes__"] = [f"never retrieved{advice}"]
         self.failures.append(error)
 
     def _call(self, function: Callable[..., object], *arguments: object) -> None:

@@ -7,6 +7,7 @@ timers, queues and futures of the standard library are built on those, and run u
 
 import asyncio
 import concurrent.futures
+import logging
 import math
 import queue
 import sys
@@ -294,6 +295,16 @@ def _result(self: Any, timeout: float | None = None) -> Any:
     return _RESULT(self)
 
 
+class _CallbackLog(logging.Logger):
+    """Keeps the exception of a future's callback, which ``concurrent.futures`` only logs."""
+
+    def exception(self, *arguments: Any, **keywords: Any) -> None:
+        if now.node:
+            now.node.loop.failures.append(sys.exception())
+        else:
+            super().exception(*arguments, **keywords)
+
+
 def _init_pool(
     self: Any,
     max_workers: float | None = None,
@@ -356,6 +367,7 @@ _FUTURE = concurrent.futures.Future
 _SET_EXCEPTION, _EXCEPTION, _RESULT = _FUTURE.set_exception, _FUTURE.exception, _FUTURE.result
 PATCHES = Patches()
 PATCHES.fake(_FUTURE, set_exception=_set_exception, exception=_exception, result=_result)
+PATCHES.replace(concurrent.futures._base, "LOGGER", _CallbackLog("concurrent.futures"))
 PATCHES.replace(asyncio, "Future", Future)
 PATCHES.fake(time, sleep=FakeClock.sleep)
 PATCHES.fake(time, **dict.fromkeys(("time", "monotonic", "perf_counter"), FakeClock.monotonic))

@@ -545,6 +545,30 @@ async def in_a_gathering(_: object) -> None:
     asyncio.gather(fails(), sleep(2))
 
 
+async def in_a_task_that_is_then_cancelled(_: object) -> None:
+    tasks = create_task(fails()), create_task(sleep(5))
+    await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    for task in tasks:
+        task.cancel()
+
+
+async def in_a_future_that_is_then_cancelled(node: Any) -> None:
+    await sleep(1)
+    node.future = asyncio.get_running_loop().create_future()
+    node.future.set_exception(LookupError())
+    node.future.cancel()
+
+
+async def in_a_task_that_ends_a_wait(_: object) -> None:
+    tasks = create_task(fails()), create_task(sleep(5))
+    await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
+
+
+async def in_a_shielded_task(_: object) -> None:
+    with suppress(TimeoutError):
+        await asyncio.wait_for(asyncio.shield(fails(2)), 1)
+
+
 async def in_serve(node: Any) -> None:
     await node.call(N1, 1)
 
@@ -627,20 +651,28 @@ async def beside_an_endless_child(kind: type[Exception]) -> None:
     asyncio.gather(raises(kind), asyncio.Event().wait(), return_exceptions=True)
 
 
+async def within_a_group(kind: type[Exception]) -> None:
+    async def group() -> None:
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(raises(kind))
+
+    await asyncio.gather(group(), return_exceptions=True)
+
+
 async def as_a_result(kind: type[Exception]) -> None:
     await asyncio.gather(raises(kind), sleep(2), return_exceptions=True)
 
 
-async def as_the_first_exception(kind: type[Exception]) -> None:
-    tasks = create_task(raises(kind)), create_task(sleep(2))
-    await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
-
-
 @pytest.mark.parametrize(
     "drop",
-    [after_the_first_of_a_gathering, beside_an_endless_child, as_a_result, as_the_first_exception],
+    [
+        after_the_first_of_a_gathering,
+        beside_an_endless_child,
+        as_a_result,
+        within_a_group,
+    ],
 )
-def test_asyncio_retrieves_any_exception_but_a_failed_assert(drop: Any) -> None:
+def test_gather_retrieves_any_exception_but_a_failed_assert(drop: Any) -> None:
     def model(kind: type[Exception]) -> Any:
         async def program(_: object) -> str:
             await drop(kind)
@@ -649,7 +681,7 @@ def test_asyncio_retrieves_any_exception_but_a_failed_assert(drop: Any) -> None:
         return model_of(node_of(program))
 
     exactly(model(ValueError), "done")
-    assert "AssertionError" in raised(model(AssertionError))
+    assert "(never retrieved)" in " ".join(raised(model(AssertionError)).split())
 
 
 @pytest.mark.parametrize("preempt", [False, True])

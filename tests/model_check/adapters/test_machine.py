@@ -5,6 +5,7 @@ import ctypes
 import io
 import logging
 import os
+import signal
 import socket
 import sqlite3
 import subprocess
@@ -53,6 +54,7 @@ ESCAPES: dict[str, Action] = {
     "environ": lambda _: os.environ.update(ESCAPED="yes"),
     "putenv": lambda _: os.putenv("ESCAPED", "yes"),
     "exit": lambda _: os._exit(7),
+    "own signal": lambda _: signal.raise_signal(signal.SIGCONT),
     "captured exit": lambda _: Captured.exit(7),
     "captured sleep": lambda _: Captured.sleep(0),
     "kill": lambda _: os.kill(os.getpid(), 0),

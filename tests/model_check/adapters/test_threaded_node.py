@@ -400,6 +400,7 @@ def test_a_reset_fails_a_blocking_call() -> None:
         lambda _: together([].pop),
         lambda _: threading.Timer(1, [].pop).start(),
         lambda _: ThreadPoolExecutor().submit([].pop).result(),
+        lambda _: ThreadPoolExecutor().submit(sleep, 1).add_done_callback(lambda _: [].pop()),
     ],
 )
 def test_an_exception_that_ends_a_thread_is_a_violation(program: Program) -> None:
