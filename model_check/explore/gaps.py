@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.model import deadlock
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Kind
 
@@ -38,8 +39,10 @@ def gaps_in(model: Model, result: Result) -> Iterator[Gap]:
         yield Gap("the network may lose messages, but none was ever lost", not is_lost)
     for name in (*model.expected_actions, *actions):  # another configuration may expect one
         yield Gap(f"expected action never taken: {name}", name not in actions)
-    if liveness := result.liveness:
+    # Deadlock freedom is pending only where it is violated, and needs no infinite behaviour.
+    if (liveness := result.liveness) and not deadlock.NAMES.issuperset(liveness.properties):
         for name, each in liveness.properties.items():
-            yield Gap(f"{name!r} was pending in no state: {VACUOUS}", not each.pending)
+            if name not in deadlock.NAMES:
+                yield Gap(f"{name!r} was pending in no state: {VACUOUS}", not each.pending)
         text = "every fair behaviour leaves the bounds, so none was checked: raise the bounds"
         yield Gap(text, not liveness.has_fair_behaviour)

@@ -9,7 +9,7 @@ from paxiom.spec.property import Subject, at_terminal_states
 
 @at_terminal_states(Subject.NODES)
 def deadlock_freedom(_nodes: object) -> bool:
-    """Every reachable state has an enabled step."""
+    """A timer, a request or a fair step can change every reachable state."""
     return False
 
 

@@ -2,6 +2,7 @@
 
 import shlex
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -107,3 +108,9 @@ def test_a_sweep_prints_a_command_that_finds_it_again(paxiom: command.Run) -> No
 
     assert (swept.code, again.code) == (1, 1)
     assert again.out.startswith("VIOLATED  count: deadlock freedom")
+
+
+def test_freedom_from_deadlock_is_not_vacuous(paxiom: command.Run) -> None:
+    model = Path(__file__).parents[2] / "examples" / "dining_philosophers.py"
+
+    assert paxiom("check", str(model), "--deadlock", "--strict").code == 0

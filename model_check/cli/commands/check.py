@@ -41,7 +41,7 @@ class CheckOptions(SearchOptions):
     """Spend --max-seconds (default: 60) of CPU time per worker on many configurations of MODEL,
     within its declared ranges. Options that you give stay fixed."""
     deadlock: Annotated[bool, SEARCH] = False
-    """Count a state with no enabled step as a violation, as TLC does."""
+    """Count a state that no timer, request or fair step can change as a violation."""
     checkpoint: Annotated[Directory | None, CHECKPOINTS] = None
     """Write periodic checkpoints to this directory."""
     checkpoint_seconds: Annotated[float, Parameter(validator=Number(gte=0)), CHECKPOINTS] = 60.0
