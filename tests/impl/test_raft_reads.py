@@ -1,6 +1,7 @@
 """Reads whose confirmations arrive after a restart, which numbers the reads from 1 again."""
 
 from collections.abc import Hashable
+from typing import Any
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Reply, Send
@@ -10,7 +11,7 @@ from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndexResponse
 from support.cluster import Cluster
 
 N1, N2, N3 = NODES = node_ids(3)
-RAFT = FollowerReadRaft(nodes=NODES, quorum=majority(NODES))
+RAFT: Any = FollowerReadRaft(nodes=NODES, quorum=majority(NODES))
 
 
 def read(cluster: Cluster, node: NodeId, command: Hashable) -> None:
