@@ -384,14 +384,14 @@ class Run:
         steps = [each for each in at_node if isinstance(each.event, kind)]
         for narrow in filters:
             steps = narrow(steps)
-        matches = _ending_as(kind, choice, steps)
-        usable = [each for each in matches if not each.pruned_by]
+        found = _ending_as(kind, choice, steps)
+        usable = [each for each in found if not each.pruned_by]
         if len({(each.target, each.outcome.error) for each in usable}) == 1:
             self._move(self._cursor.after(usable[0]))
         elif usable:
             self._refuse("several steps match:", usable)
-        elif matches:
-            self._refuse(f"this step exceeds the bound {matches[0].pruned_by!r}")
+        elif found:
+            self._refuse(f"this step exceeds the bound {found[0].pruned_by!r}")
         else:
             whole = [x for x in at_node if not x.outcome.fault or isinstance(x.event, events.Fail)]
             close = [each for each in steps or whole if not each.pruned_by]
@@ -465,6 +465,11 @@ def _matchers(pattern: object) -> list[Callable[[Hashable], bool]]:
         lambda value: text is not None and kind_name(value).lower() == text.lower(),
         lambda value: isinstance(pattern, type) and isinstance(value, pattern),
     ]
+
+
+def matches(pattern: object, value: Hashable) -> bool:
+    """Whether a step's message, timer or command may be given as ``pattern``."""
+    return pattern is ANY or any(test(value) for test in _matchers(pattern))
 
 
 def _matching(pattern: object, value_of: Callable[[Any], Hashable]) -> Filter:

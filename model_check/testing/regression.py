@@ -4,9 +4,10 @@ import shlex
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from itertools import product
 from math import inf
 from pathlib import Path
-from typing import Any
+from typing import Any, Unpack
 from warnings import warn
 
 from paxiom.model_check import api
@@ -14,12 +15,12 @@ from paxiom.model_check.explore.rerun import is_within_bounds, rerun, start_of, 
 from paxiom.model_check.explore.result import INTERRUPTED
 from paxiom.model_check.model.deadlock import checking
 from paxiom.model_check.model.errors import ModelCheckWarning, UserError
-from paxiom.model_check.model.model import RAISED, Model
+from paxiom.model_check.model.model import RAISED, Model, kind_name
 from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.export.pytest_file import MIN_STATES
-from paxiom.model_check.run import Filter, Run, Violated, fault_of
+from paxiom.model_check.run import ANY, Choice, Filter, Run, Violated, fault_of, matches
 from paxiom.model_check.semantics import environment as events
 from paxiom.model_check.semantics.cursor import LONG, Cursor
 from paxiom.model_check.semantics.global_state import Transition
@@ -132,7 +133,7 @@ class _Script(Run):
     def __init__(self, model: Model, name: str, start: Mapping[str, int]) -> None:
         __tracebackhide__ = True
         self.calls, self.refusals, self.spent = 0, list[tuple[int, str]](), Counter[str]()
-        outdated = {}
+        self.budgets, outdated = model.timer_budgets, {}
         for node in model.nodes:
             offered = len(events.all_boots(model, node))
             if start.get(node, 1 if offered == 1 else 0) not in range(1, offered + 1):
@@ -146,6 +147,26 @@ class _Script(Run):
         self.spent["GST"] += 1
         super().stabilize()
 
+    def deliver(self, source: str | None, to: str, /, *message: object, **choice: Any) -> None:
+        __tracebackhide__ = True
+        super().deliver(source, to, *message, **choice)
+        if any({source, to} == {*pair} for pair in self.model.network.partitioned):
+            self._spend(f"messages from {source} to {to}")
+
+    def fire(self, node: str, timer: object = ANY, /, **choice: Unpack[Choice]) -> None:
+        __tracebackhide__ = True
+        super().fire(node, timer, **choice)
+        name = timer.partition("(")[0] if isinstance(timer, str) else kind_name(timer)
+        if name in self.budgets:
+            self._spend(f"firings of {name} at {node}")
+
+    def request(self, node: str, command: object = ANY, /, **choice: Unpack[Choice]) -> None:
+        __tracebackhide__ = True
+        super().request(node, command, **choice)
+        self._spend(f"requests to {node}")
+        if not any(matches(command, x) for each in self.model.workloads for x in each.commands):
+            self._spend(f"command {command!r}")
+
     def excess(self, model: Model) -> str:
         """Say what the bounds of ``model`` do not admit of the script, if anything."""
         limits = _limits(model)
@@ -158,17 +179,14 @@ class _Script(Run):
         __tracebackhide__ = True
         self.calls += 1
         super()._choose(node, kind, choice, *filters)
-        if self.spent["GST"]:
-            return
         if fault := fault_of(kind, choice):
-            self.spent[fault.plural if node in self.model.fallible else f"faults of {node}"] += 1
-        costs = {
-            events.Lose: "lost messages",
-            events.Reset: "resets",
-            events.ClientRequest: f"requests to {node}",
-        }
-        if kind in costs:
-            self.spent[costs[kind]] += 1
+            self._spend(fault.plural if node in self.model.fallible else f"faults of {node}")
+        if cost := {events.Lose: "lost messages", events.Reset: "resets"}.get(kind):
+            self._spend(cost)
+
+    def _spend(self, name: str) -> None:
+        if not self.spent["GST"]:
+            self.spent[name] += 1
 
     def _refuse(self, problem: str, candidates: Sequence[Transition] = ()) -> None:
         if not self.refusals:
@@ -190,6 +208,8 @@ def _limits(model: Model) -> dict[str, float]:
         limits["resets"] = network.resets
     if model.after_gst:
         limits["GST"] = 1
+    for node, (name, budget) in product(model.nodes, model.timer_budgets.items()):
+        limits[f"firings of {name} at {node}"] = budget
     for node, workload in model.requests_at.items():
         limits[f"requests to {node}"] = inf if workload.per_node is None else workload.per_node
     return limits

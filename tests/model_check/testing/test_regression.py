@@ -168,6 +168,7 @@ def not_bad(state: str) -> bool:
     return state != "bad"
 
 
+N1, N2 = paxiom.node_ids(2)
 COUNTING = {str(number): to(str(number + 1)) for number in range(9)}  # n3 multiplies the states
 
 
@@ -243,13 +244,38 @@ def test_a_search_that_admits_no_such_step_is_incomplete(step: Any, excess: str)
 
 
 @pytest.mark.parametrize(
+    ("limit", "excess"),
+    [
+        ({"timer_budgets": {"timer": 0}}, "firings of timer at n1"),
+        ({"network": Network(partitioned=((N1, N2),))}, "messages from n1 to n2"),
+        ({"requests": paxiom.Requests(nodes=(N1,), commands=("get",))}, "command 'put'"),
+    ],
+)
+def test_an_edit_of_the_environment_is_no_fix(limit: dict[str, Any], excess: str) -> None:
+    def script(model: Model) -> None:
+        with regression(model, "not bad") as run:
+            run.fire("n3", "gone")
+            run.fire("n1", "timer")
+            run.deliver("n1", "n2", "ping")
+            run.request("n1", "put")
+
+    class Serving(Automata):
+        def request(self, state: str, command: object) -> None:
+            return None
+
+    fixed: Any = pinging(is_fixed=True)
+    with pytest.raises(AssertionError, match=f"does not admit the script's {excess}"):
+        script(replace(fixed, protocol=Serving(**vars(fixed.protocol)), **limit))
+
+
+@pytest.mark.parametrize(
     "limit",
     [{"bounds": (Bound("stays 0", lambda state: state != "1"),)}, {"timer_budgets": {"timer": 0}}],
 )
 def test_a_search_whose_bounds_prune_a_step_is_incomplete(limit: dict[str, Any]) -> None:
     fixed = pinging(is_fixed=True, network=Network(delivery=paxiom.Delivery.FIFO), **limit)
 
-    with pytest.warns(ModelCheckWarning, match="does not admit the script's steps"):
+    with pytest.warns(ModelCheckWarning, match="does not admit the script's (steps|firings)"):
         ping(fixed)
 
 

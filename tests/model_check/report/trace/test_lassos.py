@@ -14,7 +14,6 @@ from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Network
-from paxiom.model_check.model.errors import ModelCheckWarning
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.raft.elections import raft_elections
@@ -220,8 +219,11 @@ def test_a_lasso_exports_as_a_test_that_fails_until_it_is_fixed(
 
     with pytest.raises(AssertionError, match="stuttering after step"):
         execute(script)
-    with pytest.warns(ModelCheckWarning, match="no longer enabled as written"):
-        execute(script, models["asking"](patient=False))
+    fixed = models["asking"](patient=False)  # it has no bound, so no search of it ends
+    limited = script.replace("max_states=100_000", "max_states=10")
+    with pytest.raises(AssertionError, match=r"(?s)add diverges_at=1.*the cycle is not fair"):
+        execute(limited, fixed)
+    execute(limited.replace("near=", "diverges_at=1, near="), fixed)
 
 
 def test_a_trace_that_leaves_the_bounds_replays_with_exit_code_3(paxiom: Run) -> None:
