@@ -407,5 +407,11 @@ def model(
         return safety
     rounds = UnboundedRounds(current=lambda server: server.term, max_gap=terms + 1)
     return after_gst(
-        safety, election_ends, election_timers=("election",), heartbeats=(Replicate,), rounds=rounds
+        safety,
+        election_ends,
+        election_timers=("election",),
+        heartbeats=lambda server, _, message: (
+            isinstance(message, Replicate) and message.term == server.term
+        ),
+        rounds=rounds,
     )

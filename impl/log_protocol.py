@@ -44,3 +44,8 @@ class LogProtocol(Protocol[State, Message]):
     def leader_hint(self, state: State) -> NodeId | None:
         """Return the leader, if this node knows it, so that clients can be redirected."""
         return None
+
+    def is_heartbeat(self, state: State, source: NodeId, message: Message) -> bool:
+        """Any message from the leader resets the election timeout."""
+        leader = self.leader_hint(state)
+        return leader is not None and leader == source

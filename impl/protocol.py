@@ -281,6 +281,14 @@ class Protocol(ABC, Generic[State, Message]):
         """
         return Fairness.WEAK
 
+    def is_heartbeat(self, state: State, source: NodeId, message: Message) -> bool:
+        """Whether a message resets the election timeout of its receiver, even if that ignores it.
+
+        ``state`` is the receiver's state after :meth:`receive`. The runtime calls this method, and
+        so does the checker after GST.
+        """
+        return False
+
     def request(self, state: State, command: Hashable) -> Steps[State] | None:
         """Handle a client's ``command``, or return None to ignore it."""
         raise NotImplementedError

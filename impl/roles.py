@@ -53,4 +53,4 @@ class Roles(Protocol[Any, Any]):
         raise TypeError(f"Roles has no handlers: use the protocol of one of its roles ({names})")
 
     start = receive = timers = fire = fairness = request = tick = recover = _no_handler
-    disconnected = _no_handler
+    disconnected = is_heartbeat = _no_handler

@@ -254,6 +254,10 @@ class Replicated(LogProtocol[Replica, Any]):
         """Return the leader, if this node knows it, so that clients can be redirected."""
         return self.log.leader_hint(state.server)
 
+    def is_heartbeat(self, state: Replica, source: NodeId, message: Hashable) -> bool:
+        """Whether a message resets the election timeout of the log."""
+        return self.log.is_heartbeat(state.server, source, message)
+
     def follow(self, replica: Replica, step: Step[Any]) -> Step[Replica]:
         """Apply the entries committed by a step of the log protocol, and emit the replies."""
         machine, applied = replica.machine, replica.applied

@@ -210,7 +210,10 @@ class Run:
         if cursor := self._cursor.stabilized():
             self._move(cursor)
         else:
-            needs = "a model made by after_gst(), and with empty_at_gst on FIFO, an empty network"
+            needs = (
+                "a model made by after_gst(); with empty_at_gst on FIFO, an empty network; and "
+                "with rounds=, that crashed nodes have restarted"
+            )
             self._refuse(f"GST cannot occur here: it occurs once, and needs {needs}")
 
     @contextmanager

@@ -149,6 +149,7 @@ class Observations(tuple[Any, ...]):
     # The checker defines these in a subclass, so that an instance is nothing but a tuple.
     _positions: ClassVar[Mapping[str, int]] = {}
     _roles: ClassVar[Mapping[str, Sequence[str]]] = {}
+    _partitioned: ClassVar[Sequence[tuple[str, str]]] = ()
 
     def __getitem__(self, index: Any) -> Any:
         """Return an observation by its position, or by the name of its node."""
@@ -158,6 +159,15 @@ class Observations(tuple[Any, ...]):
             hint = f"write .role({str(index)!r}) for a role; " if index in self._roles else ""
             raise LookupError(f"no node {index}: {hint}the nodes are {', '.join(self._positions)}")
         return tuple.__getitem__(self, self._positions[index])
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The names of the nodes, in order."""
+        return tuple(self._positions)
+
+    def reaches(self, node: str, other: str) -> bool:
+        """Whether the link between two nodes works; a node reaches itself."""
+        return all({node, other} != {*pair} for pair in self._partitioned)
 
     def role(self, name: str) -> tuple[Any, ...]:
         """Return the observations of the nodes of a role; raise LookupError if there is none."""

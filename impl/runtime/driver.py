@@ -215,8 +215,7 @@ class Driver(Generic[State]):
                 if isinstance(message, self.timing.acknowledgements):
                     self.acknowledge(source)
                 step = at_most_one(self.protocol.receive(self.state, source, message))
-                leader = self.protocol.leader_hint(step.state if step else self.state)
-                if leader == source and not isinstance(message, self.timing.non_heartbeats):
+                if self.protocol.is_heartbeat(step.state if step else self.state, source, message):
                     self.reset_election_timeout()
                 return step
             case ClientCommand(command):
@@ -357,7 +356,7 @@ class Driver(Generic[State]):
         return self.protocol.timers(self.state) or ()
 
     def reset_election_timeout(self) -> None:
-        """Reset the election timeout after a message from the leader."""
+        """Reset the election timeout after a heartbeat."""
         regular = self.timing.regular
         self.deadlines = {each: when for each, when in self.deadlines.items() if each in regular}
 

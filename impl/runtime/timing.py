@@ -17,9 +17,8 @@ from paxiom.impl.runtime.ports import Random
 class Timing:
     """Timers in ``regular`` fire every ``interval``; all others use the election timeout.
 
-    A message from the leader resets the election timeout, unless its type is in ``non_heartbeats``:
-    such a message shows that its sender no longer leads. The timeout is randomized to avoid split
-    votes (RAFT §5.2). All times are in seconds.
+    The protocol's ``is_heartbeat`` says which messages reset the election timeout. The timeout is
+    randomized to avoid split votes (RAFT §5.2). All times are in seconds.
 
     Flow control is stop-and-wait. A message of a type in ``cumulative`` supersedes earlier ones to
     the same node, so only the latest one is kept. It is sent once that node has acknowledged the
@@ -31,7 +30,6 @@ class Timing:
     """
 
     regular: frozenset[Hashable]
-    non_heartbeats: tuple[type, ...] = ()
     cumulative: tuple[type, ...] = ()
     acknowledgements: tuple[type, ...] = ()
     has_data: Callable[[Any], bool] = lambda _: False

@@ -349,6 +349,10 @@ class Replication(LogProtocol[Replica, Message]):
         """Return the primary of the current view; during a view change there is none yet."""
         return None if isinstance(replica.status, ViewChange) else self.primary(replica.view)
 
+    def is_heartbeat(self, state: Replica, source: NodeId, message: Message) -> bool:
+        """A Recovery shows that its sender has lost its state, even if that is the primary."""
+        return self.leader_hint(state) == source and not isinstance(message, Recovery)
+
     def receive(self, state: Replica, source: NodeId, message: Message) -> Step[Replica] | None:
         """Handle a message."""
         step = self.dispatch(state, source, message)

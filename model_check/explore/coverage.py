@@ -51,6 +51,7 @@ HANDLERS = (
     "start",
     "timers",
     "fairness",
+    "is_heartbeat",
     "tick",
     "recover",
     "disconnected",
@@ -125,8 +126,10 @@ class _Coverage:
             if not isinstance(layer, Adapter)
             for rule in overrides(type(layer))
         )
-        synchrony = model.after_gst and model.after_gst.synchrony
-        self.heartbeats = (synchrony and synchrony.heartbeats) or ()  # their effect is on timers
+        after = model.after_gst or model
+        rules = filter(None, map(after.heartbeat_rule, after.nodes))
+        self.heartbeat_rules = {*map(identity, rules)}
+        self.has_heartbeat = False
         self.handled = 0  # the number of messages, timers and requests given to handlers
         self.latest = deque[Any](maxlen=RECENT_STATES)
         self.called = set[tuple[int, int]]()  # the identities of the functions that were called
@@ -145,6 +148,8 @@ class _Coverage:
         self.called.add(key := identity(call.function))
         if key in self.observed_none:
             self.observed_none[key].add(result is None)
+        if key in self.heartbeat_rules and result:  # the message has an effect on timers
+            self.has_heartbeat = self.events["receive", kind_name(call.arguments[-1])] = True
         role, name = self.handlers.get(key, (0, ""))
         if name and self.rules:
             self.calls.append((role, name, call))
@@ -156,7 +161,7 @@ class _Coverage:
         self.handled += 1
         state, inputs = call.arguments[0], call.arguments[1:]
         event = name, short(to_json(inputs[0])) if name == "request" else kind_name(inputs[-1])
-        self.events.setdefault(event, name == "receive" and event[1] in self.heartbeats)
+        self.events.setdefault(event, False)
         for step in offered(result):
             if isinstance(step, Step):
                 self.latest.append(step.state)
@@ -236,6 +241,10 @@ class _Coverage:
             return
         for (handler, kind), had_effect in sorted(self.events.items()):
             yield Gap(NO_EFFECT[handler].format(kind), not had_effect)
+        synchrony = self.model.after_gst and self.model.after_gst.synchrony
+        if synchrony and synchrony.heartbeats:
+            text = "heartbeats= is true of no message that a fair timer sends after GST"
+            yield Gap(text, not self.has_heartbeat)
         called = {handler for handler, _ in self.events}
         if _defines(self.model, "fire"):
             text = "fire() is never called: timers() returns no timer in any state"
@@ -260,7 +269,7 @@ class _Coverage:
                 yield Gap(
                     f"{name} never differed from {original}.{rule.name}", not differed, advice
                 )
-            if rule.name not in (*unused_handlers, "fairness"):
+            if rule.name not in (*unused_handlers, "fairness", "is_heartbeat"):
                 yield Gap(f"{name} was never called", differed is None, advice)
 
 

@@ -1,28 +1,19 @@
 """The search after GST: a second search that starts from every state that the first one reached."""
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from enum import Enum
-from functools import partial
-from itertools import chain
-from typing import get_args
 
-from paxiom.impl.protocol import Protocol, Send
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
-from paxiom.model_check.explore.coverage import declared
 from paxiom.model_check.explore.result import Result, verdict_of
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
-from paxiom.model_check.model.options import type_hints
-from paxiom.model_check.model.source import layers
 from paxiom.model_check.semantics.budgets import initial_budgets
 from paxiom.model_check.semantics.environment import ClockTimer, Fire, local_events
 from paxiom.model_check.semantics.global_state import GlobalState, reconnected
-from paxiom.model_check.semantics.in_flight import envelopes_of
-from paxiom.model_check.semantics.partial_synchrony import periodic_events
 from paxiom.model_check.semantics.trace import Trace, replay_steps
 
-LOOKAHEAD = 20_000  # how many states beyond a violation are searched for a timer or a heartbeat
+LOOKAHEAD = 20_000  # how many states beyond a violation are searched for a timer
 
 
 def search_after_gst(
@@ -68,7 +59,7 @@ def search_after_gst(
 
     after = search.result()
     violation, liveness = after.violation, after.liveness
-    _require_known_names(search, is_violated=violation is not None)
+    _require_known_timers(search)
     if violation:
         violation = replace(violation, trace=with_prefix(violation.trace))
     if liveness and liveness.exit:
@@ -94,53 +85,30 @@ def search_after_gst(
     )
 
 
-def _require_known_names(search: BreadthFirstSearch, *, is_violated: bool) -> None:
-    """Raise ModelError if the name of an election timer or of a heartbeat matches nothing."""
+def _require_known_timers(search: BreadthFirstSearch) -> None:
+    """Raise ModelError if the name of an election timer matches nothing."""
     model = search.model
-    unknown_in = partial(_unknown_name, model, is_violated=is_violated)
-    error = unknown_in(search.parents) if model.election_timers else None
+    error = _unknown_timer(model, search.parents) if model.election_timers else None
     if error and search.violations:  # the name may occur in a state that was not yet visited
         limit = len(search.parents) + LOOKAHEAD
         search = BreadthFirstSearch(replace(model, properties=()), search.parents)
         search.visit_all(limit, None)
-        error = unknown_in(search.parents)
+        error = _unknown_timer(model, search.parents)
     if error and not (search.stopped or search.violations):
         raise ModelError(f"model {model.name!r}: {error}")
 
 
-def _unknown_name(
-    model: Model, states: Collection[GlobalState], *, is_violated: bool
-) -> str | None:
-    """Describe a name that matches nothing in ``states``.
+def _unknown_timer(model: Model, states: Iterable[GlobalState]) -> str | None:
+    """Describe an election timer that no node sets in ``states``.
 
-    A name that the protocol declares may be unused at small bounds, so it passes. The exception is
-    a message that is sent, but never as a heartbeat, unless that may be the bug that was found.
+    An enum's other members pass, since they may be unused at small bounds.
     """
-    assert model.synchrony
-    timers, messages = set[str](), {*_declared_messages(model)}
-    flights = set() if is_violated else {state.flight for state in states}
-    messages -= {kind_name(each.message) for at in flights for each in envelopes_of(model, at)}
-    for node, local in {each for s in states for each in zip(model.nodes, s.locals, strict=True)}:
-        set_here = {each.timer for each in local_events(model, local) if isinstance(each, Fire)}
-        for timer in set_here - {ClockTimer.TICK}:
-            timers.update(map(kind_name, type(timer) if isinstance(timer, Enum) else [timer]))
-        for step in chain.from_iterable(periodic_events(model, node, local)):
-            sends = (each for each in step.executed_effects if isinstance(each, Send))
-            messages.update(kind_name(each.message) for each in sends)
-    for argument, known, what in (
-        ("election_timers", timers, "no node sets"),
-        ("heartbeats", messages, "no fair timer sends"),
-    ):
-        for name in getattr(model.synchrony, argument) or ():
-            if name not in known:
-                others = f"; choose from {', '.join(sorted(known))}" if known else ": remove it"
-                return f"{argument}= names {name!r}, which {what} after GST{others}"
+    known = set[str]()
+    for local in {local for state in states for local in state.locals}:
+        timers = {each.timer for each in local_events(model, local) if isinstance(each, Fire)}
+        for timer in timers - {ClockTimer.TICK}:
+            known.update(map(kind_name, type(timer) if isinstance(timer, Enum) else [timer]))
+    if unknown := [name for name in model.election_timers if name not in known]:
+        others = f"; choose from {', '.join(sorted(known))}" if known else ": remove it"
+        return f"election_timers= names {unknown[0]!r}, which no node sets after GST{others}"
     return None
-
-
-def _declared_messages(model: Model) -> Iterator[str]:
-    """Yield the classes in ``Protocol[State, A | B]``, and in the annotations of ``receive``."""
-    for layer in (each for each in layers(model.protocol) if isinstance(each, Protocol)):
-        kinds = get_args(type_hints(layer.receive).get("message"))
-        yield from declared(type(layer))
-        yield from (each.__name__ for each in kinds if isinstance(each, type))

@@ -14,6 +14,7 @@ from paxiom.model_check.explore.result import Result, verdict_of
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
+    allows_gst,
     initial_states,
     satisfied,
     state_at_gst,
@@ -49,7 +50,7 @@ def explore(
         on_progress(Progress("after GST"))
     gst_states: dict[GlobalState, GlobalState] = {}
     for each in search.parents:
-        if not (model.drains_before_gst and each.flight):
+        if allows_gst(model, each):
             gst_states.setdefault(state_at_gst(model, each), each)
     return search_after_gst(
         result,

@@ -291,12 +291,16 @@ class UnboundedRounds:
 # --- monitors -------------------------------------------------------------------------------------
 
 
+IsHeartbeat = Callable[[Any, NodeId, Any], bool]  # as Protocol.is_heartbeat
+Heartbeats = IsHeartbeat | tuple[()] | None  # () if there are none; None for the protocol's own
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PartialSynchrony:
     """The timing assumptions that hold from GST on: see :func:`after_gst`."""
 
     election_timers: tuple[str, ...]
-    heartbeats: tuple[str, ...] | None
+    heartbeats: Heartbeats
     empty_at_gst: bool
     undeliverable: Undeliverable
     backlog: int | None

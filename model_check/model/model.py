@@ -18,6 +18,8 @@ from paxiom.model_check.model.environment import (
     Bound,
     Delivery,
     Faults,
+    Heartbeats,
+    IsHeartbeat,
     Network,
     Nodes,
     PartialSynchrony,
@@ -35,7 +37,7 @@ from paxiom.spec.property import Property, Subject
 RAISED = "no handler raises"  # the implicit property of every model
 INTERFACES = (Protocol, LogProtocol, ByzantineProtocol)
 Observe = Callable[[Any], Hashable]
-Name = str | Enum | type  # of a kind of timer or message: see kind_name
+Name = str | Enum | type  # of a kind of timer: see kind_name
 
 
 def observe_nothing(state: Any) -> None:
@@ -305,6 +307,17 @@ class Model:
         """The names of the timers that heartbeats keep resetting after GST."""
         return self.synchrony.election_timers if self.synchrony else ()
 
+    def heartbeat_rule(self, node: NodeId) -> IsHeartbeat | None:
+        """Return the predicate for heartbeats to ``node`` after GST; None if there are none."""
+        given = self.synchrony.heartbeats if self.synchrony and self.election_timers else ()
+        if given is not None:
+            return given or None
+        protocol = self.protocol_of(node)
+        kind: Any = type(protocol)
+        if kind.is_heartbeat is LogProtocol.is_heartbeat:
+            return None if kind.leader_hint is LogProtocol.leader_hint else protocol.is_heartbeat
+        return None if kind.is_heartbeat is Protocol.is_heartbeat else protocol.is_heartbeat
+
     @property
     def undeliverable(self) -> Undeliverable:
         """After GST, what happens to a message that cannot be delivered."""
@@ -401,6 +414,14 @@ class Model:
         return self.empty_at_gst and reliable
 
     @property
+    def restarts_before_gst(self) -> bool:
+        """Whether GST occurs only once crashed nodes have restarted.
+
+        Otherwise one could be arbitrarily far behind, which renumbering rounds cannot express.
+        """
+        return bool(self.after_gst and self.after_gst.rounds and self.faults.allow_recovery)
+
+    @property
     def drops_only_stale(self) -> bool:
         """Whether rounds are unbounded and only stale messages are dropped."""
         return bool(self.rounds and self.rounds.is_stale)
@@ -441,7 +462,7 @@ def after_gst(
     model: Model,
     *properties: Property,
     election_timers: tuple[Name, ...] = (),
-    heartbeats: tuple[Name, ...] | None = None,
+    heartbeats: Heartbeats = None,
     empty_at_gst: bool = False,
     **changes: Any,
 ) -> Model:
@@ -456,10 +477,11 @@ def after_gst(
             they read includes the events before GST.
         election_timers: The timers that heartbeats reset, by their names in action coverage. An
             enum member or a class stands for its name. Nodes fire these timers in turn.
-        heartbeats: The messages that reset them, named in the same way. A node fires no election
-            timer while another node is certain to send it a heartbeat that it handles: on a fair
-            timer, or on a request without a limit. Required if timers send messages between the
-            nodes of one role; may be ``()``.
+        heartbeats: ``heartbeats(state, source, message)`` says whether a message resets them, in
+            place of :meth:`Protocol.is_heartbeat`; ``()`` if none does. For existing code,
+            ``state`` is the node. A node fires no election timer while another is certain to send
+            it a heartbeat: on a fair timer, or on a request without a limit. One of the two is
+            required if timers send messages between the nodes of one role.
         empty_at_gst: Assume that no message is in flight at GST, which leaves far fewer states.
             On a lossless FIFO network, GST then waits for empty channels. Any other network loses
             the messages in flight at GST.
@@ -471,15 +493,14 @@ def after_gst(
 
     Raises:
         ModelError: If ``model`` has Byzantine nodes, or ``changes`` replaces its monitor. The
-            search raises it if the name of a timer or a heartbeat matches nothing.
+            search raises it if the name of a timer matches nothing.
 
     Example:
         >>> from paxiom import after_gst
-        >>> from paxiom.impl.raft import AppendEntries, Timer
+        >>> from paxiom.impl.raft import Timer
         >>> from paxiom.protocols import raft
         >>> from paxiom.spec.properties.replicated_log import leader_exists
-        >>> timers, heartbeats = (Timer.ELECTION,), (AppendEntries,)
-        >>> model = after_gst(raft(), leader_exists, election_timers=timers, heartbeats=heartbeats)
+        >>> model = after_gst(raft(), leader_exists, election_timers=(Timer.ELECTION,))
         >>> leader_exists in model.all_properties
         True
 
@@ -508,8 +529,8 @@ def after_gst(
         "symmetry": (),
         "expected_actions": (),
         "synchrony": PartialSynchrony(
-            election_timers=_names("election_timers", election_timers),
-            heartbeats=None if heartbeats is None else _names("heartbeats", heartbeats),
+            election_timers=_timer_names(election_timers),
+            heartbeats=heartbeats,
             empty_at_gst=empty_at_gst,
             undeliverable=undeliverable,
             backlog=changes.pop("backlog", model.network.capacity),
@@ -532,15 +553,15 @@ def kind_name(value: object) -> str:
     return str(value) if isinstance(value, str) else type(value).__name__
 
 
-def _names(argument: str, given: object) -> tuple[str, ...]:
-    """Return the name that each entry of an argument of :func:`after_gst` stands for."""
+def _timer_names(given: object) -> tuple[str, ...]:
+    """Return the name that each entry of ``election_timers`` stands for."""
     if type(given) not in (tuple, list):
-        raise ModelError(f"after_gst: {argument}= {not_a_tuple(given)}")
+        raise ModelError(f"after_gst: election_timers= {not_a_tuple(given)}")
     names = []
     for each in cast("Iterable[object]", given):
         if not isinstance(each, Name):
             raise ModelError(
-                f"after_gst: {argument}= takes names, not {each!r}: write {kind_name(each)!r}"
+                f"after_gst: election_timers= takes names, not {each!r}: write {kind_name(each)!r}"
             )
         names.append(each.__name__ if isinstance(each, type) else kind_name(each))
     return tuple(names)

@@ -33,6 +33,7 @@ ModelFunction = Callable[..., Model]
 Point = tuple[int, ...]  # a configuration: for each axis, the index of its value
 Setting = Mapping[Option, object]
 REFINEMENT = "refinement"  # name of the parameter that turns on a model's refinement check
+LIVENESS = "liveness"  # name of the parameter that turns on its liveness check
 NODES = "nodes"  # name of the parameter that sets the number of nodes
 HOW_TO_DECLARE = """Declare a range on a parameter of the model function:
 
@@ -63,6 +64,8 @@ class Vary:
         *values: The values of the parameter, or one ``range``, list or tuple of them.
         where: A predicate on the model. A configuration is skipped if the predicate is false. The
             predicate is ignored if the parameter is fixed.
+        for_liveness: The range applies only if the function's parameter ``liveness`` is true, and
+            then replaces those that are written before it.
         **field_values: For a dataclass such as :class:`Faults`, the values of each field.
 
     Example:
@@ -83,11 +86,12 @@ class Vary:
         self,
         *values: object,
         where: Callable[[Model], bool] | None = None,
+        for_liveness: bool = False,
         **field_values: Iterable[object],
     ) -> None:
         self.values = _as_tuple(values[0]) if len(values) == 1 else values
         self.field_values = {name: _as_tuple(each) for name, each in field_values.items()}
-        self.where = where
+        self.where, self.for_liveness = where, for_liveness
 
     def __repr__(self) -> str:
         named = (f"{name}={values}" for name, values in self.field_values.items())
@@ -167,7 +171,7 @@ class Space:
         if isinstance(function, Model) or not callable(function):
             raise UserError(f"only a model function has parameters to vary. {HOW_TO_DECLARE}")
         self.function, self.fixed, self.options = function, fixed or {}, options_of(function)
-        declared = _declared(function, self.options)
+        declared = _declared(function, self.options, self.fixed)
         given = function.keywords if isinstance(function, partial) else {}
         self.axes = tuple(
             axis
@@ -320,9 +324,12 @@ def _is_set(value: object) -> bool:
     return value is not None and value is not False
 
 
-def _declared(function: ModelFunction, options: Sequence[Option]) -> dict[str, Vary]:
+def _declared(
+    function: ModelFunction, options: Sequence[Option], fixed: Setting
+) -> dict[str, Vary]:
     """Return the range of each parameter that has one."""
     hints, declared = type_hints(function, include_extras=True), {}
+    is_liveness = any(fixed.get(each, each.default) for each in options if each.name == LIVENESS)
     for name, parameter in inspect.signature(function).parameters.items():
         hint: Any = hints.get(name)
         if isinstance(hint, Vary) or isinstance(parameter.default, Vary):
@@ -333,7 +340,8 @@ def _declared(function: ModelFunction, options: Sequence[Option]) -> dict[str, V
                 "not global: remove 'from __future__ import annotations'"
             )
         for vary in metadata(hint, Vary):
-            declared[name] = vary
+            if is_liveness or not vary.for_liveness:
+                declared[name] = vary
     if declared and any(each.name == REFINEMENT and each.kind is bool for each in options):
         declared.setdefault(REFINEMENT, Vary((False, True)))
     return declared

@@ -47,6 +47,7 @@ def validate(model: "Model") -> None:
         _names,
         _faults,
         _gst,
+        _heartbeats,
         _environment,
         _timer_budgets,
         _properties,
@@ -236,9 +237,18 @@ def _gst(model: "Model") -> Iterator[str]:
         )
     if model.synchrony and network.delivery is Delivery.DUPLICATING:
         yield "after GST, each message arrives once: give after_gst() another network="
-    if model.synchrony and model.synchrony.heartbeats and not model.election_timers:
+
+
+def _heartbeats(model: "Model") -> Iterator[str]:
+    given: object = model.synchrony and model.synchrony.heartbeats
+    if not (callable(given) or given in (None, ())):
+        yield (
+            f"heartbeats= takes a predicate, not {given!r}: for example "
+            "lambda state, source, message: message == 'ping'"
+        )
+    if given and not model.election_timers:
         yield "heartbeats= has no effect without election_timers=: name those too"
-    if model.synchrony and model.synchrony.heartbeats and network.lossy:
+    if model.network.lossy and any(map(model.heartbeat_rule, model.nodes)):
         yield "a lossy network after GST may lose every heartbeat: pass heartbeats=()"
 
 

@@ -58,12 +58,9 @@ def is_safe_quorum(field: str, other_field: str, model: Model) -> bool:
     return quorums == majority(model.nodes) or pair.mismatch() is None
 
 
-def supports_restarts(model: Model) -> bool:
-    """Whether the model has no restarts, or does not rename rounds after GST.
-
-    A node that restarts after GST may be arbitrarily far behind, which renaming cannot express.
-    """
-    return not (model.faults.allow_recovery and model.after_gst and model.after_gst.rounds)
+def majority_survives(model: Model) -> bool:
+    """Whether fewer than half of the nodes may stop or lose their disks."""
+    return 2 * (model.faults.crash_stops + model.faults.disk_losses) < len(model.nodes)
 
 
 def byzantine_within_tolerance(model: Model) -> bool:
@@ -85,7 +82,10 @@ Refines = Annotated[
     "is proved safe for any number of nodes.",
 ]
 CrashFaults = Annotated[
-    Faults | None, Vary(crashes=range(4), disk_losses=range(3), where=supports_restarts)
+    Faults | None,
+    Vary(crashes=range(4), disk_losses=range(3)),
+    # To a safety property, a node that has stopped is only a slow one.
+    Vary(crashes=range(3), crash_stops=range(3), where=majority_survives, for_liveness=True),
 ]
 AnyNetwork = Annotated[Network, Vary(DUPLICATING, LOW_CAPACITY)]
 # Tries the low-capacity network first. Use it for models that can be exhausted on the other

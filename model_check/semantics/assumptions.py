@@ -132,10 +132,11 @@ def _exempt(model: Model) -> Iterator[str]:
 def _at_gst(model: Model) -> Iterator[str]:
     if not model.after_gst:
         return
+    restarted = " in which crashed nodes have restarted" if model.restarts_before_gst else ""
     if model.drains_before_gst:
-        yield "may occur only in states with no message in flight"
+        yield f"may occur only in states{restarted} with no message in flight"
         return
-    yield "may occur in any reachable state"
+    yield f"may occur in any reachable state{restarted}"
     if model.empty_at_gst:
         yield "messages in flight at GST are lost"
     elif model.network.delivery is Delivery.DUPLICATING and not model.tracks_optional:
@@ -158,12 +159,9 @@ def _after_gst(model: Model) -> Iterator[str]:
     yield "timeouts, client requests and restarts occur only when no message can be delivered"
     yield from _delivery_after_gst(after)
     if after.election_timers:
-        assert after.synchrony
         timers = f"election timers ({', '.join(after.election_timers)})"
-        if heartbeats := ", ".join(after.synchrony.heartbeats or ()):
-            yield f"{timers} fire only at nodes that receive no heartbeats ({heartbeats})"
-            if adapters(after):
-                yield "existing code is taken to accept every heartbeat"
+        if rules := dict.fromkeys(map(_name, filter(None, map(after.heartbeat_rule, after.nodes)))):
+            yield f"{timers} fire only at nodes that receive no heartbeats ({', '.join(rules)})"
         else:
             yield f"no heartbeats suppress the {timers}"
         backoff = after.rounds and after.rounds.backoff
@@ -173,6 +171,12 @@ def _after_gst(model: Model) -> Iterator[str]:
     yield from (f"bound: {name}" for name in after.bound_names)
     if names := ", ".join(repr(prop.name) for prop in after.properties if prop.after):
         yield f"for {names}, only premises that hold after GST are checked"
+
+
+def _name(rule: object) -> str:
+    """Name a rule for heartbeats by where it is written."""
+    name = getattr(rule, "__qualname__", "<lambda>").rpartition("<locals>.")[2]
+    return "heartbeats=" if name == "<lambda>" else name
 
 
 def _delivery_after_gst(after: Model) -> Iterator[str]:

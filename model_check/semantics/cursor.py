@@ -10,6 +10,7 @@ from paxiom.model_check.semantics.environment import Outcome
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
+    allows_gst,
     booted,
     reconnected,
     state_at_gst,
@@ -79,7 +80,7 @@ class Cursor:
         model, state = self.model, self.state
         if not model.after_gst or self.synchronous or self.has_raised:
             return None
-        if model.drains_before_gst and state.flight:
+        if not allows_gst(model, state):
             return None
         return Cursor(
             unbounded(model.reconnected, LONG),

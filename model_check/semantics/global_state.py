@@ -459,6 +459,13 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
     return after
 
 
+def allows_gst(model: Model, state: GlobalState) -> bool:
+    """Whether GST may occur in ``state``."""
+    if model.drains_before_gst and state.flight:
+        return False
+    return not (model.restarts_before_gst and any(x.status is Status.DOWN for x in state.locals))
+
+
 def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
     """Return the initial state of ``model.after_gst`` if GST occurs in ``state``."""
     assert model.after_gst
@@ -546,6 +553,7 @@ def observations_class(model: Model, prop: Property) -> type[Observations]:
             "__slots__": (),
             "_positions": {model.nodes[at]: position for position, at in enumerate(group)},
             "_roles": {role: model.select(role) for role in prop.roles or model.roles},
+            "_partitioned": model.network.partitioned,
         }
         cache[prop.role] = type("Observations", (Observations,), attributes)
     return cache[prop.role]

@@ -7,35 +7,38 @@ Partial Synchrony" (JACM 35(2), 1988).
 
 All election timeouts have the same length, so no election timer fires twice before every other
 enabled election timer has fired. A node's election timer is also suppressed while the node receives
-heartbeats: that is, while another node is certain to send it a message that the model names as a
-heartbeat, and that this node would handle. Only a fair timer and a client without a limit on its
-requests are certain. With ``backoff``, timeouts grow with the round, so the timers of nodes in
-earlier rounds fire first.
+heartbeats: that is, while another node is certain to send it a message for which
+:meth:`~paxiom.Protocol.is_heartbeat` is true, as in the runtime. Only a fair timer and a client
+without a limit on its requests are certain. With ``backoff``, timeouts grow with the round, so the
+timers of nodes in earlier rounds fire first.
 """
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from functools import partial
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
+from paxiom.model_check.semantics.adapter import Viewed, with_views
 from paxiom.model_check.semantics.budgets import Budgets, TimedOut
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
     ClockTimer,
+    Deliver,
     Envelope,
     Event,
     Fire,
     LocalState,
     Outcome,
     cached_outcomes,
-    handles,
     is_adapted,
     local_events,
     memoized,
     timer_fairness,
 )
+from paxiom.model_check.semantics.purity.calls import evaluate
 
 Nodes = Mapping[NodeId, LocalState]
 
@@ -89,34 +92,50 @@ def _can_time_out(model: Model, node: NodeId, local: LocalState) -> bool:
 
 
 def _receives_heartbeats(model: Model, nodes: Nodes, node: NodeId) -> bool:
-    """Whether another node is certain to send ``node`` a heartbeat that it handles."""
-    assert model.synchrony
-    heartbeats = model.synchrony.heartbeats
+    """Whether another node is certain to send ``node`` a heartbeat."""
 
-    def is_heartbeat(sender: NodeId, envelope: Envelope) -> bool:
-        if sender == node or envelope.to != node:
-            return False
-        # In existing code, resetting a timer may leave the stored state as it is.
-        if not (is_adapted(model, nodes[node]) or handles(model, nodes[node], envelope)):
-            return False
-        name = kind_name(envelope.message)
-        if heartbeats is None and model.role_of[sender] == model.role_of[node]:
-            raise ModelError(
-                f"model {model.name!r}: after GST, a timer of {sender} sends {name} to {node}. If "
-                f"that resets its election timer, pass heartbeats=({name!r},) to after_gst(); "
-                "otherwise pass heartbeats=()"
-            )
-        return name in (heartbeats or ())
+    def sends_heartbeat(sender: NodeId, step: Outcome) -> bool:
+        arriving = (envelope for envelope in step.sent if envelope.to == node)
+        return any(all(_resets_timeout(model, sender, nodes[node], each)) for each in arriving)
 
     return any(
-        all(any(is_heartbeat(sender, each) for each in step.sent) for step in alternatives)
+        all(sends_heartbeat(sender, step) for step in alternatives)
         for sender, local in nodes.items()
-        for alternatives in periodic_events(model, sender, local)
+        if sender != node
+        for alternatives in _periodic_events(model, sender, local)
     )
 
 
 @memoized
-def periodic_events(model: Model, node: NodeId, local: LocalState) -> Iterator[tuple[Outcome, ...]]:
+def _resets_timeout(
+    model: Model, sender: NodeId, local: LocalState, envelope: Envelope
+) -> Iterator[bool]:
+    """Yield whether a message is a heartbeat, for each state in which it may leave its receiver."""
+    assert model.synchrony
+    rule, node = model.heartbeat_rule(envelope.to), envelope.to
+    if rule is None:
+        if model.synchrony.heartbeats is None and model.role_of[sender] == model.role_of[node]:
+            raise ModelError(
+                f"model {model.name!r}: after GST, a timer of {sender} sends "
+                f"{kind_name(envelope.message)} to {node}. If that may reset its election timer, "
+                "give after_gst() heartbeats=lambda state, source, message: ...; otherwise give it "
+                "heartbeats=()"
+            )
+        yield False
+        return
+    outcomes = cached_outcomes(model, node, local, Deliver(envelope))
+    states = [each.local.state for each in outcomes if not (each.fault or each.error)]
+    views = partial(with_views, model) if is_adapted(model, local) else None
+    for state in states or [local.state]:
+        receiver = Viewed(local.role, state) if views else state
+        arguments = receiver, envelope.source, envelope.message
+        yield evaluate(lambda: "the rule for heartbeats", rule, *arguments, views=views)
+
+
+@memoized
+def _periodic_events(
+    model: Model, node: NodeId, local: LocalState
+) -> Iterator[tuple[Outcome, ...]]:
     """Yield the alternatives of each event that may cause heartbeats."""
     for event in local_events(model, local):
         steps = tuple(each for each in cached_outcomes(model, node, local, event) if not each.fault)
@@ -129,7 +148,7 @@ def _is_periodic(model: Model, node: NodeId, event: Event) -> bool:
     if isinstance(event, ClientRequest):
         assert model.synchrony
         is_limited = model.requests_at[node].per_node or node in model.synchrony.limited
-        return bool(model.synchrony.heartbeats and not is_limited)
+        return not is_limited and any(map(model.heartbeat_rule, model.nodes))
     if not isinstance(event, Fire) or is_election_timeout(model, event):
         return False
     return timer_fairness(model, node, event.timer) is not Fairness.NONE

@@ -10,11 +10,13 @@ from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
+from itertools import combinations
 from typing import ClassVar
 
 from paxiom.spec.properties.linearizability import Calls
 from paxiom.spec.property import (
     Explanation,
+    Observations,
     Subject,
     always,
     always_eventually,
@@ -155,6 +157,19 @@ class LogReplica(ABC):
     def leads(self) -> bool:
         """Whether the node is the leader of its term."""
 
+    @property
+    def has_committed_its_log(self) -> bool:
+        """Whether the node leads, and has nothing left to commit."""
+        return self.leads and self.commit == len(self.log)
+
+    def members(self, nodes: frozenset[str]) -> frozenset[str]:
+        """Return those of all ``nodes`` that are members in this node's view."""
+        return nodes
+
+    def is_quorum(self, some: frozenset[str], nodes: frozenset[str]) -> bool:
+        """Whether ``some`` of all ``nodes`` are a quorum in this node's view."""
+        return 2 * len(some) > len(nodes)
+
 
 def has(replica: LogReplica, committed: CommittedEntry) -> bool:
     """Whether the replica's log holds the committed entry at that entry's index."""
@@ -176,6 +191,37 @@ def first_difference(one: Log, other: Log) -> int:
 
 
 # --- liveness -------------------------------------------------------------------------------------
+
+
+@eventually_always(Subject.NODES)
+def termination(replicas: Observations) -> bool:
+    """While a quorum is running and connected, eventually there is always a stable leader.
+
+    It reaches a quorum in its term. Its log is committed, and applied by every running member that
+    it reaches.
+    """
+    nodes = frozenset(replicas.names)
+    running = {node: replicas[node] for node in replicas.names if replicas[node] is not None}
+
+    def is_stable(name: str, leader: LogReplica) -> bool:
+        reached = [node for node in running if replicas.reaches(name, node)]
+        in_term = frozenset(node for node in reached if running[node].term == leader.term)
+        members = leader.members(nodes).intersection(reached)
+        return (
+            leader.has_committed_its_log
+            and leader.is_quorum(in_term, nodes)
+            and all(running[node].applied == leader.commit for node in members)
+        )
+
+    if any(is_stable(name, replica) for name, replica in running.items()):
+        return True
+    connected = [
+        frozenset(some)
+        for size in range(len(running), 0, -1)
+        for some in combinations(running, size)
+        if all(replicas.reaches(*link) for link in combinations(some, 2))
+    ]
+    return not any(each.is_quorum(some, nodes) for each in running.values() for some in connected)
 
 
 @always_eventually(Subject.NODES)

@@ -340,3 +340,9 @@ def test_a_single_replica_commits_alone() -> None:
     assert asked is not None
     assert asked.effects == (Apply(1, A, 0), Reply(A))
     assert changed.effects == (Persist(Stable(1)), Lead(1))
+
+
+def test_a_recovery_of_the_primary_is_no_heartbeat() -> None:
+    assert VR.is_heartbeat(replica(N2), N1, Commit(0, 0))
+    assert not VR.is_heartbeat(replica(N2), N3, Commit(0, 0))
+    assert not VR.is_heartbeat(replica(N2), N1, Recovery(1))

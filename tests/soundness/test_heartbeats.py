@@ -1,6 +1,6 @@
-"""After GST, only a named message that is certain to come suppresses an election timer."""
+"""After GST, only a heartbeat that is certain to come suppresses an election timer."""
 
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
 from enum import Enum
 from typing import Any
@@ -10,6 +10,7 @@ import pytest
 from paxiom import (
     Delivery,
     Fairness,
+    LogProtocol,
     Model,
     ModelError,
     Network,
@@ -20,6 +21,7 @@ from paxiom import (
     Requests,
     Send,
     Step,
+    Subject,
     after_gst,
     check,
 )
@@ -72,28 +74,30 @@ class Pair(Protocol[str, Any]):
         return None if self.is_deaf else Step(state)
 
 
+def among(*messages: object) -> Callable[[Any, NodeId, object], bool]:
+    return lambda _state, _source, message: message in messages
+
+
 def stable(protocol: Pair, *heartbeats: Any, network: Network = Network(), **more: Any) -> Model:
     """Return the claim that no election starts after GST. No timer fires before GST."""
     requests = Requests(nodes=(N1,), commands=("put",))
     budgets = {"beat": 0, "election": 0}
     model = model_of(protocol, timer_budgets=budgets, requests=requests, network=network)
-    arguments: dict[str, Any] = {"election_timers": ("election",), "heartbeats": heartbeats} | more
+    rule = among(*heartbeats) if heartbeats else ()
+    arguments: dict[str, Any] = {"election_timers": ("election",), "heartbeats": rule} | more
     return after_gst(model, UNDISTURBED, **arguments)
 
 
 @pytest.mark.parametrize("election", ["election", ("election", 7), Timer.ELECTION])
-@pytest.mark.parametrize(("beat", "name"), [("ping", "ping"), (Ping(), Ping), (Ping(), "Ping")])
-def test_timers_and_heartbeats_are_matched_by_name(
-    election: Hashable, beat: Hashable, name: Any
-) -> None:
-    assert verdict(stable(Pair((beat,), election), name)) == "HOLDS"
+def test_timers_are_matched_by_name(election: Hashable) -> None:
+    assert verdict(stable(Pair((Ping(),), election), Ping())) == "HOLDS"
 
 
-def test_a_message_that_is_not_named_is_no_heartbeat() -> None:
-    assert verdict(stable(Pair())) == "VIOLATED"
+def test_a_message_that_the_rule_rejects_is_no_heartbeat() -> None:
+    assert verdict(stable(Pair())) == verdict(stable(Pair(), "pong")) == "VIOLATED"
 
 
-def test_a_request_sends_a_heartbeat_only_if_it_is_named_and_its_client_retries() -> None:
+def test_a_request_sends_a_heartbeat_only_if_its_client_retries() -> None:
     mute, retrying = Pair(beats=()), Requests(nodes=(N1,), commands=("put",), per_node=None)
 
     assert verdict(stable(mute, heartbeats=None)) == "VIOLATED"
@@ -107,31 +111,65 @@ def test_every_alternative_must_send_a_heartbeat() -> None:
 
 
 @pytest.mark.parametrize("delivery", Delivery)
-def test_an_ignored_heartbeat_resets_nothing(delivery: Delivery) -> None:
-    network = Network(delivery=delivery)
+@pytest.mark.parametrize("is_deaf", [False, True])
+def test_it_does_not_matter_whether_the_handler_returns_a_step(
+    delivery: Delivery, *, is_deaf: bool
+) -> None:
+    """Otherwise the follower's timeout would seem to repair what it never does."""
+    model = stable(Pair(is_deaf=is_deaf), "ping", network=Network(delivery=delivery))
+    assert model.after_gst
+    takes_over = temporal(Kind.EVENTUALLY, lambda nodes: "candidate" in nodes, Subject.NODES)
+    hung = replace(model, after_gst=replace(model.after_gst, properties=(takes_over,)))
 
-    assert verdict(stable(Pair(is_deaf=True), "ping", network=network)) == "VIOLATED"
+    assert (verdict(model), verdict(hung)) == ("HOLDS", "VIOLATED")
+
+
+class Learning(Pair, LogProtocol[str, Any]):
+    """A follower learns who leads from a ping, or from one of its two reactions to "maybe"."""
+
+    def timers(self, state: str) -> tuple[Hashable, ...]:
+        return super().timers(state.partition(" ")[0])
+
+    def receive(self, state: str, source: NodeId, message: Any) -> Any:
+        return [Step("follower of n1"), *([Step("follower")] if message == "maybe" else [])]
+
+    def leader_hint(self, state: str) -> NodeId | None:
+        return N1 if state == "follower of n1" else None
+
+
+def test_a_log_protocol_counts_what_comes_from_its_leader_after_the_handler() -> None:
+    assert verdict(stable(Learning(), heartbeats=None)) == "HOLDS"
+    assert verdict(stable(Learning(("maybe",)), heartbeats=None)) == "VIOLATED"
+    assert verdict(stable(Learning(), heartbeats=())) == "VIOLATED"
+
+
+def test_any_protocol_may_define_the_rule() -> None:
+    class Own(Pair):
+        def is_heartbeat(self, state: str, source: NodeId, message: Any) -> bool:
+            return (state, source, message) == ("follower", N1, "ping")
+
+    assert verdict(stable(Own(), heartbeats=None)) == "HOLDS"
+    assert verdict(stable(Own(("gossip",)), heartbeats=None)) == "VIOLATED"
 
 
 @pytest.mark.parametrize(
-    ("protocol", "arguments", "error"),
+    ("arguments", "error"),
     [
-        (Pair(), {"heartbeats": ("pong",)}, "'pong', which no fair timer sends.*from ping"),
-        (Pair(), {"heartbeats": ("ping", "append")}, "'append', which no fair timer sends"),
-        (Pair(beat_fairness=Fairness.NONE), {}, "'ping', which no fair timer sends"),
-        (Pair(), {"election_timers": ("elect",)}, "'elect', which no node sets.*beat, election"),
-        (Pair(), {"election_timers": "election"}, "takes a tuple"),
-        (Pair(), {"heartbeats": Ping}, "takes a tuple"),
-        (Pair(), {"election_timers": (("election", 7),)}, "takes names.*write 'election'"),
-        (Pair(), {"election_timers": ()}, "no effect without election_timers="),
-        (Pair(), {"heartbeats": None}, r"pass heartbeats=\('ping',\)"),
+        ({"election_timers": ("elect",)}, "'elect', which no node sets.*beat, election"),
+        ({"election_timers": "election"}, "takes a tuple"),
+        ({"election_timers": (("election", 7),)}, "takes names.*write 'election'"),
+        ({"election_timers": ()}, "no effect without election_timers="),
+        ({"heartbeats": ("ping",)}, "takes a predicate"),
+        ({"heartbeats": lambda *_: None}, "the rule for heartbeats"),
+        ({"heartbeats": Ping}, "the rule for heartbeats"),
+        ({"heartbeats": None}, r"sends ping to n2. If that may reset its election timer"),
     ],
 )
-def test_unknown_or_missing_names_are_rejected(
-    protocol: Pair, arguments: dict[str, Any], error: str
+def test_unknown_timers_and_missing_rules_are_rejected(
+    arguments: dict[str, Any], error: str
 ) -> None:
     with pytest.raises(ModelError, match=error):
-        verdict(stable(protocol, "ping", **arguments))
+        verdict(stable(Pair(), "ping", **arguments))
 
 
 def test_heartbeats_on_a_lossy_network_are_rejected() -> None:
@@ -165,7 +203,7 @@ def test_the_clock_is_not_an_election_timer() -> None:
         budgets = {"beat": 0, election: 0}
         model = model_of(Clocked(election=election), skew=1, timer_budgets=budgets)
         ticks = temporal(Kind.EVENTUALLY, "candidate".__eq__)
-        return after_gst(model, ticks, election_timers=("tick",), heartbeats=("ping",))
+        return after_gst(model, ticks, election_timers=("tick",), heartbeats=among("ping"))
 
     assert verdict(clocked("tick")) == "HOLDS"
     with pytest.raises(ModelError, match="'tick', which no node sets"):
@@ -173,7 +211,17 @@ def test_the_clock_is_not_an_election_timer() -> None:
 
 
 def test_a_heartbeat_that_changes_no_state_gets_no_warning() -> None:
-    assert not any("ping" in each for each in check(stable(Pair(), "ping")).warnings)
+    assert not any("ping" in each for each in check(stable(Pair(is_deaf=True), "ping")).warnings)
+
+
+def test_a_rule_that_is_never_true_gets_a_warning() -> None:
+    model = after_gst(
+        model_of(Pair(), timer_budgets={"beat": 0}),
+        election_timers=("election",),
+        heartbeats=among("pong"),
+    )
+
+    assert any("heartbeats= is true of no message" in each for each in check(model).warnings)
 
 
 def test_a_heartbeat_that_a_partition_drops_resets_nothing() -> None:
@@ -182,16 +230,6 @@ def test_a_heartbeat_that_a_partition_drops_resets_nothing() -> None:
     cut = replace(model.after_gst, network=Network(partitioned=((N1, N2),)))
 
     assert verdict(replace(model, after_gst=cut)) == "VIOLATED"
-
-
-def test_a_declared_message_that_only_a_request_sends_is_no_heartbeat() -> None:
-    class Typed(Pair, Protocol[str, Ping]):
-        def request(self, state: str, command: Hashable) -> Step[str]:
-            return Step(state, (Send(N2, Ping()),))
-
-    assert verdict(stable(Typed(), Ping)) == "VIOLATED"
-    with pytest.raises(ModelError, match="'Ping', which no fair timer sends"):
-        verdict(stable(Typed(), Ping, "ping"))
 
 
 class Mutable(Node):
@@ -213,15 +251,19 @@ class Mutable(Node):
         pass
 
 
-def test_existing_code_accepts_every_heartbeat() -> None:
+@pytest.mark.parametrize("role", ["follower", "leader"])
+def test_the_rule_for_existing_code_receives_the_node(role: str) -> None:
     budgets = {"beat": 0, "election": 0}
     model = model_of(Objects(Mutable, (N1, N2)), timer_budgets=budgets, observe=lambda at: at.role)
-    result = check(
-        after_gst(model, UNDISTURBED, election_timers=("election",), heartbeats=("ping",))
+
+    def is_heartbeat(node: Mutable, _source: NodeId, message: str) -> bool:
+        return node.role == role and message == "ping"
+
+    report = check(
+        after_gst(model, UNDISTURBED, election_timers=("election",), heartbeats=is_heartbeat)
     )
 
-    assert result
-    assert "accept every heartbeat" in " ".join(str(result).split())
+    assert bool(report) == (role == "follower")
 
 
 def test_live_nodes_fire_a_timer_after_gst_that_had_no_budget_before() -> None:

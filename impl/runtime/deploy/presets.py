@@ -72,9 +72,7 @@ PROTOCOLS = {
     "vr": Preset(
         vr.ViewstampedReplication,
         lambda nodes: {"quorum": majority(nodes)},
-        Timing(
-            regular=frozenset({vr.Timer.COMMIT, vr.Timer.RECOVER}), non_heartbeats=(vr.Recovery,)
-        ),
+        Timing(regular=frozenset({vr.Timer.COMMIT, vr.Timer.RECOVER})),
     ),
 }
 

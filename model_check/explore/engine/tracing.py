@@ -20,6 +20,7 @@ from paxiom.model_check.semantics.global_state import (
     Flight,
     GlobalState,
     Transition,
+    allows_gst,
     initial_states,
     is_discarded,
     state_at_gst,
@@ -94,7 +95,9 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
                 shallowest[key] = state
     nearest_first = sorted(shallowest.values(), key=lambda state: (store.depth_of(state), state))
     for state in nearest_first:
-        yield state_at_gst(search.model, global_state_of(tables, store.ids(state))), state
+        before = global_state_of(tables, store.ids(state))
+        if allows_gst(search.model, before):
+            yield state_at_gst(search.model, before), state
 
 
 def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:

@@ -4,7 +4,6 @@ from typing import Annotated
 
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import Leader, MultiPaxos, Retired, Server, Timer
-from paxiom.impl.multi_paxos.core import Accept, Decided
 from paxiom.impl.names import values
 from paxiom.model_check.model.environment import Bound, Requests, UnboundedRounds
 from paxiom.model_check.model.errors import require_counts
@@ -143,7 +142,6 @@ class MultiPaxosModel(ProtocolModel):
                 model,
                 spec.a_leader_applies_its_proposals,
                 election_timers=(Timer.ELECTION,),
-                heartbeats=(Accept, Decided),
                 rounds=UnboundedRounds(current=last_round, max_gap=ballots + 1),
                 empty_at_gst=True,
             )

@@ -170,7 +170,8 @@ class PbftModel(ProtocolModel):
                 model,
                 some_result_is_accepted,
                 election_timers=(Timer.SUSPECT,),
-                heartbeats=(PrePrepare,),  # a retrying client reaches the primary before a timeout
+                # A retrying client reaches the primary before a timeout.
+                heartbeats=lambda _state, _source, message: isinstance(message, PrePrepare),
                 requests=Requests(nodes=names, commands=commands, per_node=None),
                 rounds=UnboundedRounds(
                     current=lambda replica: replica.view,

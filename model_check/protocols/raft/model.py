@@ -7,7 +7,6 @@ from typing import Annotated, Any, TypeVar
 from paxiom.impl.names import Value, values
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Entry, Leader, Raft, Retired, Server, Timer
-from paxiom.impl.raft.core import AppendEntries
 from paxiom.model_check.model.environment import Bound, Faults, Requests, UnboundedRounds
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
@@ -41,9 +40,7 @@ from paxiom.spec.property import DOWN, Down
 
 Observed = TypeVar("Observed", bound=spec.RaftReplica)
 LIVENESS = (a_leader_commits_its_log, no_leader_is_disrupted)
-raft_after_gst = partial(
-    after_gst, election_timers=(Timer.ELECTION,), heartbeats=(AppendEntries,), empty_at_gst=True
-)
+raft_after_gst = partial(after_gst, election_timers=(Timer.ELECTION,), empty_at_gst=True)
 
 
 def observe_entry(entry: Entry) -> spec.Entry:

@@ -6,7 +6,6 @@ from paxiom.impl.names import MAX_LABELS
 from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.vr import Recovering, Replica, Retired, Timer, ViewstampedReplication
-from paxiom.impl.vr.core import Commit
 from paxiom.model_check.model.environment import Bound, Requests, UnboundedRounds
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, after_gst
@@ -100,7 +99,6 @@ class VrModel(ProtocolModel):
                 model,
                 a_leader_commits_its_log,
                 election_timers=(Timer.VIEW_CHANGE,),
-                heartbeats=(Commit,),
                 rounds=UnboundedRounds(
                     current=lambda replica: replica.view, max_gap=views + 1, period=self.nodes
                 ),

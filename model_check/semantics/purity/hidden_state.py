@@ -61,6 +61,7 @@ def _roots(model: Model) -> Iterator[object]:
         *model.observers,
         model.requests,
         model.rounds,
+        model.synchrony and model.synchrony.heartbeats,
         *model.bounds,
     )
     for prop in model.properties:

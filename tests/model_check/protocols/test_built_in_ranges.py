@@ -42,14 +42,14 @@ def test_fewer_than_a_third_of_the_nodes_are_byzantine(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["paxos", "raft", "raft-reads", "vr"])
-def test_a_sweep_with_liveness_leaves_out_restarts(name: str) -> None:
-    """The checker would reject the model, because a restarted node's round is too low."""
+def test_a_sweep_with_liveness_has_restarts_and_crash_stops(name: str) -> None:
     space = Space(partial(built_in()[name], liveness=True))
+    positions = {axis.name: position for position, axis in enumerate(space.axes)}
 
-    assert space.model(space.origin)
-    for position, axis in enumerate(space.axes):
-        if axis.name in {"crashes", "disk-losses"}:
-            assert space.model(with_index(space.origin, position, 1)) is None
+    assert space.model(with_index(space.origin, positions["crashes"], 1))
+    assert space.model(with_index(space.origin, positions["crash-stops"], 1))
+    assert not space.model(with_index(space.origin, positions["crash-stops"], 2))  # of three
+    assert "crash-stops" not in [axis.name for axis in Space(built_in()[name]).axes]
 
 
 @pytest.mark.parametrize("name", ["paxos", "multi-paxos", "multi-paxos-lease"])

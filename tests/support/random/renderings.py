@@ -29,6 +29,7 @@ from paxiom import (
 )
 from paxiom.impl.protocol import Steps
 from paxiom.model_check.model.events import NoMonitor
+from paxiom.model_check.model.model import kind_name
 from support.random.descriptions import Description
 from support.random.properties import TallyMonitor, show_phase
 from support.random.protocols import NAMES, Event, Node, Note, Poke, Reaction, TableProtocol
@@ -209,7 +210,8 @@ def render(drawn: Description, style: Style = Style()) -> Model:
     timers: dict[str, Any] = {"backlog": 1} if drawn.beats else {}
     if drawn.gst.elections:
         timers["election_timers"] = (style.word("tick"),)
-        timers["heartbeats"] = (style.word("alive"),) * drawn.beats
+        beat = style.word("alive")
+        timers["heartbeats"] = (lambda _, __, sent: kind_name(sent) == beat) if drawn.beats else ()
     properties = _properties(drawn.gst.properties, style)
     return after_gst(model, *properties, empty_at_gst=drawn.gst.empty, **timers)
 

@@ -181,7 +181,6 @@ class RaftSnapshotsModel(RaftExtensionModel):
             model,
             *LIVENESS,
             spec.all_followers_catch_up,
-            heartbeats=("AppendEntries", "InstallSnapshot"),
             rounds=UnboundedRounds(current=lambda node: node.server.term, max_gap=self.terms + 1),
         )
 
