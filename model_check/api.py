@@ -193,31 +193,36 @@ def simulate(  # noqa: D417 - the other arguments are those of check
     *,
     properties: Sequence[str] = (),
     without: Sequence[str] = (),
-    walks: int = 10_000,
+    walks: int | None = None,
     depth: int = 100,
     seed: int = 0,
-    fault_one_in: int = 20,
+    fault_one_in: int | None = None,
     workers: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
     on_progress: ProgressCallback = _ignore,
 ) -> Report:
-    """Run random walks through a model without temporal properties, like TLC's simulation mode.
+    """Run random walks through a model, like TLC's simulation mode.
 
     Each step is drawn from all enabled transitions, and a counterexample is shrunk. The best
     verdict is PASSED. It is INCOMPLETE if no walk satisfies one of the ``reachable`` properties.
 
+    With temporal properties or GST, each walk is a *fair run*, on one core: a random prefix, and
+    then a fair scheduler until the run repeats. A run that does not repeat is undecided. If all
+    are, the verdict is INCOMPLETE, and the report's ``trace`` is one of them.
+
     Args:
         model: As for :func:`check`, like ``properties``, ``without``, ``workers``, the limits and
             ``on_progress``.
-        walks: The number of walks.
-        depth: The maximum number of steps in a walk.
+        walks: The number of walks; by default 10,000, or 1,000 fair runs.
+        depth: The maximum number of steps in a walk, or in the prefix of a fair run.
         seed: The same seed gives the same walks, with any number of workers.
         fault_one_in: Faults, message losses and stuttering steps are this many times less likely
-            than other steps; 1 gives a uniform choice.
+            than other steps; by default 20, and 1 gives a uniform choice. Not for fair runs.
 
     Raises:
-        ModelError: If the model is invalid or has temporal properties.
+        ModelError: If the model is invalid, has a ``stays_reachable`` property, or runs existing
+            code with temporal properties.
         UserError: If a number is out of range.
     """
     from paxiom.model_check.explore.walks import simulate as simulator

@@ -18,7 +18,7 @@ from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.model.selection import Selection
-from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.model.unbounded import LONG, unbounded
 from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.replay import violation_report
 from paxiom.model_check.report.report import Report
@@ -29,7 +29,7 @@ from paxiom.model_check.report.trace.recording import behaviour_document, record
 from paxiom.model_check.report.trace.replay import as_recorded, rerun_exactly
 from paxiom.model_check.semantics import environment as events
 from paxiom.model_check.semantics.adapter import Adapter
-from paxiom.model_check.semantics.cursor import LONG, Cursor
+from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.environment import Envelope, OptionalEnvelope, Outcome
 from paxiom.model_check.semantics.global_state import Transition
 from paxiom.model_check.semantics.in_flight import envelopes_of, observed_messages

@@ -10,8 +10,8 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import initial_budgets
 from paxiom.model_check.semantics.environment import ClockTimer, Fire, local_events
-from paxiom.model_check.semantics.global_state import GlobalState, reconnected
-from paxiom.model_check.semantics.trace import Trace, replay_steps
+from paxiom.model_check.semantics.global_state import GlobalState
+from paxiom.model_check.semantics.trace import Trace, across_gst
 
 LOOKAHEAD = 20_000  # how many states beyond a violation are searched for a timer
 
@@ -50,12 +50,7 @@ def search_after_gst(
 
     def with_prefix(suffix: Trace) -> Trace:
         """Prepend the steps before GST to a trace of the second search."""
-        prefix = trace_to(suffix.initial)
-        steps = replay_steps(model.reconnected, reconnected(model, prefix.end), suffix.steps)
-        cycle_start = None if suffix.cycle_start is None else len(prefix) + suffix.cycle_start
-        return replace(
-            prefix, steps=(*prefix.steps, *steps), cycle_start=cycle_start, gst=len(prefix)
-        )
+        return across_gst(model, trace_to(suffix.initial), suffix)
 
     after = search.result()
     violation, liveness = after.violation, after.liveness

@@ -136,6 +136,35 @@ def rerun(
     return Rerun(cursor, tuple(taken), violation, first_skipped)
 
 
+class Counterexample(NamedTuple):
+    """A violation without any value of the user's model, so that any process can load it."""
+
+    name: str
+    steps: Sequence[ScheduledStep]
+    start: Sequence[ScheduledStep]
+    gst: int | None
+    cycle_start: int | None
+
+    @classmethod
+    def of(cls, model: Model, violation: Violation) -> "Counterexample":
+        """Return the schedule of a violation in ``model``."""
+        trace = violation.trace
+        start = start_of(model, trace)
+        return cls(violation.name, steps_of(trace), start, trace.gst, trace.cycle_start)
+
+    def reproduced(self, model: Model) -> Violation | None:
+        """Take the steps that are enabled; return the violation, if a search has it too."""
+        result = rerun(model, self.steps, self.name, gst=self.gst, start=self.start)
+        found = result.violation
+        if self.cycle_start is not None and not found:
+            first = sum(number <= self.cycle_start for number in result.taken)
+            _, found = judge_lasso(
+                model, replace(result.trace, cycle_start=first), self.name.__eq__
+            )
+        is_same = found and found.name == self.name and _is_searched(model, found.trace)
+        return found if is_same else None
+
+
 def is_within_bounds(model: Model, trace: Trace) -> bool:
     """Whether a search of ``model`` may take the steps of a trace of its unbounded form."""
     again = rerun(model, steps_of(trace), exactly=True, gst=trace.gst, start=start_of(model, trace))
@@ -215,12 +244,7 @@ def _edited(
         at if at is None or at <= old.start else old.start + len(new) + max(0, at - old.stop)
         for at in (trace.gst, trace.cycle_start)
     )
-    result = rerun(model, steps, name, gst=gst, start=start_of(model, trace))
-    found = result.violation
-    if cycle_start is not None and not found:
-        first = sum(number <= cycle_start for number in result.taken)
-        _, found = judge_lasso(model, replace(result.trace, cycle_start=first), name.__eq__)
-    return found if found and found.name == name and _is_searched(model, found.trace) else None
+    return Counterexample(name, steps, start_of(model, trace), gst, cycle_start).reproduced(model)
 
 
 def _is_searched(model: Model, trace: Trace) -> bool:

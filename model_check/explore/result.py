@@ -113,6 +113,7 @@ class Result:
         stopped: Why the search ended early.
         examples: For each ``@reachable`` property, whether some state satisfies it.
         liveness: The results for any temporal properties, if all states were visited.
+        undecided: A fair random run that did not repeat, if none did.
         max_multiplicity: The largest number of copies of one message in flight. On a FIFO
             network, the length of the longest queue.
         warnings: Coverage warnings, and signs of an infinite state space.
@@ -145,6 +146,9 @@ class Result:
     max_multiplicity: int = 0
     warnings: tuple[str, ...] = ()
     states_after_gst: int = 0
+    fair_runs: int = 0
+    undecided_runs: int = 0
+    undecided: Trace | None = None
     reduced: bool = False
     covering: bool = False
     states_before_covering: int = 0

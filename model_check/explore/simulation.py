@@ -1,8 +1,35 @@
-"""The result of a simulation: random walks through a model."""
+"""The parameters and the result of a simulation: random walks through a model."""
 
 from dataclasses import dataclass
 
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.model.errors import MAX_COUNT, UserError
+
+MAX_FAULT_ONE_IN = 1_000  # larger weights would need more than 32 random bits per choice
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WalkLimits:
+    """The parameters of a simulation; if ``seconds`` is None, there is no time limit."""
+
+    walks: int
+    depth: int  # the maximum number of steps in a walk
+    seed: int
+    fault_one_in: int = 1
+    seconds: float | None = None
+    memory: int | None = None  # bytes resident
+
+    def __post_init__(self) -> None:
+        """Reject values that are out of range."""
+        maxima = {"walks": None, "depth": MAX_COUNT, "fault_one_in": MAX_FAULT_ONE_IN}
+        for name, limit in maxima.items():
+            value = getattr(self, name)
+            if value < 1:
+                raise UserError(f"{name}={value}: must be at least 1")
+            if limit and value > limit:
+                raise UserError(f"{name}={value}: must be at most {limit}")
+        if not 0 <= self.seed < 1 << 64:
+            raise UserError(f"seed={self.seed}: a seed is an integer from 0 to 2**64 - 1")
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -19,6 +46,6 @@ class RandomWalkResult(Result):
     walks: int  # the number of completed walks
     limit: int  # the maximum length of a walk
     seed: int
-    fault_one_in: int  # the factor by which faults, losses and stuttering steps were less likely
-    terminal_walks: int  # the number of walks that ended in a state with no enabled step
+    fault_one_in: int = 0  # how many times less likely faults were; 0 if steps had other weights
+    terminal_walks: int = 0  # the number of walks that ended in a state with no enabled step
     exact: bool

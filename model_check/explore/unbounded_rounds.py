@@ -103,7 +103,7 @@ class States:
             for each in step.outcome.monitor_events:
                 if self._rounds_in(each):
                     raise self._error(f"the monitor records {each!r}, which distinguishes", state)
-            if step.target and self._exceeds_max_gap(step.target):
+            if step.target and self.is_beyond(step.target):
                 step = replace(step, target=None, pruned_by=self.rounds.bound)  # noqa: PLW2901
             yield step
 
@@ -148,8 +148,10 @@ class States:
         )
         return min((each for each in current if each is not None), default=None)
 
-    def _exceeds_max_gap(self, state: GlobalState) -> bool:
-        assert self.rounds
+    def is_beyond(self, state: GlobalState) -> bool:
+        """Whether the rounds of a state are further apart than ``max_gap`` allows."""
+        if self.rounds is None:
+            return False
         lowest = self._lowest(state)
         return lowest is not None and max(self._rounds(state), default=0) - lowest > (
             self.rounds.max_gap

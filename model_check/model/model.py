@@ -352,7 +352,7 @@ class Model:
         """All properties, including those checked after GST."""
         return (*self.properties, *(self.after_gst.properties if self.after_gst else ()))
 
-    @property
+    @cached_property
     def reconnected(self) -> "Model":
         """The same model, extended by the steps that may follow GST. It replays whole traces."""
         after = (self.after_gst or self).network
@@ -431,6 +431,11 @@ class Model:
         """The properties that are checked on the complete state graph."""
         return tuple(prop for prop in self.properties if prop.kind.is_temporal)
 
+    @property
+    def has_liveness(self) -> bool:
+        """Whether anything is checked that a finite walk before GST cannot violate."""
+        return bool(self.temporal_properties or self.after_gst)
+
     @cached_property
     def message_properties(self) -> tuple[Property, ...]:
         """The properties that read messages in flight."""
@@ -442,20 +447,6 @@ class Model:
         names = [bound.name for bound in self.bounds]
         names += [self.rounds.bound] if self.rounds else []
         return (*names, *([self.network.bound] if self.network.capacity is not None else []))
-
-
-def reject_temporal(model: Model, method: str) -> None:
-    """Raise ModelError if ``model`` has temporal properties, which ``method`` cannot check."""
-    for prop in model.temporal_properties:
-        raise ModelError(
-            f"model {model.name!r}: {prop.name!r} is a temporal property, which {method} cannot "
-            "check: use `paxiom check`, or remove the property"
-        )
-    if model.after_gst:
-        raise ModelError(
-            f"model {model.name!r} goes on after GST, which {method} cannot check: use "
-            "`paxiom check`, or choose properties from before GST with --property"
-        )
 
 
 def after_gst(

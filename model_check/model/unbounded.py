@@ -7,6 +7,8 @@ from frozendict import frozendict
 
 from paxiom.model_check.model.model import Model
 
+LONG = 1_000  # steps; more faults than any behaviour has
+
 
 def unbounded(model: Model, steps: int) -> Model:
     """Return ``model`` without its bounds, for behaviours of up to ``steps`` steps.
@@ -15,6 +17,13 @@ def unbounded(model: Model, steps: int) -> Model:
     message loss, resets and crash-recovery faults. The limits on other faults stay, because they
     are assumptions of the protocol. A fault that the model excludes stays excluded.
     """
+    known: dict[int, Model] = model._cache["unbounded"]  # so that replays share handler results
+    if steps not in known:
+        known[steps] = _lifted(model, steps)
+    return known[steps]
+
+
+def _lifted(model: Model, steps: int) -> Model:
     limits: dict[str, Any] = {
         fault.plural: max(steps, limit) if fault.keeps_disk else limit
         for fault, limit in model.faults.limits.items()

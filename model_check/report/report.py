@@ -51,6 +51,8 @@ class Counts(Struct, frozen=True, kw_only=True):
         actions: How often each action was taken.
         pruned: The steps that each bound pruned.
         states_after_gst: The distinct states of the search after GST.
+        fair_runs: The fair random runs.
+        undecided_runs: Those of them that did not repeat, or that left the bounds.
         local_states: Distinct states of single nodes; the reference explorer does not count them.
         handler_calls: Calls of the protocol's handlers.
         symmetry: The order of the symmetry group that was used.
@@ -66,6 +68,8 @@ class Counts(Struct, frozen=True, kw_only=True):
     actions: dict[str, int]
     pruned: dict[str, int]
     states_after_gst: int
+    fair_runs: int
+    undecided_runs: int
     local_states: int
     handler_calls: int
     symmetry: int
@@ -93,7 +97,7 @@ class Report(Struct, frozen=True, kw_only=True):
         parts: One for each property, proof obligation or link; a report maps their names to them.
         stopped: What ended the attempt early, such as a limit, or "interrupted" after Ctrl-C.
         seconds: The duration, without compilation.
-        trace: The counterexample, or a trace that leaves the bounds.
+        trace: The counterexample, a trace that leaves the bounds, or an undecided fair run.
         counts: The statistics of a search.
         model: The environment and the bounds of a search, as data.
         sweep: The configurations that a sweep exhausted, sampled and did not reach.
@@ -241,7 +245,7 @@ def _claim(report: Report, width: int, view: View, *, verbose: bool) -> Iterator
     yield from layout.hang(_styled(report.verdict) + "  ", plain(_title(report)), width)
     if report.description:
         yield from layout.hang("  ", Text(plain(report.description), "italic"), width)
-    if report.trace:
+    if report.trace and not (report.stopped and report.trace.verdict == "EXAMPLE"):  # that is long
         yield from (Text(), *step_lines(report.trace, width, view), Text())
     rows: list[layout.Row] = [*report.rows, *(report.details if verbose else ())]
     sections = []

@@ -17,6 +17,7 @@ from paxiom.model_check.report.sweep import DEFAULTS, sweep_details, sweep_rows
 from paxiom.model_check.report.trace.causal_analysis import ending
 from paxiom.model_check.report.trace.format import ModelSummary, TraceDocument
 from paxiom.model_check.report.trace.recording import (
+    behaviour_document,
     pending_document,
     summary_of,
     trace_document,
@@ -71,6 +72,8 @@ def _trace(model: Model, result: Result) -> TraceDocument | None:
         trace = trace_document(model, result.violation, shortest=is_search and not result.covering)
         searched = max(result.states, result.states_before_covering, result.states_after_gst)
         return structs.replace(trace, searched=searched) if is_search else trace
+    if result.undecided is not None:
+        return behaviour_document(model, result.undecided)
     if result.liveness and result.liveness.exit is not None:
         pending = next(
             prop
@@ -146,7 +149,7 @@ def _conclusion(
             "Nothing is claimed about the configurations that were not exhausted.",
         )
     if isinstance(result, RandomWalkResult):
-        walks = count(result.walks, "random walk")
+        walks = count(result.walks, "fair run" if result.fair_runs else "random walk")
         return f"no violation in {walks}; nothing is claimed about the states not visited", ""
     if result.inexact:
         return "no violation in a complete search within these bounds and assumptions", ""
@@ -167,9 +170,10 @@ def _rows(
             yield "note", f"this trace may not be the shortest{remedy}"
     if result.inexact and (isinstance(result, RandomWalkResult) or not result.violation):
         yield "inexact", result.inexact
-    if isinstance(result, SweepResult) and not trace:
+    if isinstance(result, SweepResult) and not result.violation:
         yield from bounds.fixed_rows(summary, result.sweep)
         yield from sweep_rows(result.sweep)
+        yield from _fair_run_rows(result)
         return
     can_restart = type(model.protocol).recover is not Protocol.recover
     yield from bounds.bound_rows(summary, result, can_restart=can_restart)
@@ -177,12 +181,27 @@ def _rows(
         yield "configuration", result.sweep.violating or DEFAULTS
     elif isinstance(result, RandomWalkResult):
         limit = count(result.limit, "step")
-        yield "walks", f"{result.walks:,} of up to {limit}, with seed {result.seed}"
+        length = (
+            f"with a random prefix of up to {limit}" if result.fair_runs else f"of up to {limit}"
+        )
+        yield "walks", f"{result.walks:,} {length}, with seed {result.seed}"
+        yield from _fair_run_rows(result)
     else:
         yield "visited", _states(result)
     is_sampled = isinstance(result, RandomWalkResult | SweepResult)
     if result and not is_sampled and bounds.is_fault_free(summary):
         yield "note", "no node failed and no message was lost; use --sweep to try faults"
+
+
+def _fair_run_rows(result: Result) -> Iterator[Row]:
+    if result.fair_runs and not result.violation:
+        saved = (
+            "; --trace saves one, which may be a livelock" if result.undecided is not None else ""
+        )
+        yield (
+            "undecided",
+            f"{result.undecided_runs:,} of {count(result.fair_runs, 'fair run')}{saved}",
+        )
 
 
 def trace_rows(trace: TraceDocument) -> Iterator[Row]:
@@ -243,8 +262,9 @@ def _walk_statistics(result: RandomWalkResult) -> Iterator[Row]:
     if result.terminal_walks:
         yield "terminal", f"{count(result.terminal_walks, 'walk')} ended in a terminal state"
     yield "states", f"{'' if result.exact else 'about '}{result.states:,} distinct"
-    rarer = f", faults, losses and stuttering steps {result.fault_one_in:,} times rarer"
-    yield "choice", f"uniform among all enabled steps{rarer if result.fault_one_in > 1 else ''}"
+    if result.fault_one_in:
+        rarer = f", faults, losses and stuttering steps {result.fault_one_in:,} times rarer"
+        yield "choice", f"uniform among all enabled steps{rarer if result.fault_one_in > 1 else ''}"
     yield "rate", rate(result.transitions / max(result.seconds, 1e-3), "steps")
 
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.model.unbounded import LONG, unbounded
 from paxiom.model_check.semantics.environment import Outcome
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -20,8 +20,6 @@ from paxiom.model_check.semantics.global_state import (
 )
 from paxiom.model_check.semantics.trace import Trace, same_step
 from paxiom.spec.property import Property
-
-LONG = 1_000  # without its bounds, a model allows this many faults
 
 
 @dataclass(frozen=True, slots=True)

@@ -160,14 +160,21 @@ def successors(model: Model, state: GlobalState) -> Iterator[Transition]:
 
 def steps_at(model: Model, state: GlobalState, position: int) -> Iterator[Transition]:
     """Yield the enabled steps of one node, including the delivery or loss of messages to it."""
-    node, local = model.nodes[position], state.locals[position]
     for event in events_at(model, state, position):
-        for outcome in cached_outcomes(model, node, local, event):
-            budgets = state.budgets.spend(outcome.budget_ops)
-            if budgets is not None:
-                if is_election_timeout(model, event):
-                    budgets = record_election_timeout(model, budgets, node)
-                yield transition(model, state, position, event, outcome, budgets)
+        yield from steps_of_event(model, state, position, event)
+
+
+def steps_of_event(
+    model: Model, state: GlobalState, position: int, event: Event
+) -> Iterator[Transition]:
+    """Yield the steps of one of the events that :func:`events_at` lists."""
+    node = model.nodes[position]
+    for outcome in cached_outcomes(model, node, state.locals[position], event):
+        budgets = state.budgets.spend(outcome.budget_ops)
+        if budgets is not None:
+            if is_election_timeout(model, event):
+                budgets = record_election_timeout(model, budgets, node)
+            yield transition(model, state, position, event, outcome, budgets)
 
 
 def events_at(model: Model, state: GlobalState, position: int) -> Iterator[Event]:

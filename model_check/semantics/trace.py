@@ -1,14 +1,15 @@
 """Traces: steps from an initial state, replayed through the real handlers."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.model.unbounded import LONG, unbounded
 from paxiom.model_check.semantics.environment import Deliver, sort_concurrent
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
+    reconnected,
     state_at_gst,
     steps_at,
 )
@@ -62,6 +63,12 @@ def gst_suffix(model: Model, trace: Trace) -> tuple[Model, Trace]:
     )
 
 
+def across_gst(model: Model, prefix: Trace, suffix: Trace) -> Trace:
+    """Join a trace of ``model``, at whose end GST occurs, and one of ``model.after_gst``."""
+    steps = replay_steps(model.reconnected, reconnected(model, prefix.end), suffix.steps)
+    return replace(replace(suffix, steps=steps).following(prefix), gst=len(prefix))
+
+
 class ReplayError(Exception):
     """The handlers do not reproduce the engine's result. This indicates a bug in paxiom."""
 
@@ -95,7 +102,7 @@ def replay_steps(
     model: Model, start: GlobalState, steps: Sequence[Transition]
 ) -> tuple[Transition, ...]:
     """Replay ``steps`` from ``start`` in ``model``, ignoring its bounds."""
-    relaxed, state, taken = unbounded(model, len(steps)), start, list[Transition]()
+    relaxed, state, taken = unbounded(model, LONG), start, list[Transition]()
     for step in steps:
         match = same_step(relaxed, state, step)
         if match is None:

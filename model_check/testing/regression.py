@@ -18,11 +18,11 @@ from paxiom.model_check.model.errors import ModelCheckWarning, UserError
 from paxiom.model_check.model.model import RAISED, Model, kind_name
 from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.model.selection import Selection
-from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.model.unbounded import LONG, unbounded
 from paxiom.model_check.report.export.pytest_file import MIN_STATES
 from paxiom.model_check.run import ANY, Choice, Filter, Run, Violated, fault_of, matches
 from paxiom.model_check.semantics import environment as events
-from paxiom.model_check.semantics.cursor import LONG, Cursor
+from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.global_state import Transition
 from paxiom.model_check.target import Target, find, split_mutant
 from paxiom.spec.property import Kind

@@ -19,6 +19,7 @@ from math import ceil
 from pathlib import Path
 from random import Random
 from typing import Any, ClassVar
+from warnings import warn
 from weakref import WeakKeyDictionary
 
 from hypothesis import Phase, event, reject, settings
@@ -29,10 +30,12 @@ from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.rerun import shrink_violation
+from paxiom.model_check.explore.walks.fair import FairRuns, require_sampled
 from paxiom.model_check.explore.walks.schedule import Schedule
+from paxiom.model_check.explore.walks.weighted import NO_DECIDED_RUN
 from paxiom.model_check.load import recorded_name
-from paxiom.model_check.model.errors import ModelError, UserError
-from paxiom.model_check.model.model import Model, reject_temporal
+from paxiom.model_check.model.errors import ModelCheckWarning, ModelError, UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import omitted, option_values
 from paxiom.model_check.model.ranges import Axis, NothingToVaryError, Space
 from paxiom.model_check.model.unbounded import unbounded
@@ -52,6 +55,7 @@ __tracebackhide__ = True  # pytest shows no frame of this module
 BRANCHES = 10  # for each call of the rule
 MAX_BRANCHINGS = 3  # calls of that rule in one example; they share a model and its handler cache
 MAX_BURST = 30
+MAX_UNDECIDED = 10  # the examples after which it warns if no fair run was decided
 SEEDS = st.binary(min_size=3, max_size=3).map(int.from_bytes)  # integers() favours small values
 
 
@@ -67,6 +71,8 @@ class _Test:
     bursts: dict[int, set[tuple[int, int]]] = field(default_factory=dict)  # seed -> start, length
     blamed: set[int] | None = None  # None until an example fails
     is_violated: bool = False  # the first failure was that of one of the model's properties
+    has_decided_run: bool = False
+    examples: int = 0  # that have passed with a fair run
     failing: dict[str, Model] = field(default_factory=dict)  # by configuration, with warm caches
 
     def may_burst(self, seed: int, start: int, length: int) -> bool:
@@ -110,7 +116,10 @@ class ProtocolMachine(RuleBasedStateMachine):
     behaviour, :attr:`run`. The model's properties and your invariants are checked after each of its
     steps, also within a rule. To turn off a built-in rule, set its name to None.
 
-    A failure shows the trace, and a command that replays it. A temporal property is a ModelError.
+    With temporal properties or GST, each example ends with a fair run, as in
+    :func:`~paxiom.simulate`. Your rules and invariants do not see its steps.
+
+    A failure shows the trace, and a command that replays it.
 
     Attributes:
         model: A model, or a function that returns one. Each example draws a configuration from the
@@ -118,7 +127,8 @@ class ProtocolMachine(RuleBasedStateMachine):
             none.
         max_steps: The built-in rules extend no behaviour beyond this many steps.
         bounded: Whether to keep the model's bounds, as for :class:`~paxiom.Run`. By default, only
-            a configuration drawn from ranges keeps them. A refinement check always does.
+            a configuration drawn from ranges, or with temporal properties, keeps them. A
+            refinement check always does.
         directory: Where to save the trace of a failure; None to save nothing.
         configuration: The options that this example drew, as on the command line.
 
@@ -150,8 +160,10 @@ class ProtocolMachine(RuleBasedStateMachine):
         self.__tried: set[int] = set()  # the seeds of those that were not skipped
         self.__culprits: set[int] = set()
         self.configuration, self.__phases = "", settings().phases
+        self.__examples = settings().max_examples
         self.__model = model = self.__draw_model(context.data.draw)
-        reject_temporal(model, "random tests")
+        require_sampled(model)
+        self.__fair_seed = context.data.draw(SEEDS) if model.has_liveness else 0
         purity = ExitStack()
         purity.enter_context(requiring_purity(model))
         cleanup(partial(self.__finish, purity, sys.exception(), is_final=context.is_final))
@@ -209,10 +221,24 @@ class ProtocolMachine(RuleBasedStateMachine):
             rng = Random(seed * BRANCHES + number)  # noqa: S311 - no secrets
             shared = int(max(0, rng.uniform(-1, 1)) * (len(self.run) + 1))  # none in half of them
             start = self.run.fork(shared)._cursor if shared else self.__model
-            schedule = Schedule(start, rng, max(0, self.max_steps - shared)).finish()
+            schedule = Schedule(start, rng, max(0, self.max_steps - shared))
+            cursors = [schedule.cursor, *schedule]
             _count_reached(schedule)
-            self.__culprits = {seed} if schedule.violation else set()
+            self.__culprits = {seed}
             self.run._fail(schedule.violation)  # noqa: SLF001
+            self.__continue_fairly(rng.choice(cursors), rng)
+            self.__culprits = set()
+
+    def __continue_fairly(self, cursor: Cursor, rng: Random) -> None:
+        """Raise Violated if a fair run from ``cursor`` violates a property."""
+        model, test = self.__model, self.__test
+        if not model.has_liveness or cursor.synchronous or cursor.has_raised:
+            return
+        for run in FairRuns(model).continuing(cursor, rng):
+            if run.violation:
+                raise Violated(model, run.violation)
+            event(f"fair run: {'decided' if run.is_decided else 'undecided'}")
+            test.has_decided_run |= run.is_decided
 
     def check_invariants(self, *args: Any, **kwargs: Any) -> None:
         """Hypothesis calls this between rules.
@@ -244,7 +270,9 @@ class ProtocolMachine(RuleBasedStateMachine):
             return self.__test.failing[self.configuration]
         name = _name_of_model(type(self))
         model = replace(model, _origin={"target": name and recorded_name(name), **origin})
-        is_bounded = isinstance(models, Space) if self.bounded is None else self.bounded
+        is_bounded = self.bounded
+        if is_bounded is None:
+            is_bounded = isinstance(models, Space) or model.has_liveness
         is_refined = model.unrefined() is not model  # its bounds fix the spec's finite domains
         return model if is_bounded or is_refined else unbounded(model, self.max_steps)
 
@@ -255,8 +283,11 @@ class ProtocolMachine(RuleBasedStateMachine):
             with suppress(ModelError):  # Hypothesis has discarded the example
                 purity.close()
             return
+        own_error = error
+        if error is None and hasattr(self, "run"):
+            error = self.__end_fairly()
         try:
-            purity.__exit__(*(sys.exc_info() if error else (None, None, None)))
+            purity.__exit__(error and type(error), error, error and error.__traceback__)
             if isinstance(error, Violated):
                 confirm(error.model, error.violation)
         except ModelError as impure:
@@ -271,6 +302,21 @@ class ProtocolMachine(RuleBasedStateMachine):
                     test.blamed, test.is_violated = self.__culprits, isinstance(error, Violated)
         if error and is_final:
             self.__explain(error)
+        if error and error is not own_error:
+            raise error
+
+    def __end_fairly(self) -> Exception | None:
+        """Continue the example by a fair run, and return what that raises."""
+        test = self.__test
+        try:
+            self.__continue_fairly(self.run._cursor, Random(self.__fair_seed))  # noqa: S311
+        except (Violated, ModelError) as error:
+            return error
+        if self.__model.has_liveness:
+            test.examples += 1
+            if not test.has_decided_run and test.examples == min(self.__examples, MAX_UNDECIDED):
+                warn(f"{self.__model.name}: {NO_DECIDED_RUN}", ModelCheckWarning, stacklevel=1)
+        return None
 
     def __explain(self, error: BaseException) -> None:
         """Add the trace to an error, with the commands that show and replay it."""

@@ -24,14 +24,17 @@ from paxiom.model_check.model.errors import MAX_COUNT
 class SimulationOptions(Limits):
     """Options of a simulation."""
 
-    walks: Annotated[Quantity, SEARCH] = 10_000
-    """Number of random walks, such as 10000 or 10M."""
+    walks: Annotated[Quantity | None, SEARCH] = None
+    """Number of random walks, such as 10M; default: 10000, or 1000 fair runs."""
     depth: Annotated[int, within(1, MAX_COUNT), SEARCH] = 100
     """Maximum number of steps of a walk."""
     seed: Annotated[int, within(0, 2**64 - 1), SEARCH] = 0
     """Seed of the random choices: the same seed gives the same walks."""
-    fault_one_in: Annotated[int, within(1, 1_000), Parameter(name="--fault-one-in"), SEARCH] = 20
-    """Make faults, message losses and stuttering this many times less likely than other steps."""
+    fault_one_in: Annotated[
+        int | None, within(1, 1_000), Parameter(name="--fault-one-in"), SEARCH
+    ] = None
+    """Make faults, message losses and stuttering this many times less likely than other steps;
+    default: 20."""
 
 
 def simulate(
@@ -45,8 +48,12 @@ def simulate(
     Each enabled step is equally likely, except that faults, message losses and stuttering steps are
     rarer. Random walks prove nothing, so the best verdict is PASSED, never HOLDS.
 
+    With temporal properties, each walk is a fair run: a random prefix, and then a fair scheduler
+    until the run repeats.
+
     Exit codes: 0 all walks passed; 1 a property is violated; 2 invalid command or model; 3 a limit
-    ended the walks early, or some @reachable property was never reached; 130 interrupted.
+    ended the walks early, some @reachable property was never reached, or no fair run repeated;
+    130 interrupted.
     """
     with output.working() as watch:
         target = require_model(model)

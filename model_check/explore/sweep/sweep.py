@@ -27,7 +27,7 @@ from paxiom.model_check.explore.engine.compiling import (
 )
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
-from paxiom.model_check.explore.rerun import rerun, shrink_violation, start_of, steps_of
+from paxiom.model_check.explore.rerun import Counterexample, shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Violation
 from paxiom.model_check.explore.sweep.planner import Planner
 from paxiom.model_check.explore.sweep.result import SweepResult
@@ -50,6 +50,7 @@ FIRST_PASS_SHARE = 0.5  # the largest fraction of the time that is spent on tryi
 MIN_PASS_SHARE = 0.05  # what its remaining trials may share, if the earlier ones have overrun
 MAX_CANDIDATES = 100  # how many small configurations the first pass examines for one value
 WALK_SHARE = 0.35  # the fraction of the time that is spent on random walks
+FAIR_RUN_SHARE = 0.6  # the same, with temporal properties
 SIMULATION_EVERY = 5  # every fifth random-walk trial is a uniform simulation
 MIN_SECONDS = 1.0  # the shortest time limit of a trial; limits grow with the time already spent
 SHRINK_SHARE = 0.25  # additional time for shrinking, as a fraction of the time budget
@@ -197,10 +198,16 @@ class Sweep:
             trials = (self._search(each, inf, max_memory) for each in self._valid(self.repeat))
             return next(filter(None, trials), None)
         kinds = [self._searches(max_memory), self._walks(max_memory)]
-        are_walks_behind = self._spent[True] < WALK_SHARE * self._spent.total()
+        has_liveness = any(model.has_liveness for model in self.tally.models.values())
+        share = FAIR_RUN_SHARE if has_liveness else WALK_SHARE
+        trial = None
+        are_walks_behind = self._spent[True] < share * self._spent.total()
         if are_walks_behind and self.seconds > 1.5 * MIN_SECONDS:  # tiny spaces need no walks
             kinds.reverse()
-        trial = self._first_pass(max_memory) or next(kinds[0], None) or next(kinds[1], None)
+            if has_liveness:  # few searches end, so fair runs do not wait for the first pass
+                trial = next(kinds[0], None)
+        trial = trial or self._first_pass(max_memory)
+        trial = trial or next(kinds[0], None) or next(kinds[1], None)
         if trial:
             self._started[self.tally.twins.key(trial.point)] = trial.point
             self.planner.started(trial.point, is_walk=trial.method is not Method.SEARCH)
@@ -246,7 +253,8 @@ class Sweep:
         if self._seed % SIMULATION_EVERY == SIMULATION_EVERY - 1:
             method, seconds = Method.SIMULATION, 2.5 * seconds
         for point in self._valid(self.planner.walks(is_cached=method is Method.SIMULATION)):
-            if not self.space.valid_model(point).rounds:  # walks do not support UnboundedRounds
+            model = self.space.valid_model(point)
+            if model.has_liveness or not model.rounds:  # uniform walks do not bound their gap
                 self._seed += 1
                 yield Trial(point, self._within_budget(seconds), max_memory, method, self._seed)
 
@@ -274,11 +282,9 @@ class Sweep:
             return
         result, model = outcome.result, self.space.valid_model(trial.point)
         is_walk = trial.method is not Method.SEARCH
-        if outcome.violated:
-            violation = rerun(
-                model, outcome.schedule, outcome.violated, exactly=True, start=outcome.start
-            ).violation
-            if violation is None:  # a schedule alone cannot reproduce a lasso, so search again
+        if outcome.counterexample:
+            violation = outcome.counterexample.reproduced(model)
+            if violation is None:  # no schedule shows that a goal is out of reach, so try again
                 unlimited = replace(trial, max_seconds=None, max_memory=self.max_memory)
                 result = self.runner.result(unlimited, self._report)
                 violation = result.violation
@@ -342,11 +348,8 @@ class Sweep:
     def _replays(self, point: Point) -> bool:
         """Replay the trace in a configuration. If it still violates, keep that counterexample."""
         assert self.violating is not None
-        known = self.violating[1]
-        start = start_of(self.space.valid_model(self.violating[0]), known.trace)
-        violation = rerun(
-            self.space.valid_model(point), steps_of(known.trace), known.name, start=start
-        ).violation
+        known = Counterexample.of(self.space.valid_model(self.violating[0]), self.violating[1])
+        violation = known.reproduced(self.space.valid_model(point))
         if violation:
             self.violating, self.last_search = (point, violation), None
         return violation is not None
@@ -372,6 +375,11 @@ class Sweep:
             unfinished = f"{len(missing)} of the recorded configurations could not be exhausted"
             stopped = self.stopped or (unfinished if missing else None)
             result = self.tally.result(stopped, is_repeat=self.repeat is not None)
+            if (point := self.tally.only_undecided) is not None:  # its trace stayed in a worker
+                again = self.runner.result(Trial(point, MIN_SECONDS, None, Method.SWARM))
+                result = replace(
+                    result, undecided=again.undecided, instance=self.tally.models[point]
+                )
             return replace(result, seconds=self.seconds, workers=self.workers)
         point, violation = self.violating
         with self.space.naming_errors(point):

@@ -1,6 +1,7 @@
 """Accumulates the outcomes of a sweep's trials, and derives its verdict."""
 
 import json
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import fields, replace
 from hashlib import sha256
@@ -11,6 +12,7 @@ from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
 from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary
 from paxiom.model_check.explore.sweep.twins import Twins
+from paxiom.model_check.explore.walks.weighted import NO_DECIDED_RUN
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Model
@@ -35,12 +37,15 @@ class Tally:
         self.twins = Twins(space)
         self.skipped: set[Point] = set()  # the twins of configurations that had a trial
         self.reached: set[str] = set()  # the ``reachable`` properties that some trial satisfied
+        self.fair_runs, self.undecided_runs = Counter[Point](), Counter[Point]()
         self.gaps: dict[str, bool] = {}  # open if a complete search had it, and no trial closed it
 
     def record(self, point: Point, model: Model, result: Result) -> None:
         """Add the result of a trial."""
         self.models[point] = model
         self.reached.update(name for name, is_reached in result.examples.items() if is_reached)
+        self.fair_runs[point] += result.fair_runs
+        self.undecided_runs[point] += result.undecided_runs
         is_complete = bool(result) or result.verdict is Verdict.VACUOUS or result.is_undecided
         if is_complete:
             self.complete.add(point)
@@ -98,6 +103,8 @@ class Tally:
             transitions=sum(each.transitions for each in self._results),
             depth=max((each.depth for each in self._results), default=0),
             examples=examples,
+            fair_runs=self.fair_runs.total(),
+            undecided_runs=self.undecided_runs.total(),
             audit_checks=sum(audits) if audits else None,
             inexact=max((each.inexact for each in self._results), default=""),
             warnings=(*self._warnings(), *gaps),
@@ -126,6 +133,12 @@ class Tally:
         )
 
     @property
+    def only_undecided(self) -> Point | None:
+        """A configuration with fair runs, if no fair run of any was decided."""
+        is_any_decided = self.fair_runs - self.undecided_runs
+        return None if is_any_decided else next(iter(+self.undecided_runs), None)
+
+    @property
     def properties(self) -> dict[str, Property]:
         """The properties of all configurations that had a trial, by name."""
         return {each.name: each for model in self.models.values() for each in model.all_properties}
@@ -146,7 +159,10 @@ class Tally:
         """Yield each gap in coverage that rules out the verdict PASSED."""
         if not any(each.transitions for each in self._results):
             yield "no trial took a step"
-        decided = {name for at in self.exhausted for name in _property_names(self.models[at])}
+        if self.only_undecided is not None:
+            yield NO_DECIDED_RUN
+        points = *self.exhausted, *(self.fair_runs - self.undecided_runs)
+        decided = {name for at in points for name in _property_names(self.models[at])}
         for name, prop in self.properties.items():
             if prop.kind is Kind.REACHABLE and not examples[name]:
                 yield f"no trial reached {name!r}"

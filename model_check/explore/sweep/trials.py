@@ -6,35 +6,31 @@ import signal
 import sys
 import threading
 import time
-from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager, redirect_stdout, suppress
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from functools import lru_cache, partial
-from math import inf
 from multiprocessing import resource_tracker
-from random import Random
 from types import SimpleNamespace
 
 import psutil
 
 from paxiom.model_check.explore.breadth_first import default_max_memory
 from paxiom.model_check.explore.clock import counting_cpu, now
-from paxiom.model_check.explore.coverage import NO_EFFECT
 from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import, require_ray
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
-from paxiom.model_check.explore.rerun import ScheduledStep, start_of, steps_of
-from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.explore.walks.schedule import Schedule
+from paxiom.model_check.explore.rerun import Counterexample
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.explore.simulation import WalkLimits
+from paxiom.model_check.explore.walks.fair import why_not_sampled
 from paxiom.model_check.explore.walks.simulate import simulate
-from paxiom.model_check.model.model import Model
+from paxiom.model_check.explore.walks.weighted import weighted_walks
 from paxiom.model_check.model.ranges import Point, Space
 from paxiom.model_check.semantics.adapter import adapters
-from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 
 WALK_STEPS = 100
 WORKER_BYTES = 400_000_000  # the memory that a worker needs to be useful
@@ -45,7 +41,7 @@ class Method(Enum):
 
     SEARCH = auto()  # exhaustive
     SIMULATION = auto()  # uniform random walks; fast once the handlers' results are cached
-    SWARM = auto()  # weighted random walks; far slower, but they reach deeper states
+    SWARM = auto()  # weighted random walks, and fair runs; far slower, but they reach deeper states
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,16 +62,12 @@ class TrialOutcome:
     Attributes:
         result: The result, without its traces.
         seconds: The CPU time, excluding compilation.
-        violated: The name of the violated property, if any.
-        schedule: The steps of the counterexample.
-        start: The steps of ``start`` that give its initial state.
+        counterexample: The violation, if any.
     """
 
     result: Result
     seconds: float
-    violated: str | None
-    schedule: list[ScheduledStep]
-    start: Sequence[ScheduledStep] = ()
+    counterexample: Counterexample | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +78,7 @@ class Runner:
     search: Callable[..., Result]
 
     def result(self, trial: Trial, on_progress: ProgressCallback | None = None) -> Result:
-        """Run a trial on one thread. Random walks check only the safety properties."""
+        """Run a trial on one thread."""
         model = self.space.valid_model(trial.point)
         limits = {"max_seconds": trial.max_seconds, "max_memory": trial.max_memory}
         if trial.method is Method.SEARCH:
@@ -94,10 +86,18 @@ class Runner:
             return self.search(
                 model, workers=1, plain_first=False, on_progress=on_progress, **limits
             )
-        safety = tuple(each for each in model.properties if not each.kind.is_temporal)
-        model = replace(model, properties=safety, after_gst=None)
-        if trial.method is Method.SWARM:
-            return _swarm(model, trial, on_progress)
+        if why_not_sampled(model):  # only searches decide its temporal properties
+            safety = tuple(each for each in model.properties if not each.kind.is_temporal)
+            model = replace(model, properties=safety, after_gst=None)
+        if trial.method is Method.SWARM or model.has_liveness:
+            walks = WalkLimits(
+                walks=sys.maxsize,
+                depth=WALK_STEPS,
+                seed=trial.seed,
+                seconds=trial.max_seconds,
+                memory=trial.max_memory,
+            )
+            return weighted_walks(model, walks, on_progress)
         return simulate(
             model,
             walks=sys.maxsize,
@@ -115,60 +115,12 @@ class Runner:
             result = self.result(trial, on_progress)
             seconds = now() - result.compile_seconds
         liveness = result.liveness and replace(result.liveness, exit=None)
+        found = result.violation
         return TrialOutcome(
-            replace(result, violation=None, liveness=liveness),
+            replace(result, violation=None, liveness=liveness, undecided=None),
             seconds,
-            result.violation.name if result.violation else None,
-            steps_of(result.violation.trace) if result.violation else [],
-            start_of(self.space.valid_model(trial.point), result.violation.trace)
-            if result.violation
-            else [],
+            found and Counterexample.of(self.space.valid_model(trial.point), found),
         )
-
-
-def _swarm(model: Model, trial: Trial, on_progress: ProgressCallback | None) -> Result:
-    """Take weighted random walks until one violates a property or a limit is reached."""
-    deadline, process = now() + (trial.max_seconds or inf), psutil.Process()
-    rng = Random(trial.seed)  # noqa: S311 - not for cryptography
-    fingerprints, reached, lengths = set[int](), set[str](), list[int]()
-    actions, closed = Counter[str](), set[str]()
-    with requiring_purity(model):
-        while True:
-            walk = Schedule(model, Random(rng.random()), WALK_STEPS).finish()  # noqa: S311
-            steps = walk.cursor.trace.steps
-            fingerprints.update(hash(step.target) for step in steps)
-            reached |= walk.reached
-            actions.update(step.outcome.action for step in steps)
-            closed.update(_closed_gaps(walk))
-            lengths.append(len(steps))
-            is_full = trial.max_memory and process.memory_info().rss > trial.max_memory
-            if walk.violation or is_full or now() > deadline:
-                break
-            if on_progress:
-                on_progress(Progress("walking"))
-    return Result(
-        model=model.name,
-        explorer="swarm",
-        verdict=Verdict.VIOLATED if walk.violation else Verdict.INCOMPLETE,
-        violation=walk.violation,
-        states=len(fingerprints),
-        transitions=sum(lengths),
-        depth=max(lengths),
-        examples=dict.fromkeys(reached, True),
-        actions=dict(actions),
-        gaps=dict.fromkeys(closed, False),
-    )
-
-
-def _closed_gaps(walk: Schedule) -> Iterator[str]:
-    """Yield the warning that each message or timer with an effect disproves."""
-    state = walk.cursor.trace.initial
-    for step in walk.cursor.trace.steps:
-        handler, _, kind = step.outcome.action.partition(" ")
-        is_changed = step.outcome.local != state.locals[walk.model.nodes.index(step.node)]
-        if handler in NO_EFFECT and (is_changed or step.outcome.executed_effects):
-            yield NO_EFFECT[handler].format(kind)
-        state = step.target or state
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,8 +22,9 @@ from typing import Self
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Delivery, Fault, Status
-from paxiom.model_check.model.model import Model, reject_temporal
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.environment import (
     ClientRequest,
@@ -34,6 +35,7 @@ from paxiom.model_check.semantics.environment import (
     LocalState,
     Lose,
     Notice,
+    OptionalEnvelope,
     Outcome,
     Recover,
     Reset,
@@ -121,18 +123,18 @@ class Schedule:
     """At most ``length`` random steps from a cursor, or from the start of a model.
 
     Iterating takes the steps, and yields the cursor after each. They depend only on ``start`` and
-    ``rng``, and end early if a property is violated, or if no step would change the state.
+    ``rng``, and end early if a safety property is violated, or if no step would change the state.
     """
 
     def __init__(self, start: Model | Cursor, rng: Random, length: int) -> None:
         self.model = model = start if isinstance(start, Model) else start.model
-        reject_temporal(model, "random tests")
         if isinstance(start, Model):
             boots = next(boot_combinations(model))
             if has_several_starts(model):
                 boots = tuple(rng.choice(all_boots(model, node)) for node in model.nodes)
             start = Cursor.start(model, boots)
         self.cursor, self.rng, self.end = start, rng, len(start.trace) + length
+        self.is_beyond = States(model).is_beyond
         self.taken: list[Cursor] = []  # not yet yielded: a step may come with a fault after it
         self.moves: Counter[str] = Counter()
         self.reached: set[str] = set()  # the ``reachable`` properties that a state has satisfied
@@ -251,6 +253,8 @@ class Schedule:
 
     def _candidate(self, index: int, event: Event) -> Candidate:
         move = event.label if isinstance(event, Fail) else MOVES[type(event)]
+        if isinstance(event, Deliver) and isinstance(event.envelope, OptionalEnvelope):
+            move = Move.DUPLICATE
         network = self.model.network
         weight = self._weight(move, event.timer if isinstance(event, Fire) else None)
         if isinstance(event, Fail):
@@ -285,7 +289,7 @@ class Schedule:
         if budgets is None:
             return None
         step = transition(self.model, self.cursor.state, index, event, outcome, budgets)
-        return None if step.pruned_by else step
+        return None if step.pruned_by or (step.target and self.is_beyond(step.target)) else step
 
     def _take(self, step: Transition, move: str) -> None:
         before, self.cursor = self.cursor.state, self.cursor.after(step)

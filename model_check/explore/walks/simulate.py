@@ -7,7 +7,7 @@ number of workers, unless a time limit or Ctrl-C ends the simulation early.
 import os
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 import psutil
@@ -22,7 +22,7 @@ from paxiom.model_check.explore.engine.tables.native import TablesFullError
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
-from paxiom.model_check.explore.simulation import RandomWalkResult
+from paxiom.model_check.explore.simulation import RandomWalkResult, WalkLimits
 from paxiom.model_check.explore.walks.walkers import (
     ViolatingWalk,
     WalkBatch,
@@ -30,8 +30,9 @@ from paxiom.model_check.explore.walks.walkers import (
     WalkTables,
     global_states_of,
 )
-from paxiom.model_check.model.errors import MAX_COUNT, UserError
-from paxiom.model_check.model.model import Model, reject_temporal
+from paxiom.model_check.explore.walks.weighted import weighted_walks
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -41,46 +42,22 @@ from paxiom.model_check.semantics.global_state import (
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import replay
 
+UNIFORM_WALKS, FAIR_RUNS, FAULT_ONE_IN = 10_000, 1_000, 20  # the defaults
 # The number of walks in a batch. The first batches are small, because the handler cache is cold.
 INITIAL_BATCH, MAX_BATCH = 64, 4096
 BATCH_STEPS = 1 << 20  # the approximate maximum number of steps in a batch
 MAX_TABLE_BYTES = 1 << 28  # larger tables are reset between batches
-MAX_FAULT_ONE_IN = 1_000  # larger weights would need more than 32 random bits per choice
 # The difference between the seeds of consecutive walks. It must be odd, and differ from GOLDEN.
 STRIDE = np.uint64(0xD1342543DE82EF95)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class WalkLimits:
-    """The parameters of a simulation; if ``seconds`` is None, there is no time limit."""
-
-    walks: int
-    depth: int  # the maximum number of steps in a walk
-    seed: int
-    fault_one_in: int = 1
-    seconds: float | None = None
-    memory: int | None = None  # bytes resident
-
-    def __post_init__(self) -> None:
-        """Reject values that are out of range."""
-        maxima = {"walks": None, "depth": MAX_COUNT, "fault_one_in": MAX_FAULT_ONE_IN}
-        for name, limit in maxima.items():
-            value = getattr(self, name)
-            if value < 1:
-                raise UserError(f"{name}={value}: must be at least 1")
-            if limit and value > limit:
-                raise UserError(f"{name}={value}: must be at most {limit}")
-        if not 0 <= self.seed < 1 << 64:
-            raise UserError(f"seed={self.seed}: a seed is an integer from 0 to 2**64 - 1")
 
 
 def simulate(
     model: Model,
     *,
-    walks: int = 10_000,
+    walks: int | None = None,
     depth: int = 100,
     seed: int = 0,
-    fault_one_in: int = 20,
+    fault_one_in: int | None = None,
     workers: int | None = None,
     max_seconds: float | None = None,
     max_memory: int | None = None,
@@ -91,15 +68,18 @@ def simulate(
     The simulation ends after the first batch of walks that finds a violation, and shrinks the
     shortest violating walk of that batch.
     """
-    reject_temporal(model, "random walks")
     limits = WalkLimits(
-        walks=walks,
+        walks=(FAIR_RUNS if model.has_liveness else UNIFORM_WALKS) if walks is None else walks,
         depth=depth,
         seed=seed,
-        fault_one_in=fault_one_in,
+        fault_one_in=FAULT_ONE_IN if fault_one_in is None else fault_one_in,
         seconds=max_seconds,
         memory=max_memory,
     )
+    if model.has_liveness:
+        if fault_one_in is not None:
+            raise UserError("each fair run draws its own rate of faults: omit --fault-one-in")
+        return weighted_walks(model, limits, on_progress)
     start_time = now()
     prepare(lambda: on_progress(Progress("compiling")) if on_progress else None, features=[WALKS])
     compile_seconds = now() - start_time

@@ -17,7 +17,7 @@ from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, short, to_json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.unbounded import unbounded
+from paxiom.model_check.model.unbounded import LONG, unbounded
 from paxiom.model_check.report.trace.divergence import divergence
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import behaviour_document, record, trace_document
@@ -29,7 +29,7 @@ from paxiom.model_check.report.trace.replay import (
 )
 from paxiom.model_check.report.trace.text import headline
 from paxiom.model_check.report.viewer.page import TitledTrace, page_data, spans_of
-from paxiom.model_check.semantics.cursor import LONG, Cursor
+from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.environment import Outcome, all_boots
 from paxiom.model_check.semantics.global_state import Transition, boots_of
 from paxiom.model_check.semantics.trace import Trace

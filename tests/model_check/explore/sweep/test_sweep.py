@@ -301,7 +301,8 @@ def test_each_method_reports_a_violation_with_its_schedule(method: Method) -> No
 
     outcome = runner.outcome(Trial((2, 0), None, None, method))
 
-    assert (outcome.violated, len(outcome.schedule)) == ("small", 2)
+    assert outcome.counterexample
+    assert (outcome.counterexample.name, len(outcome.counterexample.steps)) == ("small", 2)
 
 
 def test_a_sweep_finds_a_lasso(paxiom: Run) -> None:

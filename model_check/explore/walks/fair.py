@@ -1,0 +1,226 @@
+"""Fair random runs: a random prefix, and then a deterministic fair scheduler until the run repeats.
+
+The scheduler always takes the enabled action that has waited longest, so it starves none. Its
+memory is finite: once a state recurs with the actions in the same order, the run is a lasso. Only
+:func:`~paxiom.model_check.explore.liveness.lasso.judge_lasso` calls a lasso a violation. A run that
+does not repeat, or that leaves the bounds, is *undecided*.
+"""
+
+from collections.abc import Hashable, Iterator
+from dataclasses import dataclass, replace
+from random import Random
+
+from paxiom.impl.protocol import Fairness
+from paxiom.model_check.explore.liveness.lasso import judge_lasso, verdict_on
+from paxiom.model_check.explore.result import Verdict, Violation
+from paxiom.model_check.explore.unbounded_rounds import States
+from paxiom.model_check.model.environment import BYZANTINE
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.adapter import adapters
+from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.environment import Deliver, Event, Fail, Recover
+from paxiom.model_check.semantics.fairness import fairness
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    allows_gst,
+    events_at,
+    satisfied,
+    state_at_gst,
+    steps_of_event,
+    violated_by_state,
+    violated_by_step,
+)
+from paxiom.model_check.semantics.rounds import without_rounds
+from paxiom.model_check.semantics.trace import Trace, across_gst
+from paxiom.spec.property import Kind, Property
+
+STEPS_PER_NODE = 100  # after which a run is undecided; times the period, if leaders rotate
+UNFAIR_SHARES = 0, 0.5, 1  # each run draws how many of the actions without fairness it takes
+
+
+def why_not_sampled(model: Model) -> str:
+    """Say why random runs cannot check all that a model claims, if they cannot."""
+    for prop in model.all_properties:
+        if prop.kind is Kind.STAYS_REACHABLE:
+            return f"{prop.name!r} depends on every continuation of a state"
+    if model.has_liveness and adapters(model):
+        return "a stored state of existing code may recur although the node does not repeat itself"
+    return ""
+
+
+def require_sampled(model: Model) -> None:
+    """Raise ModelError unless random runs can check all that a model claims."""
+    if reason := why_not_sampled(model):
+        raise ModelError(
+            f"model {model.name!r}: {reason}, so random runs cannot check it: use `paxiom check`, "
+            "or choose only invariants from before GST with --property"
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class FairRun:
+    """One run: the steps of the model, and then those of ``after_gst`` if GST has occurred."""
+
+    model: Model
+    before: Trace
+    after: Trace | None = None
+    violation: Violation | None = None
+    is_decided: bool = False
+
+    @property
+    def trace(self) -> Trace:
+        """The whole run. After GST, building it takes every step again."""
+        return (
+            self.before if self.after is None else across_gst(self.model, self.before, self.after)
+        )
+
+
+class FairRuns:
+    """Continues behaviours of a model fairly.
+
+    Attributes:
+        reached: The ``reachable`` properties that a state of a continuation has satisfied.
+    """
+
+    def __init__(self, model: Model) -> None:
+        self.model, self.reached = model, set[str]()
+        self._states = {id(each): States(each) for each in (model, model.after_gst) if each}
+
+    def continuing(self, cursor: Cursor, rng: Random) -> Iterator[FairRun]:
+        """Yield a run for each phase that has temporal properties; half begin with a fault."""
+        model = self.model
+        if rng.getrandbits(1):
+            faults = [x for x in cursor.steps() if isinstance(x.event, Fail) and not x.pruned_by]
+            if faults := [each for each in faults if each.outcome.fault != BYZANTINE]:
+                cursor = cursor.after(rng.choice(faults))
+                if violation := _violation_at(cursor):
+                    yield FairRun(model, cursor.trace, violation=violation)
+                    return
+        if model.temporal_properties:
+            suffix, violated = self._schedule(model, cursor.state, rng)
+            whole = suffix.following(cursor.trace)
+            yield self._decided(FairRun(model, whole), model, whole, violated)
+        if model.after_gst:
+            yield self._after_gst(cursor, model.after_gst, rng)
+
+    def _after_gst(self, cursor: Cursor, phase: Model, rng: Random) -> FairRun:
+        """Restart nodes and deliver messages until GST may occur, and continue after it."""
+        model, limit = self.model, len(cursor.trace) + _limit(self.model)
+        awaited = (Recover, Deliver) if model.drains_before_gst else Recover
+        while not allows_gst(model, cursor.state):
+            steps = [x for x in cursor.steps() if isinstance(x.event, awaited)]
+            steps = [x for x in steps if not (x.pruned_by or x.outcome.fault)]
+            if not steps or len(cursor.trace) > limit:
+                return FairRun(model, cursor.trace)
+            cursor = cursor.after(rng.choice(steps))
+            if violation := _violation_at(cursor):
+                return FairRun(model, cursor.trace, violation=violation)
+        suffix, violated = self._schedule(phase, state_at_gst(model, cursor.state), rng)
+        return self._decided(FairRun(model, cursor.trace, suffix), phase, suffix, violated)
+
+    def _decided(
+        self, run: FairRun, phase: Model, trace: Trace, violated: list[Property]
+    ) -> FairRun:
+        """Give a run its result. ``trace`` is the part of it that ``phase`` is about."""
+        if violated or (trace.steps and trace.steps[-1].target is None):
+            violation = Violation.of(violated[0] if violated else None, run.trace)
+            return replace(run, violation=violation)
+        if trace.cycle_start is None:
+            return run
+        verdicts = (verdict_on(phase, trace, prop) for prop in phase.temporal_properties)
+        if Verdict.VIOLATED not in verdicts:
+            return replace(run, is_decided=True)
+        return replace(run, violation=judge_lasso(self.model, run.trace, lambda _: True)[1])
+
+    def _schedule(
+        self, phase: Model, start: GlobalState, rng: Random
+    ) -> tuple[Trace, list[Property]]:
+        """Take steps until they repeat, or violate the safety properties that are returned too."""
+        scheduler, limit = _Scheduler(phase, rng), _limit(phase)
+        state, steps, seen = start, list[Transition](), dict[Hashable, int]()
+        violated = self._checked(phase, start)
+        while not violated and len(steps) < limit:
+            step = scheduler.next_step(state)
+            if step is None:
+                return Trace(start, tuple(steps), len(steps)), []
+            if step.pruned_by or (step.target and self._states[id(phase)].is_beyond(step.target)):
+                break
+            # Comparing states is slow, and most cycles have a step that is no delivery.
+            if not isinstance(step.event, Deliver) or 2 * len(steps) > limit:
+                key = self._states[id(phase)].normalized(state), *scheduler.queue
+                if seen.setdefault(key, len(steps)) < len(steps):
+                    return Trace(start, tuple(steps), seen[key]), []
+            steps.append(step)
+            if step.target is None:
+                break
+            violated = self._checked(phase, step.target) + violated_by_step(phase, state, step)
+            state = step.target
+        return Trace(start, tuple(steps)), violated
+
+    def _checked(self, phase: Model, state: GlobalState) -> list[Property]:
+        """Return the invariants that a state violates, and update ``reached``."""
+        for prop in phase.properties:
+            is_sought = prop.kind is Kind.REACHABLE and prop.name not in self.reached
+            if is_sought and satisfied(phase, state, prop):
+                self.reached.add(prop.name)
+        return violated_by_state(phase, state)
+
+
+class _Scheduler:
+    """Takes the enabled action that has waited longest. It injects no faults.
+
+    Chance decides only about an action that is new: its place in the queue, which alternative it
+    always takes, and whether it is ever taken if it has no fairness.
+
+    Attributes:
+        queue: A number for each action that has been enabled, the last one taken last.
+    """
+
+    def __init__(self, model: Model, rng: Random) -> None:
+        self.model, self.rng, self.queue = model, rng, list[int]()
+        self._numbers, self._unfair_share = dict[Hashable, int](), rng.choice(UNFAIR_SHARES)
+        self._draws: list[tuple[float, bool]] = []  # by number: which alternative, and whether
+
+    def next_step(self, state: GlobalState) -> Transition | None:
+        """Return the next step, which is pruned only if it must be; None to stutter forever."""
+        model = self.model
+        enabled = {
+            self._number(position, event): (position, event)
+            for position in range(len(model.nodes))
+            for event in events_at(model, state, position)
+            if not isinstance(event, Fail)
+        }
+        for number in filter(enabled.__contains__, self.queue):
+            alternative, is_taken = self._draws[number]
+            steps = [
+                step
+                for step in steps_of_event(model, state, *enabled[number])
+                if not step.outcome.fault and step.target != state
+                if fairness(model, step) is not Fairness.NONE or (is_taken and not step.pruned_by)
+            ]
+            if steps := [step for step in steps if not step.pruned_by] or steps:
+                self.queue.remove(number)
+                self.queue.append(number)
+                return steps[int(alternative * len(steps))]
+        return None
+
+    def _number(self, position: int, event: Event) -> int:
+        action = position, without_rounds(event) if self.model.rounds else event
+        if action not in self._numbers:
+            self._numbers[action] = number = len(self._numbers)
+            self._draws.append((self.rng.random(), self.rng.random() < self._unfair_share))
+            self.queue.insert(self.rng.randint(0, number), number)
+        return self._numbers[action]
+
+
+def _limit(phase: Model) -> int:
+    return STEPS_PER_NODE * max(3, len(phase.nodes)) * (phase.rounds.period if phase.rounds else 1)
+
+
+def _violation_at(cursor: Cursor) -> Violation | None:
+    violated = cursor.violated()
+    if violated or cursor.has_raised:
+        return Violation.of(violated[0] if violated else None, cursor.trace)
+    return None

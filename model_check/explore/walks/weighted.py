@@ -1,0 +1,154 @@
+"""Many weighted random walks, in plain Python. With temporal properties, fair runs branch off."""
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import replace
+from random import Random
+
+import psutil
+
+from paxiom.model_check.explore.clock import now
+from paxiom.model_check.explore.coverage import NO_EFFECT
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
+from paxiom.model_check.explore.simulation import RandomWalkResult, WalkLimits
+from paxiom.model_check.explore.walks.fair import FairRun, FairRuns, require_sampled
+from paxiom.model_check.explore.walks.schedule import Schedule
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind
+
+BRANCH_ONE_IN = (
+    4  # of the states of a walk, from which a fair run begins; so does one from the last
+)
+NO_DECIDED_RUN = "no fair run repeated within its limit and the bounds"
+
+
+def weighted_walks(
+    model: Model, limits: WalkLimits, on_progress: ProgressCallback | None = None
+) -> RandomWalkResult:
+    """Walk until a property is violated or a limit is reached.
+
+    If the model has temporal properties or GST, ``limits.walks`` counts the fair runs.
+    """
+    require_sampled(model)
+    walker = _Walker(model, limits, on_progress)
+    with requiring_purity(model):
+        try:
+            walker.run()
+        except KeyboardInterrupt:
+            walker.stopped = INTERRUPTED
+    return walker.result()
+
+
+class _Walker:
+    def __init__(
+        self, model: Model, limits: WalkLimits, on_progress: ProgressCallback | None
+    ) -> None:
+        self.model, self.limits, self.on_progress = model, limits, on_progress
+        self.start_time, self.process, self.fair = now(), psutil.Process(), FairRuns(model)
+        self.violation: Violation | None = None
+        self.stopped: str | None = None
+        self.undecided: FairRun | None = None  # the first such run
+        self.walks = self.undecided_runs = self.longest = 0
+        self.fingerprints, self.reached, self.closed_gaps = set[int](), set[str](), set[str]()
+        self.actions = Counter[str]()
+
+    def run(self) -> None:
+        rng = Random(self.limits.seed)  # noqa: S311 - not for cryptography
+        for _ in self._walks(rng):
+            self.walks += 1
+            if self.violation or self.walks == self.limits.walks:
+                return
+            self.stopped = self._exceeded_limit()
+            if self.stopped:
+                return
+            if self.on_progress:
+                steps = self.actions.total()
+                self.on_progress(
+                    Progress("walking", walks=self.walks, steps=steps, depth=self.longest)
+                )
+
+    def _walks(self, rng: Random) -> Iterator[None]:
+        """Yield after each walk or, if there are fair runs, after each of those."""
+        while True:
+            walk = Schedule(self.model, Random(rng.random()), self.limits.depth)  # noqa: S311
+            cursors = [walk.cursor, *walk]
+            self._count(walk.cursor.trace)
+            self.reached |= walk.reached
+            self.closed_gaps.update(_closed_gaps(self.model, walk.cursor.trace))
+            if walk.violation or not self.model.has_liveness:
+                self.violation = walk.violation
+                yield
+                continue
+            some = [cursor for cursor in cursors[:-1] if not rng.randrange(BRANCH_ONE_IN)]
+            for cursor in (*some, walk.cursor):
+                for run in self.fair.continuing(cursor, rng):
+                    self._record(run, len(cursor.trace))
+                    yield
+
+    def _record(self, run: FairRun, shared: int) -> None:
+        """Count a fair run, whose first ``shared`` steps are those of its walk."""
+        self.violation = run.violation
+        if not (run.is_decided or run.violation):
+            self.undecided_runs += 1
+            self.undecided = self.undecided or run
+        later = run.after.steps if run.after else ()
+        self._count(replace(run.before, steps=(*run.before.steps[shared:], *later)), shared)
+
+    def _count(self, trace: Trace, earlier: int = 0) -> None:
+        self.fingerprints.update(hash(step.target) for step in trace.steps)
+        self.actions.update(step.outcome.action for step in trace.steps)
+        self.longest = max(self.longest, earlier + len(trace))
+
+    def _exceeded_limit(self) -> str | None:
+        seconds, memory = self.limits.seconds, self.limits.memory
+        if seconds and now() - self.start_time > seconds:
+            return f"reached {seconds:g} seconds"
+        if memory and self.process.memory_info().rss > memory:
+            return f"reached {memory / 1e9:.2f} GB of memory"
+        return None
+
+    def result(self) -> RandomWalkResult:
+        model, reached = self.model, self.reached | self.fair.reached
+        goals = (prop.name for prop in model.all_properties if prop.kind is Kind.REACHABLE)
+        examples, stopped = {name: name in reached for name in goals}, self.stopped
+        undecided = self.undecided if self.undecided_runs == self.walks else None
+        if undecided:
+            stopped = stopped or NO_DECIDED_RUN
+        if unreached := [repr(name) for name, is_reached in examples.items() if not is_reached]:
+            stopped = stopped or f"no walk reached {', '.join(unreached)}"
+        verdict = Verdict.INCOMPLETE if stopped else Verdict.PASSED
+        return RandomWalkResult(
+            model=model.name,
+            explorer="weighted walks",
+            verdict=Verdict.VIOLATED if self.violation else verdict,
+            violation=self.violation,
+            stopped=None if self.violation else stopped,
+            states=max(len(self.fingerprints), 1),
+            exact=True,
+            transitions=self.actions.total(),
+            depth=self.longest,
+            walks=self.walks,
+            fair_runs=self.walks if model.has_liveness else 0,
+            undecided_runs=self.undecided_runs,
+            undecided=undecided.trace if undecided else None,
+            limit=self.limits.depth,
+            seed=self.limits.seed,
+            examples=examples,
+            actions=dict(self.actions),
+            gaps=dict.fromkeys(self.closed_gaps, False),
+            seconds=now() - self.start_time,
+        )
+
+
+def _closed_gaps(model: Model, trace: Trace) -> Iterator[str]:
+    """Yield the warning that each message or timer with an effect disproves."""
+    state = trace.initial
+    for step in trace.steps:
+        handler, _, kind = step.outcome.action.partition(" ")
+        is_changed = step.outcome.local != state.locals[model.nodes.index(step.node)]
+        if handler in NO_EFFECT and (is_changed or step.outcome.executed_effects):
+            yield NO_EFFECT[handler].format(kind)
+        state = step.target or state
