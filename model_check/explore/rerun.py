@@ -298,15 +298,13 @@ def _same_step(cursor: Cursor, scheduled: ScheduledStep, *, exactly: bool) -> Tr
     With ``exactly``, the event must equal the scheduled one, and a fault that interrupts the step
     must occur after the same effects. An alternative must have the same result or the same number.
     """
-    candidates = []
-    for step in cursor.steps(NodeId(scheduled.node)):
+    candidates, key = [], _match_key(scheduled.event)
+    for step in cursor.steps(NodeId(scheduled.node), lambda each: _match_key(_json(each)) == key):
         event, outcome = _json(step.event), step.outcome
         interrupted = outcome.fault is not None and not isinstance(step.event, Fail)
         effects = len(outcome.executed_effects if interrupted else scheduled.effects)
         interruption = outcome.fault.phrase if outcome.fault else None, effects
-        if step.pruned_by or interruption != (scheduled.fault, len(scheduled.effects)):
-            continue
-        if _match_key(event) == _match_key(scheduled.event):
+        if not step.pruned_by and interruption == (scheduled.fault, len(scheduled.effects)):
             candidates.append(((event != scheduled.event, *_distance(outcome, scheduled)), step))
     if not candidates:
         return None

@@ -1,12 +1,12 @@
 """Taking one step at a time. Runs, replays, random schedules and ``explore`` all step this way."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import LONG, unbounded
-from paxiom.model_check.semantics.environment import Outcome
+from paxiom.model_check.semantics.environment import Event, Outcome
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -59,12 +59,17 @@ class Cursor:
         """Whether the last handler raised, so that no step follows."""
         return bool(self.trace.steps) and self.trace.steps[-1].target is None
 
-    def steps(self, node: NodeId | None = None) -> Iterator[Transition]:
+    def steps(
+        self, node: NodeId | None = None, only: Callable[[Event], bool] | None = None
+    ) -> Iterator[Transition]:
         """Yield the enabled steps of one node or of all, and those that a bound prunes."""
-        for position, each in enumerate(() if self.has_raised else self.model.nodes):
-            for step in steps_at(self.model, self.state, position) if node in (None, each) else ():
-                if self.synchronous is None or self._synchronous_step(step):
-                    yield step
+        if self.has_raised:
+            return
+        for position, each in enumerate(self.model.nodes):
+            if node in (None, each):
+                for step in steps_at(self.model, self.state, position, only):
+                    if self.synchronous is None or self._synchronous_step(step):
+                        yield step
 
     def after(self, step: Transition) -> "Cursor":
         """Take one of ``steps`` that is not pruned."""

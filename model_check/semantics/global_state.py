@@ -158,9 +158,15 @@ def successors(model: Model, state: GlobalState) -> Iterator[Transition]:
         yield from steps_at(model, state, position)
 
 
-def steps_at(model: Model, state: GlobalState, position: int) -> Iterator[Transition]:
-    """Yield the enabled steps of one node, including the delivery or loss of messages to it."""
-    for event in events_at(model, state, position):
+def steps_at(
+    model: Model, state: GlobalState, position: int, only: Callable[[Event], bool] | None = None
+) -> Iterator[Transition]:
+    """Yield the enabled steps of one node, including the delivery or loss of messages to it.
+
+    ``only`` selects events before their handlers run.
+    """
+    events = events_at(model, state, position)
+    for event in filter(only, events) if only else events:
         yield from steps_of_event(model, state, position, event)
 
 

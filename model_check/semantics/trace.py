@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import LONG, unbounded
-from paxiom.model_check.semantics.environment import Deliver, sort_concurrent
+from paxiom.model_check.semantics.environment import Deliver, Event, Outcome, sort_concurrent
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -115,15 +115,18 @@ def replay_steps(
 def same_step(model: Model, state: GlobalState, wanted: Transition) -> Transition | None:
     """Return the step enabled in ``state`` that has the event and outcome of ``wanted``, if any."""
 
-    def identity(step: Transition) -> tuple[object, ...]:
-        event, outcome = step.event, step.outcome
-        effects = outcome.alternative and sort_concurrent(model.nodes, outcome.executed_effects)
+    def identity(event: Event) -> object:
         if isinstance(event, Deliver):  # a duplicate may stand in for the original
-            return event.envelope.source, event.envelope.message, outcome.local, effects
-        return event, outcome.local, effects
+            return event.envelope.source, event.envelope.message
+        return event
 
-    enabled = steps_at(model, state, model.nodes.index(wanted.node))
-    return next((each for each in enabled if identity(each) == identity(wanted)), None)
+    def result(outcome: Outcome) -> object:
+        effects = outcome.alternative and sort_concurrent(model.nodes, outcome.executed_effects)
+        return outcome.local, effects
+
+    position, event = model.nodes.index(wanted.node), identity(wanted.event)
+    enabled = steps_at(model, state, position, lambda each: identity(each) == event)
+    return next((x for x in enabled if result(x.outcome) == result(wanted.outcome)), None)
 
 
 def _steps_to(model: Model, state: GlobalState, goal: Goal, length: int) -> tuple[Transition, ...]:
