@@ -163,7 +163,9 @@ class ProtocolMachine(RuleBasedStateMachine):
         self.__examples = settings().max_examples
         self.__model = model = self.__draw_model(context.data.draw)
         require_sampled(model)
-        self.__fair_seed = context.data.draw(SEEDS) if model.has_liveness else 0
+        if model.has_liveness:  # a subclass's teardown need not call the base method
+            seed, teardown = context.data.draw(SEEDS), self.teardown
+            vars(self)["teardown"] = partial(self.__end_fairly, seed, teardown, sys.exception())
         purity = ExitStack()
         purity.enter_context(requiring_purity(model))
         cleanup(partial(self.__finish, purity, sys.exception(), is_final=context.is_final))
@@ -283,11 +285,8 @@ class ProtocolMachine(RuleBasedStateMachine):
             with suppress(ModelError):  # Hypothesis has discarded the example
                 purity.close()
             return
-        own_error = error
-        if error is None and hasattr(self, "run"):
-            error = self.__end_fairly()
         try:
-            purity.__exit__(error and type(error), error, error and error.__traceback__)
+            purity.__exit__(*(sys.exc_info() if error else (None, None, None)))
             if isinstance(error, Violated):
                 confirm(error.model, error.violation)
         except ModelError as impure:
@@ -302,21 +301,22 @@ class ProtocolMachine(RuleBasedStateMachine):
                     test.blamed, test.is_violated = self.__culprits, isinstance(error, Violated)
         if error and is_final:
             self.__explain(error)
-        if error and error is not own_error:
-            raise error
 
-    def __end_fairly(self) -> Exception | None:
-        """Continue the example by a fair run, and return what that raises."""
+    def __end_fairly(
+        self, seed: int, teardown: Callable[[], None], outer: BaseException | None
+    ) -> None:
+        """Continue an example that has passed by a fair run, and then tear it down."""
         test = self.__test
         try:
-            self.__continue_fairly(self.run._cursor, Random(self.__fair_seed))  # noqa: S311
-        except (Violated, ModelError) as error:
-            return error
-        if self.__model.has_liveness:
-            test.examples += 1
-            if not test.has_decided_run and test.examples == min(self.__examples, MAX_UNDECIDED):
-                warn(f"{self.__model.name}: {NO_DECIDED_RUN}", ModelCheckWarning, stacklevel=1)
-        return None
+            if sys.exception() is outer:
+                self.__continue_fairly(self.run._cursor, Random(seed))  # noqa: S311
+                test.examples += 1
+                if not test.has_decided_run and test.examples == min(
+                    self.__examples, MAX_UNDECIDED
+                ):
+                    warn(f"{self.__model.name}: {NO_DECIDED_RUN}", ModelCheckWarning, stacklevel=1)
+        finally:
+            teardown()
 
     def __explain(self, error: BaseException) -> None:
         """Add the trace to an error, with the commands that show and replay it."""

@@ -1,10 +1,10 @@
 """Relations between verdicts on random models: they test the code that both explorers share."""
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
 from dataclasses import replace
 
 import pytest
-from hypothesis import assume, given
+from hypothesis import assume, event, given
 from hypothesis import strategies as st
 
 from paxiom import (
@@ -16,6 +16,8 @@ from paxiom import (
     Network,
     Subject,
     after_gst,
+    check,
+    simulate,
 )
 from paxiom.model_check.explore import breadth_first, engine
 from paxiom.model_check.explore.result import Verdict
@@ -25,7 +27,7 @@ from paxiom.spec.property import Kind, Property
 from support.automata import verdict
 from support.faults import faults_of
 from support.random.properties import PHASES
-from support.random.protocols import TableProtocol, protocols, timer_fairness
+from support.random.protocols import TableProtocol, networks, protocols, timer_fairness
 from support.random.rounds import counting_models
 from support.scripted import N1, N2, model_of
 
@@ -151,6 +153,38 @@ def test_loss_before_gst_keeps_every_violation(model: Model, delivery: Delivery)
 
     assert violated(reliable) <= violated(lossy)
     assert verdict(reliable) == ("VIOLATED" if violated(reliable) else "HOLDS")
+
+
+def sampled(model: Model, names: Iterable[str]) -> set[str]:
+    """Return the temporal properties that fair runs violate, each in a simulation of its own."""
+    reports = (simulate(model, properties=[name], walks=8, depth=6) for name in names)
+    return {report.violated for report in reports if report.violated}
+
+
+@given(models(), st.booleans(), networks(), st.data())
+def test_what_a_fair_run_violates_a_search_violates_too(
+    model: Model,
+    gst: bool,  # noqa: FBT001
+    network: Network,
+    data: st.DataObject,
+) -> None:
+    kept = [each for each in model.properties if each.kind is not Kind.STAYS_REACHABLE]
+    faults = data.draw(st.sampled_from([Faults(), Faults(crashes=1), Faults(crash_stops=1)]))
+    model = replace(model, properties=kept, network=network, faults=faults)
+    model = with_gst(model) if gst else model
+    exhaustive = violated(model)
+
+    assert not sampled(model, {each.name for each in kept} - exhaustive)
+    if exhaustive:
+        event(f"violations are found: {bool(sampled(model, [min(exhaustive)]))}")
+
+
+@given(counting_models())
+def test_a_fair_run_with_unbounded_rounds_agrees_with_the_search(model: Model) -> None:
+    if simulate(model, walks=4, depth=6).violated:
+        report = check(model, max_states=5 * MAX_STATES)
+        assume(not report.stopped)
+        assert report.violated
 
 
 def _order_types(model: Model) -> set[Hashable]:

@@ -55,7 +55,7 @@ def require_sampled(model: Model) -> None:
     if reason := why_not_sampled(model):
         raise ModelError(
             f"model {model.name!r}: {reason}, so random runs cannot check it: use `paxiom check`, "
-            "or choose only invariants from before GST with --property"
+            "or leave properties out with --without or --property"
         )
 
 

@@ -19,9 +19,7 @@ from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind
 
-BRANCH_ONE_IN = (
-    4  # of the states of a walk, from which a fair run begins; so does one from the last
-)
+BRANCH_ONE_IN = 4  # a fair run begins at the last state of a walk, and at one in so many others
 NO_DECIDED_RUN = "no fair run repeated within its limit and the bounds"
 
 

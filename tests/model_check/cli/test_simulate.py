@@ -8,8 +8,7 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.report.trace import files as trace_file
-from support.command import ENDLESS, Run, refused, spawn, write
-from support.lassos import FOR_EVER
+from support.command import ENDLESS, Run, refused, spawn
 
 pytestmark = pytest.mark.thorough
 
@@ -168,9 +167,3 @@ from paxiom.model_check.protocols.paxos.model import paxos
 progress.PLAIN_SECONDS = 0.3
 model = paxos(nodes=3, ballots=3)
 """
-
-
-def test_a_temporal_property_is_referred_to_check(paxiom: Run) -> None:
-    target = f"{write('mine.py', FOR_EVER)}:polite"
-
-    assert "use `paxiom check`" in refused(paxiom("simulate", target))

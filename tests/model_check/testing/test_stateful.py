@@ -449,13 +449,11 @@ def test_a_refinement_check_keeps_the_bounds_that_size_its_spec() -> None:
     assert bounds == [model.workloads]
 
 
-def test_a_machine_needs_a_model_without_temporal_properties() -> None:
+def test_a_machine_needs_a_model() -> None:
     with pytest.raises(UserError, match="Machine has no model: in the body of the class"):
         run_machine(machine_of(None))
     with pytest.raises(UserError, match="expected a Model or a function that returns one"):
         run_machine(machine_of("paxos"))
-    with pytest.raises(ModelError, match="which random tests cannot check"):
-        run_machine(machine_of(paxos(liveness=True)))
 
 
 # --- a subclass's own rules and invariants -----------------------------------------------------

@@ -1,0 +1,169 @@
+"""Fair random runs, in ``simulate``, in sweeps and in stateful tests."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from runpy import run_path
+from typing import Annotated, Any
+
+import pytest
+
+from paxiom import (
+    Bound,
+    Faults,
+    Model,
+    ModelError,
+    Node,
+    Objects,
+    Subject,
+    UserError,
+    Vary,
+    Violated,
+    after_gst,
+    check,
+    simulate,
+)
+from paxiom.model_check.model.errors import ModelCheckWarning
+from paxiom.spec.property import Kind
+from support.automata import Automata, temporal, to
+from support.command import Run, write
+from support.lassos import FOR_EVER
+from support.sampling import machine_of, run_machine
+from support.scripted import N1, model_of
+from support.scripts import execute
+
+ALL_DONE = temporal(Kind.EVENTUALLY_ALWAYS, lambda nodes: {*nodes} <= {"done", None}, Subject.NODES)
+
+
+@pytest.fixture
+def models(tmp_path: Path) -> dict[str, Any]:
+    return run_path(str(write(str(tmp_path / "mine.py"), FOR_EVER)))
+
+
+def working(*, resumes: bool = True, nodes: int = 2, **options: Any) -> Model:
+    """Each node gets done by its timer; after a restart, only if it ``resumes``."""
+    timers = {"busy": to("done")} | ({"restarted": to("done")} if resumes else {})
+    return model_of(Automata((to("busy"),) * nodes, timers), ALL_DONE, **options)
+
+
+def with_gst(model: Model) -> Model:
+    return after_gst(replace(model, properties=()), *model.properties)
+
+
+@pytest.mark.parametrize("name", ["polite", "tired", "moody"])
+def test_a_livelock_or_a_stall_is_violated(name: str, models: dict[str, Any]) -> None:
+    assert simulate(models[name], walks=20).violated == "somebody goes"
+
+
+@pytest.mark.parametrize("name", ["reliable", "impatient"])
+def test_a_live_model_passes_and_never_holds(name: str, models: dict[str, Any]) -> None:
+    report = simulate(models[name], walks=20)
+
+    assert report.verdict.name == "PASSED"
+    assert report.counts
+    assert report.counts.fair_runs == 20
+
+
+@pytest.mark.parametrize("phase", [lambda model: model, with_gst])
+@pytest.mark.parametrize("resumes", [False, True])
+def test_five_nodes_crash_and_stop(phase: Any, *, resumes: bool) -> None:
+    faults = Faults(crashes=1, crash_stops=2)
+    report = simulate(phase(working(resumes=resumes, nodes=5, faults=faults)), walks=60, depth=8)
+
+    assert bool(report) == resumes
+    if not resumes:  # shrunk to the crash, the restart, and at most one step of each other node
+        assert report.trace
+        assert len(report.trace.steps) <= 6
+
+
+def test_an_invariant_after_gst_is_checked() -> None:
+    unfinished = temporal(Kind.ALWAYS, "done".__ne__)
+    model = replace(working(), properties=(), timer_budgets={"timer": 0})
+
+    assert simulate(after_gst(model, unfinished), walks=5).violated == unfinished.name
+
+
+def test_a_lasso_is_shrunk_replayed_and_exported(paxiom: Run) -> None:
+    target = f"{write('mine.py', FOR_EVER)}:polite"
+    found = paxiom("simulate", target, "--trace", "run.json")
+
+    assert found.code == paxiom("replay", "run.json", target).code == 1
+    assert len(json.loads(Path("run.json").read_text())["steps"]) == 2
+    with pytest.raises(Violated, match="somebody goes"):
+        execute(paxiom("show", "run.json", "--format=test").out)
+
+
+@pytest.mark.parametrize("bounds", [(), (Bound("count <= 2", lambda count: count <= 2),)])
+def test_a_run_that_does_not_repeat_is_no_violation(
+    bounds: tuple[Bound, ...], models: dict[str, Any]
+) -> None:
+    report = simulate(replace(models["counting"], bounds=bounds), walks=3, depth=2)
+
+    assert report.verdict.name == "INCOMPLETE"
+    assert report.counts
+    assert report.counts.undecided_runs == 3
+
+
+def test_an_undecided_run_is_saved_if_all_are(paxiom: Run) -> None:
+    target = f"{write('mine.py', FOR_EVER)}:counting"
+    ran = paxiom("simulate", target, "--walks=3", "--trace", "run.json")
+
+    assert ran.code == 3
+    assert "3 of 3 fair runs" in ran.out
+    assert "tick" in paxiom("show", "run.json").out
+
+
+def test_the_same_seed_gives_the_same_runs(models: dict[str, Any]) -> None:
+    one, other = (simulate(models["asking"], walks=9, seed=5).trace for _ in range(2))
+
+    assert one
+    assert one == other
+
+
+def test_a_rate_of_faults_is_not_ignored() -> None:
+    with pytest.raises(UserError, match="omit --fault-one-in"):
+        simulate(working(), fault_one_in=3)
+
+
+def test_a_goal_that_must_stay_reachable_is_refused_until_it_is_left_out() -> None:
+    goal = temporal(Kind.STAYS_REACHABLE)
+    model = replace(working(), properties=(ALL_DONE, goal))
+
+    with pytest.raises(ModelError, match=r"every continuation.*--without"):
+        simulate(model)
+    assert simulate(model, without=[goal.name], walks=3)
+
+
+def test_existing_code_is_refused_with_the_reason() -> None:
+    class Idle(Node):
+        def __init__(self, *_: object) -> None:
+            pass
+
+    with pytest.raises(ModelError, match="existing code may recur"):
+        simulate(model_of(Objects(Idle, (N1,)), ALL_DONE))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("resumes", [False, True])
+def test_a_sweep_decides_configurations_that_no_search_exhausts(*, resumes: bool) -> None:
+    def model(nodes: Annotated[int, Vary(13, 14)] = 13) -> Model:
+        timers = {f"{each}": to("0" if each else "done") for each in range(nodes)}
+        restart = {"restarted": to("done")} if resumes else {}
+        protocol = Automata(tuple(map(to, timers)), timers | restart)
+        return with_gst(model_of(protocol, ALL_DONE, faults=Faults(crashes=1)))
+
+    report = check(model, sweep=True, workers=1, max_seconds=4)
+
+    assert report.verdict.name == ("PASSED" if resumes else "VIOLATED")
+
+
+@pytest.mark.parametrize("phase", [lambda model: model, with_gst])
+def test_a_stateful_test_ends_with_a_fair_run(phase: Any) -> None:
+    run_machine(machine_of(phase(working(faults=Faults(crashes=1)))), 5)
+    with pytest.raises(Violated, match="eventually"):
+        run_machine(machine_of(phase(working(resumes=False, faults=Faults(crashes=1)))))
+
+
+def test_a_stateful_test_warns_if_no_run_was_decided(models: dict[str, Any]) -> None:
+    with pytest.warns(ModelCheckWarning, match="no fair run repeated"):
+        run_machine(machine_of(models["counting"]), 3)
