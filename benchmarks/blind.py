@@ -26,7 +26,7 @@ from paxiom import Model, ModelError, Violated, protocols
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.clock import counting_cpu
 from paxiom.model_check.explore.engine.compiling import ENTRIES, prepare
-from paxiom.model_check.explore.rerun import rerun, steps_of
+from paxiom.model_check.explore.rerun import Counterexample
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.model.ranges import Space
@@ -50,14 +50,14 @@ MISCONFIGURED = {
 CORE_MODELS = (protocols.paxos, protocols.multi_paxos, protocols.raft, protocols.zab, protocols.vr)
 MUTANTS = {f"{x.model_name}.{x.protocol.__name__}": x for x in all_mutants() if x.violates}
 NEW = [name for name, each in MUTANTS.items() if each in HELD_OUT]
+LIVENESS = [name for name, each in MUTANTS.items() if each.arguments.get("liveness")]
 CORE = [
     name
     for name, each in MUTANTS.items()
-    if each.model in CORE_MODELS
-    and name not in (*MISCONFIGURED, *NEW)
-    and not each.arguments.get("liveness")
+    if each.model in CORE_MODELS and name not in (*MISCONFIGURED, *NEW, *LIVENESS)
 ]
-GROUPS = {"core": CORE, "rest": [x for x in MUTANTS if x not in (*CORE, *NEW)], "new": NEW}
+REST = [name for name in MUTANTS if name not in (*CORE, *NEW, *LIVENESS)]
+GROUPS = {"core": CORE, "liveness": LIVENESS, "rest": REST, "new": NEW}
 
 Function = partial[Model]
 
@@ -139,8 +139,9 @@ def function_of(name: str, *, is_correct: bool = False) -> Function:
 def is_false_alarm(name: str, violation: Violation, configuration: str) -> bool:
     """Whether the steps of a counterexample also violate its property without the mutation."""
     correct = function_of(name, is_correct=True)
-    model = Target(name, correct).model(*shlex.split(configuration))
-    return rerun(model, steps_of(violation.trace), violation.name).violation is not None
+    options = shlex.split(configuration)
+    steps = Counterexample.of(Target(name, function_of(name)).model(*options), violation)
+    return steps.reproduced(Target(name, correct).model(*options)) is not None
 
 
 def measure(task: tuple[str, str, float]) -> Measurement:
@@ -211,7 +212,7 @@ def main() -> None:
     """Take the measurements that are missing from the results file, and print the report."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument(
-        "mutants", nargs="*", help="core, rest, new, or MODEL.CLASS; omit for the report alone"
+        "mutants", nargs="*", help="a group, such as core, or MODEL.CLASS; none for the report"
     )
     parser.add_argument("--method", action="append", choices=METHODS, help="default: all")
     parser.add_argument("--seconds", type=float, default=60, help="CPU time for each mutant")
