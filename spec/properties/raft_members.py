@@ -5,8 +5,10 @@ Version)" (2014), section 6. The properties of :mod:`paxiom.spec.properties.raft
 that ``electable_nodes_are_complete`` replaces ``durability``, which assumes a fixed set of voters.
 """
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
+from typing import Self
 
 from paxiom.spec.properties import raft
 from paxiom.spec.properties.replicated_log import CommittedEntry, LogHistory, Names, durability, has
@@ -20,6 +22,7 @@ class ConfigEntry(raft.Entry):
     """A configuration entry. To clients it is a no-op."""
 
     voters: Voters = ()
+    learners: frozenset[Hashable] = frozenset()
 
     def __str__(self) -> str:
         sets = " and ".join(f"{{{', '.join(sorted(map(str, each)))}}}" for each in self.voters)
@@ -34,10 +37,43 @@ class MemberReplica(raft.RaftReplica):
     first: frozenset[Hashable] = field(default=frozenset())
 
     @property
+    def configurations(self) -> tuple[ConfigEntry, ...]:
+        """The initial configuration, and then those in this node's log."""
+        changes = (each for each in self.log if isinstance(each, ConfigEntry))
+        return ConfigEntry(0, voters=(self.first,)), *changes
+
+    @property
     def voters(self) -> Voters:
         """The voters of the latest configuration in this node's log."""
-        changes = (each.voters for each in reversed(self.log) if isinstance(each, ConfigEntry))
-        return next(changes, (self.first,))
+        return self.configurations[-1].voters
+
+    @property
+    def has_committed_its_log(self) -> bool:
+        """A leader must also have left joint consensus, and must not have been removed."""
+        is_settled = len(self.voters) == 1 and self.node in self.voters[0]
+        return is_settled and self.leads and self.commit == len(self.log)
+
+    def members(self, nodes: frozenset[str]) -> frozenset[str]:
+        """Return the voters and learners of the latest configuration."""
+        return nodes & self.configurations[-1].learners.union(*self.voters)
+
+    def is_quorum(self, some: frozenset[str], nodes: frozenset[str]) -> bool:
+        """Whether ``some`` are a quorum of the latest configuration."""
+        return _majorities(some, self.voters)
+
+    def is_electable(self, group: Mapping[str, Self], nodes: frozenset[str]) -> bool:
+        """Nodes may differ in their configurations, so only that of the latest log counts.
+
+        The node must be a voter, or have been one until a change that it does not know to be
+        committed.
+        """
+        is_committed = not any(isinstance(each, ConfigEntry) for each in self.log[self.commit :])
+        in_force = self.configurations[-1 if is_committed else -2 :]
+        return (
+            any(self.node in voters for each in in_force for voters in each.voters)
+            and _last_term_and_index(self) == max(map(_last_term_and_index, group.values()))
+            and self.is_quorum(frozenset(group), nodes)
+        )
 
 
 def _electable_without(
@@ -66,7 +102,7 @@ class MemberMachine(MemberReplica):
     voters_in_use: Voters = ()
 
 
-def _majorities(nodes: set[Hashable], voters: Voters) -> bool:
+def _majorities(nodes: AbstractSet[Hashable], voters: Voters) -> bool:
     return all(2 * len(nodes & each) > len(each) for each in voters)
 
 

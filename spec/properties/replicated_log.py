@@ -8,10 +8,10 @@ Version)" (2014), Figure 3.
 
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import combinations
-from typing import ClassVar
+from typing import ClassVar, Self
 
 from paxiom.spec.properties.linearizability import Calls
 from paxiom.spec.property import (
@@ -170,6 +170,10 @@ class LogReplica(ABC):
         """Whether ``some`` of all ``nodes`` are a quorum in this node's view."""
         return 2 * len(some) > len(nodes)
 
+    def is_electable(self, group: Mapping[str, Self], nodes: frozenset[str]) -> bool:
+        """Whether ``group``, some connected nodes that include this one, could elect it."""
+        return self.is_quorum(frozenset(group), nodes)
+
 
 def has(replica: LogReplica, committed: CommittedEntry) -> bool:
     """Whether the replica's log holds the committed entry at that entry's index."""
@@ -201,27 +205,32 @@ def termination(replicas: Observations) -> bool:
     it reaches.
     """
     nodes = frozenset(replicas.names)
-    running = {node: replicas[node] for node in replicas.names if replicas[node] is not None}
+    running = [node for node in replicas.names if replicas[node] is not None]
 
-    def is_stable(name: str, leader: LogReplica) -> bool:
-        reached = [node for node in running if replicas.reaches(name, node)]
-        in_term = frozenset(node for node in reached if running[node].term == leader.term)
-        members = leader.members(nodes).intersection(reached)
+    def is_stable_leader(name: str) -> bool:
+        leader: LogReplica = replicas[name]
+        reached = frozenset(node for node in running if replicas.reaches(name, node))
+        in_term = frozenset(node for node in reached if replicas[node].term == leader.term)
+        members = leader.members(nodes) & reached
         return (
             leader.has_committed_its_log
             and leader.is_quorum(in_term, nodes)
-            and all(running[node].applied == leader.commit for node in members)
+            and all(replicas[node].applied == leader.commit for node in members)
         )
 
-    if any(is_stable(name, replica) for name, replica in running.items()):
-        return True
-    connected = [
-        frozenset(some)
-        for size in range(len(running), 0, -1)
-        for some in combinations(running, size)
-        if all(replicas.reaches(*link) for link in combinations(some, 2))
-    ]
-    return not any(each.is_quorum(some, nodes) for each in running.values() for some in connected)
+    return any(map(is_stable_leader, running)) or not any(
+        candidate.is_electable(group, nodes)
+        for group in _connected_groups(replicas, running)
+        for candidate in group.values()
+    )
+
+
+def _connected_groups(replicas: Observations, nodes: list[str]) -> Iterator[dict[str, LogReplica]]:
+    """Yield each subset of ``nodes`` in which every link works, largest first."""
+    for size in range(len(nodes), 0, -1):
+        for group in combinations(nodes, size):
+            if all(replicas.reaches(*link) for link in combinations(group, 2)):
+                yield {node: replicas[node] for node in group}
 
 
 @always_eventually(Subject.NODES)

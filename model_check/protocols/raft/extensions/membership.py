@@ -42,7 +42,8 @@ Nodes = tuple[NodeId, ...]
 def observe_entry(entry: Entry) -> plain_spec.Entry:
     """Return the part of an entry that properties observe."""
     if isinstance(entry.command, Configuration):
-        return spec.ConfigEntry(entry.term, voters=majorities(entry.command))
+        voters, learners = majorities(entry.command), entry.command.learners
+        return spec.ConfigEntry(entry.term, voters=voters, learners=learners)
     return observe_command(entry)
 
 
