@@ -38,8 +38,10 @@ class ProtocolModel(Parameters):
 
 
 def default_faults(*, liveness: bool, refinement: bool) -> Faults:
-    """Allow one crash, except in liveness and refinement checks, which would then take minutes."""
-    return Faults() if liveness or refinement else Faults(crashes=1)
+    """Allow one crash; a crash-stop in a liveness check; none in a refinement check, for speed."""
+    if refinement:
+        return Faults()
+    return Faults(crash_stops=1) if liveness else Faults(crashes=1)
 
 
 def default_network(*, liveness: bool, refinement: bool) -> Network:
