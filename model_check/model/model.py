@@ -409,7 +409,7 @@ class Model:
 
     @property
     def drains_before_gst(self) -> bool:
-        """Whether GST occurs only in states without a message in flight."""
+        """Whether GST waits until no message is in flight, except to nodes that have stopped."""
         reliable = self.network.delivery is Delivery.FIFO and not self.network.lossy
         return self.empty_at_gst and reliable
 

@@ -134,7 +134,7 @@ def _at_gst(model: Model) -> Iterator[str]:
         return
     restarted = " in which crashed nodes have restarted" if model.restarts_before_gst else ""
     if model.drains_before_gst:
-        yield f"may occur only in states{restarted} with no message in flight"
+        yield f"may occur only in states{restarted} with no message in flight that can arrive"
         return
     yield f"may occur in any reachable state{restarted}"
     if model.empty_at_gst:

@@ -474,8 +474,10 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
 
 def allows_gst(model: Model, state: GlobalState) -> bool:
     """Whether GST may occur in ``state``."""
-    if model.drains_before_gst and state.flight:
-        return False
+    if model.drains_before_gst:
+        receivers = {model.nodes.index(each.to) for each in envelopes_of(model, state.flight)}
+        if any(state.locals[at].status is not Status.STOPPED for at in receivers):
+            return False
     return not (model.restarts_before_gst and any(x.status is Status.DOWN for x in state.locals))
 
 

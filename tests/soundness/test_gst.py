@@ -74,6 +74,14 @@ def test_draining_before_gst_is_a_printed_assumption() -> None:
         engine.explore(after_gst(model_of(busy, network=fifo), DONE, empty_at_gst=True))
 
 
+def test_a_message_to_a_node_that_has_stopped_does_not_delay_gst() -> None:
+    """A message to n1 is always in flight, and n2 is never done."""
+    busy = Automata((to("a", n1="m"), to("idle")), {}, {("a", "m"): to("a", n1="m")})
+    model = model_of(busy, network=Network(delivery=Delivery.FIFO), faults=Faults(crash_stops=1))
+
+    assert verdict(after_gst(model, DONE, empty_at_gst=True)) == "VIOLATED"
+
+
 @pytest.mark.parametrize("empty_at_gst", [False, True])
 def test_a_message_waits_for_its_receiver_only_if_the_network_keeps_it(
     *, empty_at_gst: bool

@@ -12,7 +12,7 @@ from paxiom.model_check.explore.engine.kernel.states import SHARDS
 from paxiom.model_check.explore.engine.paths import path_to
 from paxiom.model_check.explore.engine.search import Search, ViolationSite
 from paxiom.model_check.explore.engine.tables.steps import Tables
-from paxiom.model_check.model.environment import Delivery
+from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Budgets
 from paxiom.model_check.semantics.environment import LocalState, OptionalEnvelope
@@ -81,13 +81,12 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
     assert after_gst
     slots += [tables.history_slot] if after_gst.has_monitor else []
     classes = tables.c.local if search.model.empty_at_gst else _classes_at_gst(tables, after_gst)
+    delays_gst = _components_that_delay_gst(tables, search.model)
     shallowest = dict[tuple[int, ...], int]()
     for number, shard in enumerate(store.shards):
         words = shard.words[: shard.count * store.width]
         indices = store.components(words, slots) * store.slots + slots
-        eligible = np.flatnonzero(
-            ~(tables.c.inbox[indices].any(axis=1) & search.model.drains_before_gst)
-        )
+        eligible = np.flatnonzero(~delays_gst[indices].any(axis=1))
         rows = classes[indices[eligible]]
         for row, first in zip(*np.unique(rows, axis=0, return_index=True), strict=True):
             key, state = tuple(row.tolist()), int(eligible[first]) * SHARDS + number
@@ -98,6 +97,18 @@ def states_at_gst(search: Search) -> Iterator[tuple[GlobalState, int]]:
         before = global_state_of(tables, store.ids(state))
         if allows_gst(search.model, before):
             yield state_at_gst(search.model, before), state
+
+
+def _components_that_delay_gst(tables: Tables, model: Model) -> NDArray[np.bool_]:
+    """Mark the components with messages that must arrive before GST."""
+    c = tables.c
+    delays = np.zeros(len(c.local), np.bool_)
+    if model.drains_before_gst:
+        for index in c.order[: c.sizes[maps.SIZE_COMPONENTS]].tolist():
+            local = tables.objects.locals[int(c.local[index])][1]
+            if isinstance(local, LocalState) and local.status is not Status.STOPPED:
+                delays[index] = c.inbox[index]
+    return delays
 
 
 def _classes_at_gst(tables: Tables, after_gst: Model) -> NDArray[np.uint32]:
