@@ -19,7 +19,8 @@ Departures. Ballots are ordered by round, then by the proposer's name, and a pro
 lowest ballot above every ballot it knows of. An acceptor that votes raises its promise to the
 ballot of the vote. PMS does not state this rule, but safety depends on it: see
 :meth:`Paxos.promise_after_vote`. A learner keeps only the last vote of each acceptor: it may miss a
-chosen value, but never decides wrongly.
+chosen value, but never decides wrongly. A proposer does not know whether other learners have
+decided, so it keeps proposing for them: see :meth:`Paxos.retries`.
 
 Left out: leader election (any proposer may retry at any time), rejections (a stale request is
 ignored), spreading a decision among learners.
@@ -180,6 +181,13 @@ class Paxos(Protocol[Server, Message]):
         """A value is chosen once a quorum has voted for it in one ballot (PMS §2.2)."""
         return self.phase2.is_quorum({node for node, cast in votes if cast == vote})
 
+    def retries(self, server: Server) -> bool:
+        """A learner that has missed the votes needs another proposal to learn from (PMS §2.3).
+
+        So a proposer stops only once it has decided, and no other node is among ``learners``.
+        """
+        return server.decided is None or any(node != server.id for node in self.learners)
+
     def stable(self, server: Server) -> Stable:
         """Before sending, persist the promise, the vote and the highest ballot used (PMS §2.5)."""
         return Stable(server.acceptor or Acceptor(), server.used)
@@ -222,8 +230,8 @@ class Paxos(Protocol[Server, Message]):
         return self.prepare(state, command)
 
     def timers(self, state: Server) -> Iterable[Timer]:
-        """A proposer may time out at any time until it learns the decision."""
-        return (Timer.RETRY,) if state.proposer and not state.decided else ()
+        """A proposer may time out at any time, for as long as it retries."""
+        return (Timer.RETRY,) if state.proposer and self.retries(state) else ()
 
     def fire(self, state: Server, timer: Hashable) -> Step[Server]:
         """Retry with a higher ballot."""

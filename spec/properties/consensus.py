@@ -4,15 +4,23 @@ After Cachin, Guerraoui and Rodrigues, "Introduction to Reliable and Secure Dist
 (2011), chapter 5: uniform consensus, so decisions of nodes that later crash count too. The
 properties read a history variable that accumulates proposals and decisions.
 
-Two properties are weaker than in the book. Termination requires only that some node decides, rather
-than every correct node, and integrity allows a node to decide the same value again.
+Integrity is weaker than in the book: it allows a node to decide the same value again. In the book
+every node proposes and decides; here termination requires a decision of each node that learns.
 """
 
 from collections import Counter
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
 
-from paxiom.spec.property import Explanation, Subject, always, leads_to, reachable, step
+from paxiom.spec.property import (
+    Explanation,
+    Observations,
+    Subject,
+    always,
+    leads_to,
+    reachable,
+    step,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,18 +108,27 @@ def some_decision(history: ConsensusHistory) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class ProposalStatus:
-    """Whether a node is proposing a value, and whether it has decided."""
+class Participant:
+    """The roles of a node, and whether it has decided.
+
+    ``quorums`` are the sets of acceptors with which a proposer can get a value chosen.
+    """
 
     proposes: bool
-    decides: bool
+    accepts: bool
+    learns: bool
+    has_decided: bool
+    quorums: tuple[frozenset[str], ...]
 
 
-def _proposed(nodes: tuple[ProposalStatus | None, ...]) -> bool:
-    return any(node and node.proposes for node in nodes)
+def _a_proposer_has_a_quorum(nodes: Observations) -> bool:
+    acceptors = {name for name in nodes.names if nodes[name] and nodes[name].accepts}
+    proposers = (node for node in nodes if node and node.proposes)
+    return any(quorum <= acceptors for proposer in proposers for quorum in proposer.quorums)
 
 
-@leads_to(Subject.NODES, after=_proposed)
-def termination(nodes: tuple[ProposalStatus | None, ...]) -> bool:
-    """If a node is proposing a value, some node eventually decides."""
-    return any(node and node.decides for node in nodes)
+@leads_to(Subject.NODES, after=_a_proposer_has_a_quorum)
+def termination(nodes: Observations) -> bool:
+    """If a proposer and a quorum keep running, every running learner eventually decides."""
+    learners = (node for node in nodes if node and node.learns)
+    return all(node.has_decided for node in learners) or not _a_proposer_has_a_quorum(nodes)

@@ -1,14 +1,17 @@
 """Single-decree Paxos in a bounded environment."""
 
+from functools import partial
 from typing import Annotated
 
 from paxiom.impl.ballots import Ballot
-from paxiom.impl.names import values
+from paxiom.impl.names import MAX_LABELS, NodeId, values
 from paxiom.impl.paxos import Paxos, Server
+from paxiom.impl.quorum import Joint, minimal_quorums
 from paxiom.model_check.model.environment import Bound, Network, Requests, UnboundedRounds
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import ConsensusMonitor
+from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import (
@@ -23,7 +26,6 @@ from paxiom.model_check.protocols.parameters import (
     ProtocolModel,
     Refines,
     RequestCount,
-    ValueCount,
     default_faults,
 )
 from paxiom.model_check.protocols.paxos.refinement import PaxosMapping
@@ -31,7 +33,7 @@ from paxiom.model_check.protocols.paxos.refinement import refinement as refineme
 from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties.consensus import (
-    ProposalStatus,
+    Participant,
     agreement,
     integrity,
     irrevocability,
@@ -41,15 +43,26 @@ from paxiom.spec.properties.consensus import (
 )
 
 
-def last_round(server: Server) -> int:
-    """Return the highest round that a node has used or promised."""
-    promised = server.acceptor.promised if server.acceptor else None
-    return max((ballot.round for ballot in (server.used, promised) if ballot), default=0)
+def last_round(server: Server) -> int | None:
+    """Return the highest round that a node has used or promised; None if it has lost its disk."""
+    if server.acceptor is None:
+        return None
+    known = (server.used, server.acceptor.promised)
+    return max((ballot.round for ballot in known if ballot), default=0)
 
 
-def progress(server: Server) -> ProposalStatus:
-    """Return whether a node is proposing, and whether it has decided."""
-    return ProposalStatus(server.proposer is not None, server.decided is not None)
+def participant(
+    learners: tuple[NodeId, ...], quorums: tuple[frozenset[NodeId], ...], server: Server
+) -> Participant:
+    """Return the part of a node that termination observes."""
+    proposes = server.proposer is not None
+    return Participant(
+        proposes=proposes,
+        accepts=server.acceptor is not None,
+        learns=server.id in learners if learners else proposes,
+        has_decided=server.decided is not None,
+        quorums=quorums,
+    )
 
 
 class PaxosModel(ProtocolModel):
@@ -60,8 +73,8 @@ class PaxosModel(ProtocolModel):
     is assigned to the lowest-numbered nodes. Sources: Lamport, Paxos Made Simple; Howard, Malkhi
     and Spiegelman, Flexible Paxos, OPODIS 2016.
 
-    Unless faults are specified, one node may crash and restart. With ``liveness`` or
-    ``refinement``, the default is no faults.
+    Unless faults are specified, one node may crash and restart. With ``liveness`` one may stop
+    instead, and with ``refinement`` none fails.
     """
 
     protocol: type[Paxos] = Paxos
@@ -72,7 +85,11 @@ class PaxosModel(ProtocolModel):
         "Number of nodes that may propose (default: one per ballot, up to all nodes).",
         Vary(None, 2),
     ] = None
-    value_count: ValueCount = 2
+    value_count: Annotated[
+        int | None,
+        "Number of distinct values that clients propose (default: 2, or 1 with ``liveness``).",
+        Limits(1, MAX_LABELS),
+    ] = None
     requests: Annotated[RequestCount, "Maximum number of client requests per proposer."] = 1
     learners: Annotated[
         int,
@@ -86,7 +103,11 @@ class PaxosModel(ProtocolModel):
     grid_rows: GridRows = None
     network: AnyNetwork = Network()
     faults: CrashFaults = None
-    liveness: Annotated[bool, "Also check termination after GST."] = False
+    liveness: Annotated[
+        bool,
+        "Also check termination after GST: every running learner decides, or with no learners, "
+        "every proposer.",
+    ] = False
     refinement: Refines = False
 
     def build(self) -> Model:
@@ -95,7 +116,8 @@ class PaxosModel(ProtocolModel):
         require_counts(
             self.model_name, 0, self.nodes, proposers=self.proposers, learners=self.learners
         )
-        names, ballots, commands = self.names, self.ballots, values(self.value_count)
+        names, ballots = self.names, self.ballots
+        commands = values(self.value_count or (1 if self.liveness else 2))
         proposer_nodes = names[: self.proposers or min(ballots, self.nodes)]
         ranked = sorted(proposer_nodes)  # the order in which ballots break ties
         require_counts(self.model_name, 1, self.nodes, acceptors=self.acceptors)
@@ -125,10 +147,11 @@ class PaxosModel(ProtocolModel):
             symmetry=(commands,),
         )
         if self.liveness:
+            both_phases = Joint(quorums.first, quorums.second)
             model = after_gst(
                 model,
                 termination,
-                observe=progress,
+                observe=partial(participant, names[: self.learners], minimal_quorums(both_phases)),
                 rounds=UnboundedRounds(current=last_round, max_gap=ballots + 1),
                 empty_at_gst=True,
             )

@@ -120,3 +120,32 @@ class DisjointQuorums(Paxos):
 
     (Whittaker et al. 2021, reporting a bug in DPaxos)
     """
+
+
+# --- liveness -------------------------------------------------------------------------------------
+
+
+@mutant(paxos, "termination", liveness=True, faults=Faults(), nodes=2, ballots=1, learners=2)
+class StopsOnceDecided(Paxos):
+    """A proposer stops once it has decided, although another learner may have missed the votes."""
+
+    def retries(self, server: Server) -> bool:
+        return server.decided is None
+
+
+@mutant(paxos, "termination", liveness=True, faults=Faults(), nodes=2, ballots=1)
+class NeverRetries(Paxos):
+    """A proposer does not try again if its ballot fails (sergey-melnychuk/uppercut#9)."""
+
+    def retries(self, server: Server) -> bool:
+        return False
+
+
+@mutant(
+    paxos, "termination", liveness=True, faults=Faults(), nodes=2, ballots=1, network=DUPLICATING
+)
+class RetriesSameBallot(Paxos):
+    """A proposer retries in the same ballot, which an acceptor does not promise twice."""
+
+    def next_ballot(self, server: Server) -> Ballot:
+        return server.proposer.ballot if server.proposer else super().next_ballot(server)

@@ -88,7 +88,7 @@ def test_a_mutant_is_found_with_a_shortest_counterexample(mutant: KnownMutant) -
     violation = counterexample(mutant.name)
 
     assert (violation.name, len(violation.trace)) == (mutant.violates, mutant.length)
-    if mutant.model is paxos or mutant in RAFT.mutants:
+    if (mutant.model is paxos and "liveness" not in mutant.arguments) or mutant in RAFT.mutants:
         assert replay_causal_cone(mutant.mutant_model(), violation), (
             "its causal slice violates it too"
         )

@@ -1,16 +1,20 @@
 """Each property of consensus, with a history that satisfies it and one that breaks it."""
 
+from dataclasses import replace
+
 import pytest
 
 from paxiom.spec.properties.consensus import (
     ConsensusHistory,
+    Participant,
     agreement,
     integrity,
     irrevocability,
     some_decision,
+    termination,
     validity,
 )
-from paxiom.spec.property import Kind, Subject, always, step
+from paxiom.spec.property import Kind, Observations, Subject, always, step
 
 PROPOSED = ConsensusHistory().propose("a").propose("b")
 DECIDED = PROPOSED.decide("n1", "a").decide("n2", "a")
@@ -159,3 +163,35 @@ def test_a_kind_of_property_over_the_wrong_subject_is_rejected(declare, subject,
 
     with pytest.raises(ValueError, match=advice):
         declare(subject)(changes)
+
+
+LEARNER = Participant(
+    proposes=False,
+    accepts=True,
+    learns=True,
+    has_decided=False,
+    quorums=(frozenset("ab"), frozenset("ac")),
+)
+INFORMED = replace(LEARNER, has_decided=True)
+PROPOSER = replace(INFORMED, proposes=True)
+
+
+@pytest.mark.parametrize(
+    ("nodes", "is_satisfied"),
+    [
+        ((PROPOSER, INFORMED, INFORMED), True),
+        ((PROPOSER, INFORMED, LEARNER), False),
+        ((PROPOSER, None, LEARNER), False),
+        ((PROPOSER, INFORMED, None), True),
+        ((PROPOSER, INFORMED, replace(LEARNER, learns=False)), True),
+        ((INFORMED, INFORMED, LEARNER), True),  # no proposer
+        ((None, PROPOSER, LEARNER), True),  # a majority, but no quorum
+        ((PROPOSER, None, replace(LEARNER, accepts=False)), True),
+    ],
+)
+def test_every_running_learner_must_decide_while_a_proposer_has_a_quorum(
+    nodes: tuple[Participant | None, ...], *, is_satisfied: bool
+) -> None:
+    named = type("Nodes", (Observations,), {"_positions": {"a": 0, "b": 1, "c": 2}})
+
+    assert termination(named(nodes)) is is_satisfied
