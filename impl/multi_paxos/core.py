@@ -19,11 +19,12 @@ Departures. PMMC's scout and commander processes are replaced by the roles ``Can
 ``Leader``. The same nodes also act as PMMC's replicas: commands go directly to the leader, which
 assigns each a slot. An acceptor keeps only its last vote in each slot (PMMC §4.1). It reports these
 votes starting at the first slot that the candidate does not know to be decided. A preempted leader
-is not notified: it steps down when its own acceptor receives a higher ballot.
+is not notified: it steps down when its own acceptor receives a higher ballot. An idle leader may be
+silent, and a node that has missed the decisions of an earlier leader stays behind. So the core is
+safe, but only :mod:`paxiom.impl.multi_paxos.catch_up` terminates.
 
-Left out: a policy for starting elections (any of ``leaders`` may campaign at any time); catching up
-on decisions of earlier leaders (see :mod:`paxiom.impl.multi_paxos.catch_up`); discarding slots that
-all nodes have applied; reconfiguration; reads (see :mod:`paxiom.impl.multi_paxos.lease`).
+Left out: a policy for starting elections (any of ``leaders`` may campaign at any time); discarding
+slots that all nodes have applied; reconfiguration; reads (:mod:`paxiom.impl.multi_paxos.lease`).
 """
 
 from collections.abc import Hashable, Iterable

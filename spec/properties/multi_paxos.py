@@ -6,9 +6,9 @@ replicas. Applied commands are recorded in the history of :mod:`.replicated_log`
 a ballot plays the role of a term.
 """
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Self
 
 from paxiom.spec.properties.replicated_log import (
     LogHistory,
@@ -17,7 +17,7 @@ from paxiom.spec.properties.replicated_log import (
     applied_was_requested,
     state_machine_safety,
 )
-from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
+from paxiom.spec.property import Explanation, Subject, always, step
 
 Commands = frozenset[tuple[int, Hashable]]  # (slot, command) pairs; a no-op is None
 
@@ -39,6 +39,37 @@ class MultiPaxosReplica:
     decided: Commands
     applied: int
     leading: Leadership | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class MultiPaxosProgress:
+    """The observation of a node for :func:`.replicated_log.termination`.
+
+    ``term`` is the highest ballot that it has promised or leads. ``quorums`` are the sets of nodes
+    that can elect one of themselves and decide commands.
+    """
+
+    term: Any
+    applied: int
+    has_committed_its_log: bool
+    quorums: tuple[frozenset[str], ...]
+
+    @property
+    def commit(self) -> int:
+        """The last slot up to which the node knows all decisions."""
+        return self.applied
+
+    def members(self, nodes: frozenset[str]) -> frozenset[str]:
+        """Return the nodes that must apply the log: all of them."""
+        return nodes
+
+    def is_quorum(self, some: frozenset[str], nodes: frozenset[str]) -> bool:
+        """Whether ``some`` of all ``nodes`` include one of the quorums."""
+        return any(quorum <= some for quorum in self.quorums)
+
+    def is_electable(self, group: Mapping[str, Self], nodes: frozenset[str]) -> bool:
+        """Whether ``group`` could elect one of its nodes."""
+        return self.is_quorum(frozenset(group), nodes)
 
 
 def in_slot(slot: int, command: Hashable) -> str:
@@ -161,13 +192,6 @@ def stable_decisions(before: MultiPaxosReplica | None, after: MultiPaxosReplica 
     if before is None or after is None:
         return True
     return before.decided <= after.decided and before.applied <= after.applied
-
-
-@always_eventually(Subject.NODES)
-def a_leader_applies_its_proposals(replicas: tuple[MultiPaxosReplica | None, ...]) -> bool:
-    """Some leader has applied all its proposals."""
-    leading = ((each, each.leading) for each in replicas if each)
-    return any(leader and leader.next == each.applied + 1 for each, leader in leading)
 
 
 SAFETY = (

@@ -1,10 +1,14 @@
 """Multi-Paxos in a bounded environment."""
 
+from dataclasses import replace
+from functools import partial
 from typing import Annotated
 
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import Leader, MultiPaxos, Retired, Server, Timer
-from paxiom.impl.names import values
+from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
+from paxiom.impl.names import NodeId, values
+from paxiom.impl.quorum import Joint, Threshold, minimal_quorums
 from paxiom.model_check.model.environment import Bound, Requests, UnboundedRounds
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, after_gst
@@ -18,7 +22,6 @@ from paxiom.model_check.protocols.parameters import (
     DUPLICATING,
     Acceptors,
     AnyNetwork,
-    Ballots,
     CrashFaults,
     GridRows,
     NodeCount,
@@ -34,7 +37,7 @@ from paxiom.model_check.protocols.parameters import (
 from paxiom.model_check.protocols.quorums import phases
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import multi_paxos as spec
-from paxiom.spec.properties.replicated_log import some_commit, some_leader
+from paxiom.spec.properties.replicated_log import some_commit, some_leader, termination
 from paxiom.spec.property import DOWN, Down
 
 
@@ -50,8 +53,28 @@ def replica(server: Server) -> spec.MultiPaxosReplica | Down:
     return spec.MultiPaxosReplica(server.acceptor.promised, decided, server.applied, leadership)
 
 
-def last_round(server: Server) -> int:
-    """Return the highest round that a node has used or promised."""
+def progress(
+    quorums: tuple[frozenset[NodeId], ...], server: Server
+) -> spec.MultiPaxosProgress | Down:
+    """Return the part of a node that termination observes."""
+    match server.role:
+        case Retired():
+            return DOWN
+        case Leader(ballot, next_slot):
+            return spec.MultiPaxosProgress(
+                ballot, server.applied, next_slot == server.applied + 1, quorums
+            )
+        case _:
+            promised = server.acceptor.promised
+            return spec.MultiPaxosProgress(
+                promised, server.applied, has_committed_its_log=False, quorums=quorums
+            )
+
+
+def last_round(server: Server) -> int | None:
+    """Return the highest round that a node has used or promised; None if it has lost its disk."""
+    if isinstance(server.role, Retired):
+        return None
     known = (server.stable.used, server.acceptor.promised)
     return max((ballot.round for ballot in known if ballot), default=0)
 
@@ -62,16 +85,23 @@ class MultiPaxosModel(ProtocolModel):
     Checks state machine safety and invariants of each slot. Ballots are numbered as in the paxos
     model. Source: Lamport, Paxos Made Simple, section 3.
 
-    Unless faults are specified, one node may crash and restart. With ``liveness`` or
-    ``refinement``, the default is no faults.
+    Unless faults are specified, one node may crash and restart. With ``liveness`` one may stop
+    instead, and with ``refinement`` none fails.
     """
 
     protocol: type[MultiPaxos] = MultiPaxos
     nodes: NodeCount = 3
     leaders: Annotated[
-        int | None, "Number of nodes that may lead (default: one per ballot).", Vary(None, 2)
+        int | None,
+        "Number of nodes that may lead (default: one per ballot, or all with ``liveness``).",
+        Vary(None, 2),
     ] = None
-    ballots: Annotated[Ballots, Vary(1, 2, 3)] = 2
+    ballots: Annotated[
+        int | None,
+        "Maximum number of ballots (default: 2; with ``liveness``, 1 before GST).",
+        Limits(1),
+        Vary(1, 2, 3),
+    ] = None
     slots: Annotated[Slots, Vary(1, 2, 3)] = 2
     value_count: Annotated[ValueCount, Vary(2, 1)] = 1
     requests: Annotated[RequestCount, "Maximum number of client requests per leader."] = 1
@@ -89,9 +119,11 @@ class MultiPaxosModel(ProtocolModel):
     grid_rows: GridRows = None
     network: AnyNetwork = DUPLICATING
     faults: CrashFaults = None
-    liveness: Annotated[bool, "Also check that, after GST, a leader's proposals are applied."] = (
-        False
-    )
+    liveness: Annotated[
+        bool,
+        "Also check termination after GST. That needs heartbeats and catching up, so CatchUpPaxos "
+        "replaces MultiPaxos: derive a variant from that class.",
+    ] = False
     refinement: Refines = False
 
     def build(self) -> Model:
@@ -99,10 +131,11 @@ class MultiPaxosModel(ProtocolModel):
         faults = self.faults or default_faults(liveness=self.liveness, refinement=self.refinement)
         require_counts(self.model_name, 0, self.nodes, leaders=self.leaders, learners=self.learners)
         names, commands = self.names, values(self.value_count)
-        ballots, slots = self.ballots, self.slots
-        candidates = names[: self.leaders or min(ballots, self.nodes)]
+        ballots, slots = self.ballots or (1 if self.liveness else 2), self.slots
+        candidates = names[: self.leaders or (self.nodes if self.liveness else ballots)]
         require_counts(self.model_name, 1, self.nodes, acceptors=self.acceptors)
         quorums = phases(names[: self.acceptors], self.phase1, self.phase2, self.grid_rows)
+        protocol = CatchUpPaxos if self.liveness and self.protocol is MultiPaxos else self.protocol
         ranked = sorted(candidates)  # the order in which ballots break ties
 
         def ballot_number(ballot: Ballot) -> int:
@@ -116,7 +149,7 @@ class MultiPaxosModel(ProtocolModel):
 
         model = Model(
             name=self.model_name,
-            protocol=self.protocol(
+            protocol=protocol(
                 nodes=names,
                 phase1=quorums.first,
                 phase2=quorums.second,
@@ -138,9 +171,12 @@ class MultiPaxosModel(ProtocolModel):
             symmetry=(commands,),
         )
         if self.liveness:
+            can_lead = Joint(Joint(quorums.first, quorums.second), Threshold(candidates, 1))
+            premise = "termination needs a running quorum of each phase, and a node that may lead"
             model = after_gst(
-                model,
-                spec.a_leader_applies_its_proposals,
+                replace(model, assumptions=(premise,)),
+                termination,
+                observe=partial(progress, minimal_quorums(can_lead)),
                 election_timers=(Timer.ELECTION,),
                 rounds=UnboundedRounds(current=last_round, max_gap=ballots + 1),
                 empty_at_gst=True,

@@ -8,6 +8,7 @@ from collections.abc import Hashable
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import (
     NOOP,
+    Accept,
     Acceptor,
     Candidate,
     Leader,
@@ -17,6 +18,7 @@ from paxiom.impl.multi_paxos import (
     Stable,
     Vote,
 )
+from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Persist
 from paxiom.impl.quorum import minimal_quorums
@@ -312,3 +314,43 @@ class ReusesBallots(MultiPaxos):
 
     def next_ballot(self, server: Server) -> Ballot:
         return Ballot(1, server.id)
+
+
+# --- liveness -------------------------------------------------------------------------------------
+
+
+@mutant(multi_paxos, "termination", liveness=True, faults=Faults(), nodes=2)
+class NeverResendsProposals(CatchUpPaxos):
+    """A leader does not resend a proposal that acceptors have missed (zowens/paxos-rs#79)."""
+
+    def proposals_to_resend(self, leader: Leader) -> list[Accept]:
+        return []
+
+
+@mutant(multi_paxos, "termination", liveness=True, faults=CRASH, nodes=2)
+class WithholdsEarlierDecisions(CatchUpPaxos):
+    """A node passes on only the decisions of the current ballot, as the core's leader does."""
+
+    def decisions_to_send(self, server: Server, applied: int) -> list[Vote]:
+        missing = super().decisions_to_send(server, applied)
+        return [vote for vote in missing if vote.ballot == server.acceptor.promised]
+
+
+@mutant(
+    multi_paxos,
+    "termination",
+    liveness=True,
+    faults=Faults(),
+    nodes=2,
+    ballots=2,
+    phase1=1,
+    slots=1,
+)
+class IgnoresBallotOfHeartbeat(CatchUpPaxos):
+    """A node that has missed the new leader's Prepare stays in its old ballot.
+
+    (haraldng/omnipaxos#67)
+    """
+
+    def promise_after_progress(self, acceptor: Acceptor, ballot: Ballot) -> Ballot:
+        return acceptor.promised or ballot

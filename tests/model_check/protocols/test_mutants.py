@@ -76,7 +76,7 @@ def test_a_mutant_derives_from_the_protocol_of_its_model_or_a_known_variant() ->
     }
 
     assert variants == {
-        *("EmptyHeartbeats", "FollowerReadRaft", "LeaseTransferRaft"),
+        *("CatchUpPaxos", "EmptyHeartbeats", "FollowerReadRaft", "LeaseTransferRaft"),
         *("Replicated", "TwoPhaseHotStuff"),
     }
 

@@ -27,6 +27,13 @@ def test_it_is_safe(nodes: int, crashes: int) -> None:
     assert result.actions["receive Progress"]
 
 
+@pytest.mark.thorough
+def test_it_refines_the_spec() -> None:
+    assert no_violation(
+        explore(multi_paxos(protocol=CatchUpPaxos, nodes=2, slots=1, refinement=True))
+    )
+
+
 @pytest.fixture
 def simulation() -> Simulation:
     started = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "multi-paxos"), 1, clients=1)
