@@ -28,7 +28,9 @@ followers: NEWEPOCH goes to the followers that sent CEPOCH, NEWLEADER to those t
 PROPOSE to those that were sent NEWLEADER, and COMMIT to those that sent ACK-LD. Commits are
 cumulative. COMMIT-LD carries the last committed zxid, because the history sent to a late follower
 may end with uncommitted transactions. A follower that has already promised the proposed epoch does
-not respond, but waits for NEWLEADER.
+not respond, but waits for NEWLEADER. With ``heartbeats``, a leader does not give up when it loses
+its quorum, since its followers keep trying to join; it does when one of them has promised a later
+epoch, and so could never join (:meth:`Zab.is_superseded`).
 
 Left out: fast leader election (the oracle may name any of ``leaders`` at any time); observers;
 reconfiguration; reads; sending only the part of the history that a follower lacks.
@@ -36,6 +38,7 @@ reconfiguration; reads; sending only the part of the history that a follower lac
 
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, replace
+from enum import Enum
 from typing import assert_never
 
 from paxiom.impl.log_protocol import LogProtocol
@@ -151,9 +154,31 @@ class Commit:
     zxid: Zxid
 
 
+@dataclass(frozen=True, slots=True)
+class Ping:
+    """A heartbeat, leader to follower."""
+
+    epoch: Round
+
+
 Message = (
-    CEpoch | NewEpoch | AckEpoch | NewLeader | AckLeader | CommitLeader | Propose | Ack | Commit
+    CEpoch
+    | NewEpoch
+    | AckEpoch
+    | NewLeader
+    | AckLeader
+    | CommitLeader
+    | Propose
+    | Ack
+    | Commit
+    | Ping
 )
+
+
+class Timer(Enum):
+    """A leader's heartbeat interval."""
+
+    PING = "ping"
 
 
 @dataclass(frozen=True, slots=True)
@@ -279,11 +304,16 @@ class Zab(LogProtocol[Server, Message]):
 
     Any two quorums must intersect; ``majority(nodes)`` is the usual choice. The ``network`` must
     deliver messages between two nodes in order, and lose none.
+
+    A node may consult the oracle at any time, which covers every way of detecting failures. With
+    ``heartbeats`` it does so only when it cannot proceed, which termination needs. That adds no
+    behaviour but the pings, which change no state.
     """
 
     nodes: tuple[NodeId, ...]
     quorum: QuorumSystem
     leaders: tuple[NodeId, ...] = ()
+    heartbeats: bool = False
 
     # Rules: discovery.
 
@@ -378,6 +408,16 @@ class Zab(LogProtocol[Server, Message]):
         """Deliver transactions in order, up to the committed one (ZAB phase 3, follower)."""
         return index_of(history, zxid)
 
+    # Rules: failure detection, with ``heartbeats``.
+
+    def times_out(self, role: Nominee | Prospective | Leader) -> bool:
+        """Abandon an epoch that no quorum promises: they may have promised it to another (ZAB)."""
+        return isinstance(role, Prospective)
+
+    def is_superseded(self, leader: Leader, promised: int) -> bool:
+        """Start over if a follower has promised a later epoch, as a leader does in RAFT §5.1."""
+        return promised > leader.epoch
+
     # Rules: stable storage.
 
     def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
@@ -406,14 +446,23 @@ class Zab(LogProtocol[Server, Message]):
             return Step(Server(node, record))
         return Step(self.after_disk_loss(node))
 
-    def timers(self, state: Server) -> Iterable[Trust]:
-        """The oracle may name any leader to any node at any time."""
-        if isinstance(state.role, Retired):
+    def timers(self, state: Server) -> Iterable[Trust | Timer]:
+        """The oracle may name any leader to any node, but need not interrupt the one it names."""
+        role = state.role
+        if isinstance(role, Retired):
             return ()
-        return tuple(Trust(node) for node in self.leaders or self.nodes)
+        answers = tuple(Trust(node) for node in self.leaders or self.nodes)
+        if not self.heartbeats or isinstance(role, Looking | Follower):
+            return answers
+        if not self.times_out(role):
+            answers = tuple(answer for answer in answers if answer.leader != state.id)
+        return (*answers, Timer.PING) if isinstance(role, Leader) else answers
 
     def fire(self, state: Server, timer: Hashable) -> Step[Server]:
-        """Follow the oracle."""
+        """Ping the followers, or follow the oracle."""
+        if timer is Timer.PING:
+            assert isinstance(state.role, Leader), f"{state.id} does not lead"
+            return Step(state, broadcast(sorted(state.role.followers), Ping(state.role.epoch)))
         assert isinstance(timer, Trust), f"{timer} is not a timer of Zab"
         return self.finish_step(state, self.follow_oracle(state, timer.leader))
 
@@ -439,6 +488,11 @@ class Zab(LogProtocol[Server, Message]):
             case _:
                 return None
 
+    def is_heartbeat(self, state: Server, source: NodeId, message: Message) -> bool:
+        """A follower stays while the leader of the epoch that it has joined pings it (ZAB)."""
+        has_joined = state.role == Follower(source, joined=True)
+        return has_joined and message == Ping(state.stable.promised)
+
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Handle a message."""
         step = self.dispatch(state, source, message)
@@ -455,6 +509,8 @@ class Zab(LogProtocol[Server, Message]):
                 return self.on_ack_leader(server, source, message)
             case Ack():
                 return self.on_ack(server, source, message)
+            case Ping():
+                return None
             case NewEpoch() | NewLeader() | Propose() | CommitLeader() | Commit():
                 return (
                     self.dispatch_from_leader(server, source, message)
@@ -510,6 +566,10 @@ class Zab(LogProtocol[Server, Message]):
                 return self.pick_epoch(server, Nominee(others | {(source, message.promised)}))
             case Prospective(epoch):
                 return Step(server, (Send(source, NewEpoch(epoch)),))
+            case Leader() as leader if self.heartbeats and self.is_superseded(
+                leader, message.promised
+            ):
+                return self.on_cepoch(self.follow_oracle(server, server.id).state, source, message)
             case Leader() as leader:
                 step = self.admit(server, leader, source)
                 return Step(step.state, (Send(source, NewEpoch(leader.epoch)), *step.effects))

@@ -7,10 +7,9 @@ order and primary integrity. Deliveries are recorded as commits in the history o
 ever deliver different transactions at an index, and no node skips an index.
 """
 
-from collections import Counter
-from collections.abc import Hashable
+from collections.abc import Hashable, Mapping
 from dataclasses import dataclass
-from typing import ClassVar
+from typing import ClassVar, Self
 
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
@@ -31,7 +30,7 @@ from paxiom.spec.properties.replicated_log import (
     stable_committed_prefix,
     state_machine_safety,
 )
-from paxiom.spec.property import Explanation, Subject, always, always_eventually, reachable, step
+from paxiom.spec.property import Explanation, Subject, always, reachable, step
 
 
 @dataclass(frozen=True, slots=True)
@@ -274,17 +273,15 @@ def history_carried_over(replica: ZabReplica) -> bool:
     return replica.leads and _inherited(replica) > 0
 
 
-@always_eventually(Subject.NODES)
-def an_epoch_begins(replicas: tuple[ZabReplica | None, ...]) -> bool:
-    """A majority has joined an epoch whose primary has committed its entire history."""
-    joined = Counter(each.term for each in replicas if each)
-    return any(
-        each
-        and each.primary
-        and each.commit == len(each.log)
-        and 2 * joined[each.term] > len(replicas)
-        for each in replicas
-    )
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ZabProgress(ZabReplica):
+    """The observation of a node for termination, once the oracle always names ``elected``."""
+
+    elected: str
+
+    def is_electable(self, group: Mapping[str, Self], nodes: frozenset[str]) -> bool:
+        """Whether ``group`` is a quorum with the elected node, which is assumed to run."""
+        return self.elected in group and self.is_quorum(frozenset(group), nodes)
 
 
 LATER = (delivered_in_a_later_epoch, history_carried_over)  # these goals require two epochs

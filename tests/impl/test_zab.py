@@ -1,6 +1,7 @@
 """Zab, following the steps of the paper: single handler calls, without a network."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 
 import pytest
 
@@ -24,6 +25,7 @@ from paxiom.impl.zab import (
     NewLeader,
     Nominee,
     Peer,
+    Ping,
     Propose,
     Prospective,
     Report,
@@ -31,6 +33,7 @@ from paxiom.impl.zab import (
     Role,
     Server,
     Stable,
+    Timer,
     Transaction,
     Trust,
     Zab,
@@ -332,3 +335,35 @@ def test_a_node_can_redirect_clients_to_the_leader() -> None:
     assert ZAB.leader_hint(leading()) == N1
     assert ZAB.leader_hint(follower()) == N1
     assert ZAB.leader_hint(Server(N3)) is None
+
+
+# --- failure detection ----------------------------------------------------------------------------
+
+PINGING = replace(ZAB, leaders=(N1,), heartbeats=True)
+
+
+def test_a_leader_pings_its_followers_and_does_not_time_out() -> None:
+    leader = leading(Peer(N3))
+
+    assert PINGING.timers(leader) == (Timer.PING,)
+    assert PINGING.fire(leader, Timer.PING) == Step(leader, (Send(N3, Ping(1)),))
+    assert replace(PINGING, leaders=(N2,)).timers(leader) == (Trust(N2), Timer.PING)
+
+
+def test_only_a_ping_of_the_joined_epoch_is_a_heartbeat() -> None:
+    joined = follower(joined=True)
+
+    assert PINGING.receive(joined, N1, Ping(1)) is None
+    assert PINGING.is_heartbeat(joined, N1, Ping(1))
+    assert not PINGING.is_heartbeat(joined, N1, Ping(2))
+    assert not PINGING.is_heartbeat(joined, N3, Ping(1))
+    assert not PINGING.is_heartbeat(follower(), N1, Ping(1))
+
+
+def test_a_superseded_leader_acts_as_if_it_had_consulted_the_oracle() -> None:
+    """So the safety of Zab without heartbeats covers this step."""
+    leader = leading(Peer(N2, 1), history=(A1,), delivered=1)
+    superseded = step(leader, N3, CEpoch(2), of=PINGING)
+
+    assert sent(superseded.effects) == [(N3, NewEpoch(3))]
+    assert superseded == step(ZAB.fire(leader, Trust(N1)).state, N3, CEpoch(2))

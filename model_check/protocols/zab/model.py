@@ -1,11 +1,12 @@
 """Zab in a bounded environment."""
 
 from dataclasses import replace
+from functools import partial
 from typing import Annotated
 
-from paxiom.impl.names import values
+from paxiom.impl.names import NodeId, values
 from paxiom.impl.quorum import majority
-from paxiom.impl.zab import Leader, Retired, Server, Transaction, Trust, Zab
+from paxiom.impl.zab import Leader, Retired, Server, Timer, Transaction, Trust, Zab
 from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests, UnboundedRounds
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, after_gst
@@ -26,7 +27,7 @@ from paxiom.model_check.protocols.zab.refinement import ZabMapping
 from paxiom.model_check.protocols.zab.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import zab as spec
-from paxiom.spec.properties.replicated_log import some_commit, some_leader
+from paxiom.spec.properties.replicated_log import some_commit, some_leader, termination
 from paxiom.spec.property import DOWN, Down
 
 
@@ -51,14 +52,29 @@ def replica(server: Server) -> spec.ZabReplica | Down:
     )
 
 
+def progress(elected: NodeId, server: Server) -> spec.ZabProgress | Down:
+    """Return the part of a node that termination observes."""
+    seen = replica(server)
+    if isinstance(seen, Down):
+        return DOWN
+    return spec.ZabProgress(
+        seen.term, seen.log, seen.commit, seen.applied, seen.promised, seen.primary, elected=elected
+    )
+
+
+def last_epoch(server: Server) -> int | None:
+    """Return the last epoch that a node has promised; None if it has lost its disk."""
+    return None if isinstance(server.role, Retired) else server.stable.promised
+
+
 class ZabModel(ProtocolModel):
     """Zab, the atomic broadcast protocol of ZooKeeper.
 
     Checks the safety of the replicated log, and primary order. Leader election is an oracle that
     may name a different leader to each node. Source: Junqueira, Reed and Serafini, Zab, DSN 2011.
 
-    Unless faults are specified, one node may crash and restart. With ``liveness`` or
-    ``refinement``, the default is no faults.
+    Unless faults are specified, one node may crash and restart. With ``liveness`` one may also
+    stop, and with ``refinement`` none fails.
     """
 
     protocol: type[Zab] = Zab
@@ -77,20 +93,26 @@ class ZabModel(ProtocolModel):
     network: Network = Network(delivery=Delivery.FIFO)
     faults: CrashFaults = None
     liveness: Annotated[
-        bool,
-        "Also check that an epoch begins after GST, when the oracle always names the first node.",
+        bool, "Also check termination after GST, when the oracle always names the first node."
     ] = False
     refinement: Refines = False
 
     def build(self) -> Model:
         """Return the model."""
         faults = self.faults or default_faults(liveness=self.liveness, refinement=self.refinement)
+        if self.liveness and not (self.faults or self.refinement):
+            # With a restart, one election per start reaches a second epoch, in far fewer states.
+            faults = replace(faults, crashes=1)
         epochs, elections = self.epochs, self.elections or (1 if faults.crashes else 2)
         require_counts(self.model_name, 1, self.nodes, leaders=self.leaders)
         names, commands = self.names, values(self.value_count)
         candidates = names[: self.leaders]
         server = self.protocol(
-            nodes=names, quorum=majority(names), leaders=candidates, **self.extra_fields()
+            nodes=names,
+            quorum=majority(names),
+            leaders=candidates,
+            heartbeats=self.liveness,
+            **self.extra_fields(),
         )
 
         model = Model(
@@ -114,14 +136,15 @@ class ZabModel(ProtocolModel):
             symmetry=(candidates, names[self.leaders :], commands),
         )
         if self.liveness:
+            omega = f"after GST the oracle always names {names[0]}, and that node runs (Omega)"
+            # Before GST a ping does nothing: it changes no state, and prevents no timeout.
             model = after_gst(
-                model,
-                spec.an_epoch_begins,
+                replace(model, assumptions=(omega,), timer_budgets={Timer.PING.value: 0}),
+                termination,
                 protocol=replace(server, leaders=names[:1]),
+                observe=partial(progress, names[0]),
                 election_timers=(Trust,),
-                rounds=UnboundedRounds(
-                    current=lambda server: server.stable.promised, max_gap=epochs + self.nodes
-                ),
+                rounds=UnboundedRounds(current=last_epoch, max_gap=epochs + self.nodes),
                 empty_at_gst=True,
             )
         if not self.refinement:

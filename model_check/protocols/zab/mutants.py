@@ -8,12 +8,15 @@ from dataclasses import replace
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Persist
 from paxiom.impl.zab import (
+    ZERO_ZXID,
     AckEpoch,
     Follower,
     History,
     Leader,
+    Message,
     Nominee,
     Peer,
+    Ping,
     Prospective,
     Report,
     Server,
@@ -281,3 +284,41 @@ class PicksEpochAlone(Zab):
 
     def may_pick_epoch(self, nominee: Nominee) -> bool:
         return True
+
+
+# --- liveness -------------------------------------------------------------------------------------
+
+
+@mutant(zab, "termination", liveness=True, faults=Faults(crashes=1, nodes=(NodeId("n3"),)))
+class IgnoresLaterEpoch(Zab):
+    """A leader keeps its epoch, which a follower that has promised a later one can never join.
+
+    ZooKeeper's follower can loop in this way (the reproduction akihirosuda/zookeeper-bug01).
+    """
+
+    def is_superseded(self, leader: Leader, promised: int) -> bool:
+        return False
+
+
+@mutant(zab, "termination", liveness=True, faults=CRASH, nodes=2, leaders=1, epochs=1)
+class NeverAbandonsEpoch(Zab):
+    """A prospective leader waits forever for a promise that a crash has kept from it."""
+
+    def times_out(self, role: Nominee | Prospective | Leader) -> bool:
+        return False
+
+
+@mutant(zab, "termination", liveness=True, faults=CRASH, nodes=2, leaders=1, epochs=1)
+class CountsAnyPing(Zab):
+    """Any ping resets the timeout, so a follower that has restarted never joins again."""
+
+    def is_heartbeat(self, state: Server, source: NodeId, message: Message) -> bool:
+        return isinstance(message, Ping)
+
+
+@mutant(zab, "termination", liveness=True, faults=CRASH, nodes=2, leaders=1, epochs=1)
+class CommitsNothingOnJoining(Zab):
+    """A follower that joins is not told what is committed, and waits for the next transaction."""
+
+    def commit_on_joining(self, server: Server, acked: Zxid) -> Zxid:
+        return ZERO_ZXID
