@@ -41,7 +41,7 @@ def test_fewer_than_a_third_of_the_nodes_are_byzantine(name: str) -> None:
     assert all(nodes > 3 * byzantine for nodes, byzantine in sizes)
 
 
-@pytest.mark.parametrize("name", ["paxos", "raft", "raft-reads", "vr"])
+@pytest.mark.parametrize("name", ["paxos", "multi-paxos", "raft", "raft-reads", "vr", "zab"])
 def test_a_sweep_with_liveness_has_restarts_and_crash_stops(name: str) -> None:
     space = Space(partial(built_in()[name], liveness=True))
     positions = {axis.name: position for position, axis in enumerate(space.axes)}
