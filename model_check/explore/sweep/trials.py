@@ -119,7 +119,7 @@ class Runner:
         return TrialOutcome(
             replace(result, violation=None, liveness=liveness, undecided=None),
             seconds,
-            found and Counterexample.of(self.space.valid_model(trial.point), found),
+            Counterexample.of(self.space.valid_model(trial.point), found) if found else None,
         )
 
 

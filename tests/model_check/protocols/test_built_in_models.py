@@ -57,12 +57,18 @@ def test_a_core_model_has_a_crash_and_a_request_by_default(name: str) -> None:
     [
         ("--crashes=0", Faults()),
         ("--disk-losses=1", Faults(crashes=1, disk_losses=1)),
-        ("--liveness", Faults()),
         ("--refinement", Faults()),
     ],
 )
 def test_which_options_remove_the_default_crash(name: str, option: str, faults: Faults) -> None:
     assert find(name).model(option).faults == faults
+
+
+@pytest.mark.parametrize("name", CORE)
+def test_a_node_may_stop_in_a_default_check_of_liveness(name: str) -> None:
+    model = find(name).model("--liveness")
+
+    assert (len(model.nodes), model.faults.crash_stops) == (3, 1)
 
 
 # These models exist to show a violation.
