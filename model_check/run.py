@@ -31,8 +31,8 @@ from paxiom.model_check.semantics import environment as events
 from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.environment import Envelope, OptionalEnvelope, Outcome
-from paxiom.model_check.semantics.global_state import Transition
-from paxiom.model_check.semantics.in_flight import envelopes_of, observed_messages
+from paxiom.model_check.semantics.global_state import Transition, released_messages
+from paxiom.model_check.semantics.in_flight import observed_messages
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.target import Target, recorded_target
 
@@ -259,8 +259,8 @@ class Run:
     @property
     def in_flight(self) -> list[Envelope]:
         """The messages in flight, by receiver and sender; those of a FIFO channel are in order."""
-        model = self._cursor.model
-        return [*observed_messages(model, envelopes_of(model, self._cursor.state.flight))]
+        phase = self._cursor.synchronous or self._cursor
+        return [*observed_messages(phase.model, released_messages(phase.model, phase.state))]
 
     @property
     def enabled(self) -> list[EnabledStep]:

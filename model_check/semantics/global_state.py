@@ -282,7 +282,7 @@ def _release_deferred(model: Model, state: GlobalState) -> GlobalState:
     """After GST, release the deferred messages once no other message can be delivered."""
     if _can_deliver(model, state):
         return state
-    arriving = tuple(map(_released, envelopes_of(model, state.flight)))
+    arriving = released_messages(model, state)
     state = replace(state, flight=canonical(model, add_messages(model, frozenset(), arriving)))
     if (
         model.network.delivery is Delivery.FIFO
@@ -297,6 +297,11 @@ def _release_deferred(model: Model, state: GlobalState) -> GlobalState:
     )
     are_dropped = model.undeliverable is Undeliverable.DISCARDED
     return replace(state, flight=frozenset(() if are_dropped else waiting))
+
+
+def released_messages(model: Model, state: GlobalState) -> tuple[Envelope, ...]:
+    """Return the messages in flight as their receivers will get them, deferred or not."""
+    return tuple(map(_released, envelopes_of(model, state.flight)))
 
 
 def _released(envelope: Envelope) -> Envelope:

@@ -137,8 +137,8 @@ def saying(message: object) -> dict[str, Any]:
     """Return a trace in which the message received in step 2 is replaced."""
     _, trace = violation_of(counting(silence))
     told = trace["steps"][1]["message"]
-    for effect in trace["steps"][0]["effects"]:
-        if effect.get("message") == told:
-            effect["message"] = message
+    for record in (*trace["steps"][0]["effects"], *trace["steps"][0]["flight"]):
+        if record.get("message") == told:
+            record["message"] = message
     trace["steps"][1]["message"] = message
     return trace

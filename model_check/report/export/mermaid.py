@@ -1,7 +1,8 @@
 """Traces as Mermaid sequence diagrams.
 
 Mermaid's arrows are horizontal, so a message is drawn at the step that delivers or loses it and is
-labelled with the step that sent it. Messages still in flight come last. Other events become notes.
+labelled with the step that sent it. If no step takes a message, it is drawn after the step that
+sent it if it is lost, and otherwise last. Other events become notes.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -12,6 +13,7 @@ from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.trace.causal_analysis import CausalAnalysis, analyse_trace
 from paxiom.model_check.report.trace.format import StepRecord, TraceDocument
 from paxiom.model_check.report.trace.messages import Message, TransitEnd, discards
+from paxiom.model_check.report.trace.text import gst_note
 
 MAX_TEXT = 50_000  # mermaid's own limit, maxTextSize
 MAX_LABEL = 120  # characters
@@ -39,18 +41,30 @@ def _lines(document: TraceDocument, analysis: CausalAnalysis, *, all_steps: bool
     for node, name in names.items():
         yield f"    participant {name} as {_text(node)}"
     arrivals = {end.step: (message, end) for message in analysis.messages for end in message.ends}
+    untaken = [each for each in analysis.messages if all_steps and not each.ends]
+
+    def after(number: int) -> Iterator[str]:
+        for each in untaken:
+            if each.fate == "lost" and each.sent[0] == number:
+                yield _arrow(each, "lost", names, f"lost: {short(each.body)}")
+        if number == document.gst:
+            yield _note(names.values(), gst_note(document))
+
     skipped = 0
+    yield from after(0)
     for step, causal_step in zip(document.steps, analysis.causal_steps, strict=True):
-        if not (all_steps or causal_step.relevant):
+        if all_steps or causal_step.relevant:
+            yield from _skipped(names.values(), skipped)
+            skipped = 0
+            yield from _step(step, names, arrivals.get(causal_step.number))
+        else:
             skipped += 1
-            continue
-        yield from _skipped(names.values(), skipped)
-        skipped = 0
-        yield from _step(step, names, arrivals.get(causal_step.number))
+        yield from after(step.number)
     yield from _skipped(names.values(), skipped)
-    for message in analysis.messages:
-        if all_steps and not message.ends:
-            yield _arrow(message, "in flight", names, f"still in flight: {short(message.body)}")
+    for message in untaken:
+        if message.fate != "lost":
+            when = "still in flight" if message.fate == "in flight" else "in a later iteration"
+            yield _arrow(message, "in flight", names, f"{when}: {short(message.body)}")
     if prop := document.property:
         description = prop.description and f": {prop.description}"
         yield _note(names.values(), f"{prop.name} is violated{description}")

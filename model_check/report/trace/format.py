@@ -81,6 +81,7 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
     roles: list[RoleSummary] = []
     fallible: list[str] | None = None  # the nodes that may fail, if the faults are confined
     empty_at_gst: bool = False
+    network_after_gst: NetworkSummary | None = None
     transition_system: bool = False  # if true, the only node holds the whole state
     assumptions: dict[str, str] = {}  # keyed by topic, such as fairness or GST
 
@@ -232,12 +233,14 @@ class CycleRecord(Struct, frozen=True, kw_only=True):
     """The cycle of a lasso: step ``first`` and all later steps repeat forever.
 
     If there are no such steps, the behaviour stutters in its last state. ``raises`` is true if
-    the round numbers increase with each repetition.
+    the round numbers increase with each repetition. ``renumbered`` then pairs each message that is
+    in flight after the last step with its counterpart before step ``first``.
     """
 
     first: Annotated[int, Meta(ge=1)]
     raises: bool
     constraints: list[FairnessRecord]
+    renumbered: list[tuple[Json, Json]] = []
 
 
 class EvidenceRecord(Struct, frozen=True, kw_only=True):
@@ -268,6 +271,7 @@ class TraceDocument(Struct, frozen=True, kw_only=True, tag_field="format", tag="
     cycle: CycleRecord | None = None
     bound: str | None = None  # the bound that the last step exceeds
     gst: int | None = None  # the step after which GST occurs
+    flight_at_gst: list[InFlightRecord] | None = None  # the messages that GST leaves in flight
     confirmed: bool | UnsetType = UNSET  # true if live nodes of existing code reproduced the trace
     sources: list[SourceRecord] = []
     within_bounds: bool = True  # false if a counterexample needs the model's bounds lifted

@@ -1,7 +1,11 @@
-"""Match the sends in a trace to their deliveries and losses."""
+"""Match the sends in a trace to their deliveries and losses.
+
+A trace records the messages in flight after each step, and at GST. A message that is missing there,
+although no step has taken it, is lost. So nothing here needs to know why the network drops one.
+"""
 
 import json
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
@@ -9,7 +13,9 @@ from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.json_values import Json, to_json
 from paxiom.model_check.report.trace.files import TraceFileError
 from paxiom.model_check.report.trace.format import (
+    CycleRecord,
     EventRecord,
+    InFlightRecord,
     ModelSummary,
     StepRecord,
     TraceDocument,
@@ -34,6 +40,8 @@ class Message:
 
     A message sent before the first step counts as sent at step 0. On a duplicating network, a
     message may be delivered several times, and resending it does not create a new ``Message``.
+    A message has no ``ends`` if the network drops it without a step, or if it meets its fate in a
+    later iteration of a lasso's cycle.
     """
 
     number: int
@@ -55,17 +63,23 @@ class StepMessages:
 
 def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[StepMessages]]:
     """Find all messages of a trace, and which of them each step received and sent."""
-    summary = document.model.network
-    network = _Network(summary.delivery, summary.partitioned, document.gst)
+    model, cycle = document.model, document.cycle
+    network = _Network(model.network.delivery)
     for each in document.initial.flight:
         for _ in range(each.copies):
             network.send(0, each.source, each.to, each.message)
-    by_step, drains = [], summary.delivery is Delivery.FIFO and document.model.empty_at_gst
-    for step in document.steps:
-        if drains and document.gst == step.number - 1:
-            network.in_flight.clear()  # see semantics.global_state.reconnected
-        by_step.append(_apply_step(network, document.model, step))
-    return tuple(each.message() for each in network.messages), by_step
+    by_step, at_cycle_start = [], []
+    for taken, step in enumerate([*document.steps, None]):
+        if taken == document.gst and model.network_after_gst and document.flight_at_gst is not None:
+            network.delivery = model.network_after_gst.delivery
+            network.keep_only(document.flight_at_gst)
+        if cycle and taken == cycle.first - 1:
+            at_cycle_start = network.waiting()
+        if step:
+            by_step.append(_apply_step(network, model, step))
+    if cycle:
+        _close_cycle(document, at_cycle_start, network.waiting())
+    return tuple(each.message(cycle) for each in network.messages), by_step
 
 
 def offending_sends(document: TraceDocument, messages: tuple[Message, ...]) -> list[int]:
@@ -92,27 +106,33 @@ class _Tracked:
     to: str
     body: Json
     sent: list[int]
-    is_dropped: bool
+    is_dropped: bool = False
     ends: list[TransitEnd] = field(default_factory=list)
+    counterpart: "_Tracked | None" = None  # what it becomes in the next iteration of a cycle
 
-    def message(self) -> Message:
-        ends = tuple(self.ends)
-        fate = _fate(ends) if ends or not self.is_dropped else "lost"
-        return Message(self.number, self.source, self.to, self.body, tuple(self.sent), ends, fate)
+    def message(self, cycle: CycleRecord | None) -> Message:
+        sent, ends, fate = tuple(self.sent), tuple(self.ends), self._fate(cycle)
+        return Message(self.number, self.source, self.to, self.body, sent, ends, fate)
 
-
-def _fate(ends: tuple[TransitEnd, ...]) -> str:
-    arrivals = [end for end in ends if end.outcome == "delivered"]
-    if len(arrivals) > 1:
-        return "duplicated"
-    return arrivals[0].outcome if arrivals else ends[-1].outcome if ends else "in flight"
+    def _fate(self, cycle: CycleRecord | None) -> str:
+        """Follow the message through the iterations of ``cycle``, until it ends or recurs."""
+        current, outcomes, seen = self, [end.outcome for end in self.ends], set[int]()
+        while cycle and not outcomes and current.counterpart and current.number not in seen:
+            seen.add(current.number)
+            current = current.counterpart
+            outcomes = [end.outcome for end in current.ends if end.step >= cycle.first]
+        if "delivered" in outcomes:
+            return "duplicated" if outcomes.count("delivered") > 1 else "delivered"
+        if outcomes:
+            return outcomes[-1]
+        return "lost" if current.is_dropped else "in flight"
 
 
 class _Network:
-    """Tracks the messages in flight along a trace; ``partitioned`` links drop them until GST."""
+    """Tracks the messages in flight along a trace."""
 
-    def __init__(self, delivery: Delivery, partitioned: list[list[str]], gst: int | None) -> None:
-        self.delivery, self.partitioned, self.gst = delivery, partitioned, gst
+    def __init__(self, delivery: Delivery) -> None:
+        self.delivery = delivery
         self.messages: list[_Tracked] = []
         self.in_flight: defaultdict[Route, deque[_Tracked]] = defaultdict(deque)
 
@@ -122,9 +142,7 @@ class _Network:
         if queue and self.delivery is Delivery.DUPLICATING:
             queue[0].sent.append(step)
             return queue[0].number
-        is_partitioned = [source, to] in self.partitioned or [to, source] in self.partitioned
-        is_dropped = is_partitioned and (self.gst is None or step <= self.gst)
-        tracked = _Tracked(len(self.messages) + 1, source, to, body, [step], is_dropped)
+        tracked = _Tracked(len(self.messages) + 1, source, to, body, [step])
         self.messages.append(tracked)
         queue.append(tracked)
         return tracked.number
@@ -140,9 +158,43 @@ class _Network:
             queue.popleft()
         return tracked.number
 
+    def keep_only(self, flight: list[InFlightRecord]) -> None:
+        """Drop the messages that ``flight`` lacks; of equal messages, the newest."""
+        copies = Counter[Route]()
+        for each in flight:
+            copies[_route(each.source, each.to, each.message)] += each.copies
+        for route, queue in [*self.in_flight.items()]:
+            while len(queue) > copies[route]:
+                queue.pop().is_dropped = True
+            if not queue:
+                del self.in_flight[route]
+
+    def waiting(self) -> list[_Tracked]:
+        """Return the messages in flight, oldest first."""
+        messages = (each for queue in self.in_flight.values() for each in queue)
+        return sorted(messages, key=lambda each: each.number)
+
+
+def _close_cycle(document: TraceDocument, start: list[_Tracked], end: list[_Tracked]) -> None:
+    """Match each message in flight at the end of a lasso's cycle to one at its start."""
+    assert document.cycle
+    earlier = {_text(later): first for later, first in document.cycle.renumbered}
+    has_senders = document.model.network.senders
+    counterparts = defaultdict[Route, deque[_Tracked]](deque)
+    for each in start:
+        counterparts[_route(each.source if has_senders else None, each.to, each.body)].append(each)
+    for each in end:
+        body = earlier.get(_text(each.body), each.body)
+        if queue := counterparts[_route(each.source if has_senders else None, each.to, body)]:
+            each.counterpart = queue.popleft()
+
+
+def _text(body: Json) -> str:
+    return json.dumps(body, sort_keys=True)
+
 
 def _route(source: str | None, to: str, body: Json) -> Route:
-    return source, to, json.dumps(body, sort_keys=True)
+    return source, to, _text(body)
 
 
 def _apply_step(network: _Network, model: ModelSummary, step: StepRecord) -> StepMessages:
@@ -158,6 +210,8 @@ def _apply_step(network: _Network, model: ModelSummary, step: StepRecord) -> Ste
             if route in remaining:
                 network.in_flight[route].append(network.messages[number - 1])
     sent = dict.fromkeys(network.send(step.number, *each) for each in _sends(model, step))
+    if step.after:  # otherwise no state follows the step
+        network.keep_only(step.flight)
     return StepMessages(received, tuple(sent))
 
 

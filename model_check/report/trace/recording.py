@@ -5,6 +5,7 @@ each step violates or first satisfies, and the quorums and lines of each handler
 """
 
 import copy
+from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
@@ -71,6 +72,7 @@ from paxiom.model_check.semantics.global_state import (
     named,
     network_events,
     observation,
+    released_messages,
     satisfied,
     shown,
     step_argument,
@@ -84,6 +86,7 @@ from paxiom.model_check.semantics.in_flight import (
     observed_messages,
 )
 from paxiom.model_check.semantics.purity.calls import call_user_code
+from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.spec.property import Kind, Property, Subject
 
@@ -118,6 +121,16 @@ def _document(
     sources = Sources()
     initial, steps = record(model, trace, sources)
     end_model, end = gst_suffix(model, trace)
+    flight_at_gst = None
+    if trace.gst is not None:
+        # The trace's own states keep the messages that the network drops at GST and after it.
+        known = _last_flight(model, Trace(trace.initial, trace.steps[: trace.gst]))
+        flight = _with_senders(end_model, end.initial, known)
+        flight_at_gst = _flight(end_model, flight)
+        for at, (source, remaining) in enumerate(_routes(end_model, end, flight), trace.gst):
+            steps[at] = msgspec.structs.replace(
+                steps[at], source=to_json(source), flight=_flight(end_model, remaining)
+            )
     prop = next(
         (each for each in model.all_properties if violation and each.name == violation.name), None
     )
@@ -138,6 +151,7 @@ def _document(
         cycle=None if end.cycle_start is None else _cycle(end_model, end, len(trace) - len(end)),
         bound=trace.steps[-1].pruned_by if trace.steps else None,
         gst=trace.gst,
+        flight_at_gst=flight_at_gst,
         confirmed=True if verdict == "VIOLATED" and adapters(model) else UNSET,
         sources=[*sources.values()],
     )
@@ -160,10 +174,6 @@ def _property(
 
 def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> ModelSummary:
     """Summarize a model and its bounds; see :func:`assumptions` for ``timers``."""
-    network = msgspec.convert(
-        replace(model.network, partitioned=()), NetworkSummary, from_attributes=True
-    )
-    partitioned = to_json(model.network.partitioned)
     return ModelSummary(
         name=model.name,
         protocol=model.protocol_name,
@@ -172,9 +182,8 @@ def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Mo
             for name, each in model.roles.items()
         ],
         nodes=to_json(model.nodes),
-        network=msgspec.structs.replace(
-            network, newest=model.replaces_older_rounds, partitioned=partitioned
-        ),
+        network=_network(model),
+        network_after_gst=_network(model.after_gst) if model.after_gst else None,
         faults={each.plural: getattr(model.faults, each.plural) for each in FAULTS},
         fallible=to_json(model.fallible) if model.faults.nodes else None,
         skew=model.skew,
@@ -195,6 +204,15 @@ def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Mo
     )
 
 
+def _network(model: Model) -> NetworkSummary:
+    network = msgspec.convert(
+        replace(model.network, partitioned=()), NetworkSummary, from_attributes=True
+    )
+    return msgspec.structs.replace(
+        network, newest=model.replaces_older_rounds, partitioned=to_json(model.network.partitioned)
+    )
+
+
 # --- states and steps --------------------------------------------------------------------------
 
 
@@ -205,8 +223,8 @@ def record(
     unreached = [prop for prop in model.properties if prop.kind is Kind.REACHABLE]
     trace = trace if model.message_properties else _without_undelivered(trace)
     boots = boots_of(model, trace.initial)
-    routes = _routes(model, trace, boots)
-    _, flight = next(routes)
+    flight = _first_flight(model, trace, boots)
+    routes = _routes(model, trace, flight)
     initial = InitialRecord(
         nodes=[
             NodeRecord(
@@ -294,21 +312,31 @@ def _without_undelivered(trace: Trace) -> Trace:
     return Trace(trace.initial, tuple(steps))
 
 
-def _routes(
-    model: Model, trace: Trace, boots: tuple[Outcome, ...] | None
-) -> Iterator[tuple[NodeId | None, Flight]]:
-    """Yield (sender, messages in flight) for the initial state and then for each step.
+def _first_flight(model: Model, trace: Trace, boots: tuple[Outcome, ...] | None) -> Flight:
+    """Return the messages in flight at the start of a trace.
+
+    If the network does not track senders, they are known only in an initial state, after ``boots``.
+    """
+    if model.network.senders or not boots:
+        return trace.initial.flight
+    flight: Flight = frozenset()
+    for node, boot in zip(model.nodes, boots, strict=True):
+        flight = add_messages(model, flight, _with_sender(node, boot.sent))
+    return flight
+
+
+def _last_flight(model: Model, trace: Trace) -> Flight:
+    first = _first_flight(model, trace, boots_of(model, trace.initial))
+    return [first, *(flight for _, flight in _routes(model, trace, first))][-1]
+
+
+def _routes(model: Model, trace: Trace, flight: Flight) -> Iterator[tuple[NodeId | None, Flight]]:
+    """Yield (sender, messages in flight) for each step, given those in flight before the first.
 
     If the network does not track senders, they are reconstructed for display. If several nodes have
-    sent equal messages, the one from the first of those nodes is taken to arrive first. The senders
-    of initial messages are known only if the trace starts in an initial state, after ``boots``.
+    sent equal messages, the one from the first of those nodes is taken to arrive first.
     """
-    flight, is_anonymous = trace.initial.flight, not model.network.senders
-    if is_anonymous and boots:
-        flight = frozenset()
-        for node, boot in zip(model.nodes, boots, strict=True):
-            flight = add_messages(model, flight, _with_sender(node, boot.sent))
-    yield None, flight
+    is_anonymous = not model.network.senders
     for step in trace.steps:
         event, source = step.event, None
         if isinstance(event, Deliver | Lose):
@@ -326,7 +354,22 @@ def _routes(
             flight = add_messages(model, consume(model, flight, event, step.outcome), sent)
         elif step.target:
             flight = step.target.flight
+        if step.target and model.synchrony:
+            flight = _with_senders(model, step.target, flight)
         yield source, flight
+
+
+def _with_senders(model: Model, state: GlobalState, known: Flight) -> Flight:
+    """Return the messages in flight after GST; anonymous ones get their senders from ``known``."""
+    messages = released_messages(model, state)
+    if model.network.senders:
+        return add_messages(model, frozenset(), messages)
+    unmatched, matched = Counter(messages), []
+    for each in sorted(envelopes_of(model, known), key=lambda each: str(each.source)):
+        if unmatched[anonymous := replace(each, source=None)]:
+            unmatched[anonymous] -= 1
+            matched.append(each)
+    return add_messages(model, frozenset(), (*matched, *unmatched.elements()))
 
 
 def _with_sender(node: NodeId, envelopes: Iterable[Envelope]) -> tuple[Envelope, ...]:
@@ -388,6 +431,7 @@ def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
     """Record the cycle of a lasso; ``trace`` is the suffix after its first ``offset`` steps."""
     assert trace.cycle_start is not None
     before = trace.steps[trace.cycle_start - 1].target if trace.cycle_start else trace.initial
+    assert before is not None
     return CycleRecord(
         first=offset + trace.cycle_start + 1,
         raises=before != trace.end,
@@ -400,7 +444,21 @@ def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
             )
             for each in fairness_constraints(model, trace)
         ],
+        renumbered=_renumbered(model, before, trace.end) if model.rounds else [],
     )
+
+
+def _renumbered(model: Model, start: GlobalState, end: GlobalState) -> list[tuple[Json, Json]]:
+    """Pair the messages at the end of a cycle with those at its start, by the ranks of rounds."""
+
+    def by_ranks(state: GlobalState) -> dict[Hashable, Json]:
+        messages = [each.message for each in released_messages(model, state)]
+        rounds = sorted({0}.union(*map(rounds_in, messages)))
+        return {with_rounds(each, rounds.index): to_json(each) for each in messages}
+
+    earlier, later = by_ranks(start), by_ranks(end)
+    pairs = ((later[ranks], earlier[ranks]) for ranks in later.keys() & earlier.keys())
+    return sorted(pairs, key=lambda pair: sort_key([*pair]))
 
 
 def _event(step: Transition) -> dict[str, Any]:
@@ -526,10 +584,9 @@ def _offending_message(model: Model, trace: Trace, prop: Property | None) -> InF
     if prop is None or prop.subject is not Subject.MESSAGE:
         return None
     (envelope,) = _falsification(model, trace, prop).messages
-    *_, (_, flight) = _routes(model, trace, boots_of(model, trace.initial))
     return next(
         each
-        for each in _flight(model, flight)
+        for each in _flight(model, _last_flight(model, trace))
         if (each.to, each.message) == (str(envelope.to), to_json(envelope.message))
         and (envelope.source is None or each.source == str(envelope.source))
     )

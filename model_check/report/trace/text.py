@@ -154,13 +154,21 @@ def _notes(document: TraceDocument, analysis: CausalAnalysis) -> dict[int, Text]
     if document.gst is not None:
         at = document.gst + 1
         before = f"{notes[at]}; " if at in notes else ""
-        notes[at] = f"{before}GST: the network is synchronous from here on"
+        notes[at] = before + gst_note(document)
     if analysis.ending:
         end = len(document.steps) + 1
         at = document.cycle.first if document.cycle else end
         before = f"{notes[at]}; " if at in notes else ""
         notes[at] = f"{before}{analysis.ending}{':' if at < end else ''}"
     return {number: Text(plain(note), "bold") for number, note in notes.items()}
+
+
+def gst_note(document: TraceDocument) -> str:
+    """Announce GST, and the links that are broken after it."""
+    note, network = "GST: the network is synchronous from here on", document.model.network_after_gst
+    if network and network.partitioned:
+        return f"{note}; broken links: {', '.join(map('-'.join, network.partitioned))}"
+    return note
 
 
 def _steps(

@@ -256,7 +256,7 @@ def analysis(
             error=None,
             changes=[],
             after=empty.initial.nodes[1],
-            flight=[],
+            flight=[] if number == len(events) else flying,
             history=None,
             shows=None,
             quorums=[],

@@ -79,6 +79,14 @@ def document() -> dict[str, Any]:
         step(6, "n1", "Deliver", source="n2", message="ouch", effects=send("n3", message="bye")),
         step(7, "n2", "Recover"),
     ]
+    flight: list[Json] = []
+    for each in steps:
+        taken = {"source": each["source"], "to": each["node"], "message": each["message"]}
+        flight = [record for record in flight if record != taken | {"copies": 1}]
+        each["flight"] = flight = flight + [
+            {"source": each["node"], "to": sent["to"], "message": sent["message"], "copies": 1}
+            for sent in each["effects"]
+        ]
     model = Model(name="drawn", protocol=Counter(node_ids(3)), properties=())
     return as_json(behaviour_document(model, Trace(next(initial_states(model)), ()))) | {
         "verdict": "VIOLATED",

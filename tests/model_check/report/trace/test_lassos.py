@@ -281,5 +281,5 @@ def test_messages_lost_at_gst_do_not_block_a_queue() -> None:
     assert again is not None
     assert document.property is not None
     assert again.name == document.property.name
-    in_flight = [each for each in messages_of(document)[0] if each.fate == "in flight"]
-    assert any(each.sent[0] <= document.gst for each in in_flight)
+    lost = [each for each in messages_of(document)[0] if each.fate == "lost" and not each.ends]
+    assert any(each.sent[0] <= document.gst for each in lost)
