@@ -7,7 +7,10 @@ import { leads, textOf } from "./trace.js";
 import { kindOf, plain, short } from "./values.js";
 
 export const ROW = 36; // pixels, as in the style sheet
-const DRAWN_FRACTION = { flight: 0.42, lost: 0.72 }; // the fraction drawn of an undelivered arrow
+const LINK_ROW = 18; // pixels for each broken link, as in the style sheet
+const STUB_GAP = 0.58; // lanes between the end of a stub and its receiver
+const LOST_FRACTION = 0.72; // the fraction drawn of an arrow to a step that loses the message
+const STUBS = { "in flight": "flight", lost: "lost" }; // by fate; any other is met "later"
 const CLEARANCE = ROW / 3; // pixels between a node's symbol and an arrow that crosses its lane
 
 /** The y coordinate of the middle of a row. */
@@ -34,10 +37,12 @@ export const rowIndicesOf = (rows) =>
 
 /**
  * The arrows of a trace: from a message's latest send to each delivery, loss or discard.
- * `outcome` is "delivered", "duplicated", "lost", "discarded" or "flight".
+ * `outcome` is "delivered", "duplicated", "lost" or "discarded". If no step takes the message, the
+ * arrow is a stub, with `from` equal to `to`: "lost", "flight", or "later" if a later iteration of
+ * the cycle takes it.
  */
 export function arrowsOf({ messages }) {
-  return messages.flatMap(({ source, to, body, sent, ends }) => {
+  return messages.flatMap(({ source, to, body, sent, ends, fate }) => {
     const arrival = ends.find(({ outcome }) => outcome === "delivered");
     const arrows = ends.map((end) => ({
       outcome: end.outcome === "delivered" && end !== arrival ? "duplicated" : end.outcome,
@@ -45,24 +50,29 @@ export function arrowsOf({ messages }) {
       to: end.step,
     }));
     const last = sent.at(-1);
+    const stub = ends.length ? "flight" : (STUBS[fate] ?? "later");
     if (!arrival && !(ends.at(-1)?.step >= last))
-      arrows.push({ outcome: "flight", from: last, to: last });
+      arrows.push({ outcome: stub, from: last, to: last });
     return arrows.map((each) => ({ ...each, source, target: to, body }));
   });
 }
 
-/** Draw a trace; `notes` maps steps to labels, and `side` is the trace's index. */
-export function diagram(trace, rows, { title, notes, side }) {
+/**
+ * Draw a trace; `notes` maps steps to labels, and `side` is the trace's index. `linkRows` is the
+ * room for broken links, which is the same in all diagrams.
+ */
+export function diagram(trace, rows, { title, notes, side, linkRows }) {
   const xOf = new Map(
     trace.nodes.map((node, at) => [node, ((at + 0.5) / trace.nodes.length) * 100]),
   );
   const rowIndices = rowIndicesOf(rows);
   const arrows = arrowsOf(trace)
     .filter(({ source, target }) => xOf.has(source) && xOf.has(target))
-    .filter(({ outcome, from, to }) => outcome === "flight" || rowIndices[from] !== rowIndices[to]);
+    .filter(({ from, to }) => from === to || rowIndices[from] !== rowIndices[to]);
   const symbols = rows.flatMap(({ to, hidden }, at) =>
     hidden || !xOf.has(trace.steps[to]?.node) ? [] : [[xOf.get(trace.steps[to].node), yOf(at)]],
   );
+  const { gst } = trace.document;
   const layout = { xOf, rowIndices, symbols };
   const element = h(
     "div",
@@ -83,6 +93,12 @@ export function diagram(trace, rows, { title, notes, side }) {
       ),
       title && h("span", { class: "title" }, plain(title)),
     ),
+    linkRows > 0 &&
+      h(
+        "div",
+        { class: "links", "aria-hidden": "true" },
+        trace.brokenLinks.map((link) => brokenLink(link, xOf)),
+      ),
     h(
       "div",
       { class: "sheet" },
@@ -91,12 +107,14 @@ export function diagram(trace, rows, { title, notes, side }) {
         "svg",
         { class: "picture", "aria-hidden": "true" },
         trace.nodes.map((node) => lane(trace, node, rows, `${xOf.get(node)}%`)),
+        typeof gst === "number" && gstLine((rowIndices[gst] + 1) * ROW),
         arrows.map((arrow) => arrowLine(arrow, layout, classOf(trace, arrow))),
         rows.map(({ to, hidden }, at) => !hidden && to > 0 && mark(trace.steps[to], xOf, yOf(at))),
       ),
     ),
   );
   element.style.setProperty("--nodes", trace.nodes.length);
+  element.style.setProperty("--link-rows", linkRows);
   return element;
 }
 
@@ -195,8 +213,36 @@ function lane(trace, node, rows, x) {
   );
 }
 
+function gstLine(y) {
+  return s(
+    "g",
+    { class: "gst" },
+    s("line", { x1: -12, x2: "100%", y1: y, y2: y }),
+    s("text", { x: -15, y }, "GST"),
+  );
+}
+
+/** A line between the lanes of two nodes, crossed out, and a caption that says when. */
+function brokenLink({ ends, when }, xOf) {
+  const [x1, x2] = ends.map((node) => xOf.get(node));
+  const y = LINK_ROW / 2;
+  return h(
+    "div",
+    { class: "broken" },
+    s(
+      "svg",
+      {},
+      s("line", { x1: `${x1}%`, x2: `${x2}%`, y1: y, y2: y }),
+      [x1, x2].map((x) => s("circle", { cx: `${x}%`, cy: y, r: 3 })),
+      // Off the middle, where the lane of a third node may be.
+      s("use", { href: "#mark-broken", x: `${Math.min(x1, x2) + 50 / xOf.size}%`, y }),
+    ),
+    h("span", {}, `link ${ends.map(plain).join("–")} is broken ${when}`),
+  );
+}
+
 /** The classes of an arrow, which mark a Byzantine sender and the offending message. */
-function classOf(trace, { outcome, to, source, target, body }) {
+function classOf(trace, { outcome, from, to, source, target, body }) {
   const { property, model } = trace.document;
   const offending = property?.message;
   const isOffending =
@@ -204,7 +250,7 @@ function classOf(trace, { outcome, to, source, target, body }) {
     offending?.source === source &&
     offending.to === target &&
     JSON.stringify(offending.message) === JSON.stringify(body);
-  const isByzantine = outcome !== "flight" && trace.steps[to].untrusted;
+  const isByzantine = from !== to && trace.steps[to].untrusted;
   return ["message", isByzantine && "byzantine", isOffending && "offending"]
     .filter(Boolean)
     .join(" ");
@@ -229,10 +275,12 @@ export function route([x1, y1], [x2, y2], symbols) {
 function arrowLine(arrow, { xOf, rowIndices, symbols }, classes) {
   const { outcome, from, to, source, target, body } = arrow;
   const [x1, y1] = [xOf.get(source), yOf(rowIndices[from])];
-  const height = outcome === "flight" ? ROW * 0.75 : yOf(rowIndices[to]) - y1;
-  const reach = DRAWN_FRACTION[outcome] ?? 1;
+  const isStub = from === to;
+  const height = isStub ? ROW * 0.75 : yOf(rowIndices[to]) - y1;
+  const lanes = Math.max(1, (Math.abs(xOf.get(target) - x1) * xOf.size) / 100);
+  const reach = isStub ? 1 - STUB_GAP / lanes : outcome === "lost" ? LOST_FRACTION : 1;
   const [x2, y2] = [x1 + (xOf.get(target) - x1) * reach, y1 + height * reach];
-  const points = route([x1, y1], [x2, y2], outcome === "flight" ? [] : symbols);
+  const points = route([x1, y1], [x2, y2], isStub ? [] : symbols);
   const segment = ([x, y], at) =>
     s("line", {
       class: `arrow ${outcome}${at + 2 < points.length ? " shaft" : ""}`,
@@ -254,7 +302,7 @@ function arrowLine(arrow, { xOf, rowIndices, symbols }, classes) {
     "g",
     { class: classes, "data-from": from, "data-to": to },
     line,
-    outcome !== "flight" && s("text", label, kindOf(body)),
+    !isStub && s("text", label, kindOf(body)),
   );
 }
 

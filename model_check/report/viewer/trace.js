@@ -20,6 +20,7 @@ export class Trace {
       this.steps.push({ ...step, headline: headlines[at], relevant, causes, locals });
     });
     this.messages = analysis.messages;
+    this.brokenLinks = brokenLinks(document);
     this.last = this.steps.length - 1;
     const first = document.cycle?.first;
     /** The first step of the lasso's cycle, or null. */
@@ -61,6 +62,20 @@ export class Trace {
       return { ...property, steps: matching.map((each) => each.number) };
     });
   }
+}
+
+/** The broken links, each with its two `ends`, and `when` it is broken. */
+function brokenLinks({ model, gst, initial }) {
+  const pairs = (network) =>
+    (network?.partitioned ?? [])
+      .filter((ends) => ends.every((end) => initial.nodes.some(({ node }) => node === end)))
+      .map((ends) => JSON.stringify([...ends].sort()));
+  const before = pairs(model.network);
+  const after = typeof gst === "number" ? pairs(model.network_after_gst) : before;
+  return [...new Set([...before, ...after])].map((pair) => ({
+    ends: JSON.parse(pair),
+    when: !before.includes(pair) ? "after GST" : after.includes(pair) ? "throughout" : "until GST",
+  }));
 }
 
 /** Whether a node is a leader, recognized by a `progress` field in its observation. */

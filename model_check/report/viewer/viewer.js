@@ -68,13 +68,15 @@ export class Viewer {
     this.rows = rowsOf(this.traces, this.onlyRelevant);
     this.rowIndices = rowIndicesOf(this.rows);
     const { diverges_at: divergence } = this.data;
+    const linkRows = Math.max(...this.traces.map(({ brokenLinks }) => brokenLinks.length));
     const diagrams = this.traces.map((trace, side) => {
       const notes = new Map();
       if (divergence !== null) notes.set(divergence, "≠ differs");
       if (trace.cycleStart) notes.set(trace.last, `↻ back to step ${trace.cycleStart}`);
       else if (trace.ending)
         notes.set(trace.last, trace.document.bound ? "leaves the bounds" : "stutters forever");
-      return diagram(trace, this.rows, { title: this.traces[1] && trace.title, notes, side });
+      const title = this.traces[1] && trace.title;
+      return diagram(trace, this.rows, { title, notes, side, linkRows });
     });
     put($("stage"), diagrams);
   }
@@ -113,8 +115,9 @@ export class Viewer {
       return select(each, step);
     });
     const { offsetTop: top } = rows[side];
-    const isInSight = top > stage.scrollTop && top < stage.scrollTop + stage.clientHeight - 3 * ROW;
-    if (!isInSight) stage.scrollTop = top - stage.clientHeight / 2;
+    const height = stage.clientHeight - (stage.querySelector(".links")?.offsetHeight ?? 0);
+    const isInSight = top > stage.scrollTop && top < stage.scrollTop + height - 3 * ROW;
+    if (!isInSight) stage.scrollTop = top - height / 2;
     const panel = $("panel");
     const focused = panel.contains(document.activeElement) ? document.activeElement : null;
     put(panel, panelOf(traces[side], step, { other: traces[1 - side], extra: this.extra() }));

@@ -49,7 +49,7 @@ test("only relevant steps are shown, on request", () => {
 test("every end of every message has its arrow, from a send before it", () => {
   for (const trace of traces) {
     const arrows = arrowsOf(trace);
-    const arrived = arrows.filter(({ outcome }) => outcome !== "flight");
+    const arrived = arrows.filter(({ from, to }) => from !== to);
     const ends = trace.messages.flatMap((message) => message.ends.map(({ step }) => step));
     assert.deepEqual(
       arrived.map(({ to }) => to),
@@ -57,6 +57,17 @@ test("every end of every message has its arrow, from a send before it", () => {
     );
     assert.ok(arrived.every(({ from, to }) => from < to));
   }
+});
+
+test("a message that no step takes is a stub that shows its fate", () => {
+  const drawn = (fate) => arrowsOf({ messages: [{ sent: [3], ends: [], fate }] });
+  const stubs = ["in flight", "lost", "delivered", "discarded"].flatMap(drawn);
+
+  assert.deepEqual(
+    stubs.map(({ outcome }) => outcome),
+    ["flight", "lost", "later", "later"],
+  );
+  assert.ok(stubs.every(({ from, to }) => from === 3 && to === 3));
 });
 
 test("a message that never arrives is drawn once, and a second arrival is marked", () => {
@@ -75,9 +86,10 @@ test("a message that never arrives is drawn once, and a second arrival is marked
         Math.max(arrivals - 1, 0),
       );
       assert.ok(drawn.filter((outcome) => outcome === "flight").length <= 1);
-      if (!message.ends.length) assert.deepEqual(drawn, ["flight"]);
+      if (!message.ends.length) assert.equal(drawn.length, 1);
     }
   }
+  outcomes.delete("later");
   assert.deepEqual([...outcomes].sort(), [
     "delivered",
     "discarded",

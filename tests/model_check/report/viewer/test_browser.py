@@ -5,20 +5,21 @@ from typing import Any
 
 import pytest
 
-from paxiom import check
+from paxiom import Network, Run, after_gst, check
 from paxiom.impl.protocol import Send, Step
 from paxiom.model_check.explore.reference import explore
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import compare_replay
 from paxiom.spec.property import Kind, Subject
 from support.adapted import ADAPTERS, election
+from support.automata import Automata, to
 from support.browser import Reader, now, press, rows
 from support.journal import counterexample, journal
 from support.lassos import FOR_EVER
 from support.mutants import KILLED, mutant_named
 from support.raises import raises
 from support.random.systems import random_system
-from support.scripted import N2, NODES, Scripted, invariant, model_of
+from support.scripted import N1, N2, N3, NODES, Scripted, invariant, model_of
 from support.traces import as_json, read
 from support.zoo_runs import zoo_run
 
@@ -99,6 +100,28 @@ def test_a_lasso_wraps_around_after_its_last_step(reader: Reader) -> None:
     assert now(tab) == "1"
     press(tab, "ArrowRight", "ArrowRight", "ArrowLeft")
     assert now(tab) == "0"
+
+
+def test_gst_is_a_line_between_two_steps_and_broken_links_say_when(reader: Reader) -> None:
+    protocol = Automata((to("a"), to("b"), to("b")), {"a": to("a", n3="m"), "b": to("c")})
+    before = model_of(protocol, network=Network(partitioned=((N1, N2), (N2, N3))))
+    run = Run(after_gst(before, network=Network(partitioned=((N3, N2), (N1, N3)))))
+    run.fire(N2, "timer")
+    run.stabilize()
+    run.fire(N1, "timer")
+    tab = reader.show(as_json(run.trace))
+    line, row = (tab.locator(each).bounding_box() for each in (".gst line", "#step-1-2"))
+
+    assert line
+    assert row
+    assert line["y"] == pytest.approx(row["y"], abs=2)
+    assert tab.locator(".gst text").text_content() == "GST"
+    assert tab.locator(".broken").all_inner_texts() == [
+        "link n1\N{EN DASH}n2 is broken until GST",
+        "link n2\N{EN DASH}n3 is broken throughout",
+        "link n1\N{EN DASH}n3 is broken after GST",
+    ]
+    assert tab.locator("#stage .arrow").get_attribute("class") == "arrow lost"
 
 
 def test_a_link_opens_at_its_step_and_follows_the_address(reader: Reader) -> None:

@@ -126,7 +126,7 @@ def test_symbols_differ_without_their_colours(reader: Reader) -> None:
         })"""
     )
 
-    assert len(shapes) == 20
+    assert len(shapes) == 21
     assert len(set(shapes)) == len(shapes)
 
 
