@@ -42,9 +42,12 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
         return report
     restored = f"{base.__name__}.{rules[0]}" if len(rules) == 1 else base.__name__
     number, difference = _difference(model, kind, base, report.trace)
+    differing = _own_line([each for each in steps if each.number == number])
+    override = differing or location_of_rules(kind, Path.cwd())
+    replaced = f" in place of {Path(override.file).name}:{override.line}" if override else ""
     return report.replace(
-        rows=(("base class", f"With {restored}, {difference}"), *report.rows),
-        location=_own_line([each for each in steps if each.number == number]) or report.location,
+        rows=(("base class", f"With {restored}{replaced}, {difference}"), *report.rows),
+        location=differing or report.location,
     )
 
 

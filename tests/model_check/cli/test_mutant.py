@@ -201,19 +201,24 @@ def test_an_exported_test_runs_the_mutant(
 
 
 @pytest.mark.parametrize(
-    ("args", "name", "rule"),
+    ("args", "name", "rule", "file"),
     [
-        (HASTY, "Hasty", "is_chosen"),
-        (("paxos", "--mutant", "CountsNonAcceptors"), "CountsNonAcceptors", "is_chosen"),
+        (HASTY, "Hasty", "is_chosen", "mine.py"),
+        (
+            ("paxos", "--mutant", "CountsNonAcceptors"),
+            "CountsNonAcceptors",
+            "is_chosen",
+            "mutants.py",
+        ),
     ],
 )
 def test_a_counterexample_says_where_it_leaves_the_base_class(
-    paxiom: Run, args: tuple[str, ...], name: str, rule: str
+    paxiom: Run, args: tuple[str, ...], name: str, rule: str, file: str
 ) -> None:
     text = " ".join(paxiom("check", *args, "--reference").out.split())
 
     assert text.startswith(f"VIOLATED {name} (paxos): agreement, after ")
-    assert re.search(rf"base class With Paxos\.{rule}, .*step \d", text)
+    assert re.search(rf"base class With Paxos\.{rule} in place of {file}:\d+, .*step \d", text)
 
 
 def test_a_subclass_is_compared_with_its_base_only_if_it_fails() -> None:
