@@ -5,7 +5,7 @@ from dataclasses import replace
 from enum import Enum
 
 from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
-from paxiom.model_check.explore.result import Result, verdict_of
+from paxiom.model_check.explore.result import Phase, Result, verdict_of
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import initial_budgets
@@ -52,6 +52,7 @@ def search_after_gst(
         """Prepend the steps before GST to a trace of the second search."""
         return across_gst(model, trace_to(suffix.initial), suffix)
 
+    phase = Phase.AFTER_GST if search.stopped else Phase.GRAPH
     after = search.result()
     violation, liveness = after.violation, after.liveness
     _require_known_timers(search)
@@ -73,6 +74,7 @@ def search_after_gst(
         violation=violation,
         liveness=liveness,
         stopped=after.stopped,
+        phase=phase,
         examples=examples,
         max_multiplicity=(after if after.stopped else before).max_multiplicity,
         states_after_gst=after.states,

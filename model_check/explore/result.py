@@ -37,6 +37,14 @@ class Verdict(Enum):
     PROVED = "PROVED"
 
 
+class Phase(Enum):
+    """The phases of an exhaustive search of a model with ``after_gst``, in order."""
+
+    BEFORE_GST = "the search before GST"
+    AFTER_GST = "the search after GST"
+    GRAPH = "the check of the state graph after GST"
+
+
 def worst(*verdicts: Verdict) -> Verdict:
     """Return the verdict on a conjunction of claims. Without any, it is VACUOUS."""
     return min(verdicts, key=[*Verdict].index, default=Verdict.VACUOUS)
@@ -111,6 +119,7 @@ class Result:
     Attributes:
         violation: The violated property and its counterexample, if any.
         stopped: Why the search ended early.
+        phase: If the model has ``after_gst``, the last phase that the search began.
         examples: For each ``@reachable`` property, whether some state satisfies it.
         liveness: The results for any temporal properties, if all states were visited.
         undecided: A fair random run that did not repeat, if none did.
@@ -139,6 +148,7 @@ class Result:
     depth: int
     violation: Violation | None = None
     stopped: str | None = None
+    phase: Phase = Phase.BEFORE_GST
     examples: dict[str, bool] = field(default_factory=dict)
     liveness: LivenessResult | None = None
     actions: dict[str, int] = field(default_factory=dict)

@@ -6,7 +6,7 @@ from msgspec import convert, structs
 
 from paxiom.impl.protocol import Protocol
 from paxiom.model_check.explore.gaps import gaps_in
-from paxiom.model_check.explore.result import Result, Verdict, Violation
+from paxiom.model_check.explore.result import Phase, Result, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.model import RAISED, Model
@@ -27,6 +27,13 @@ from paxiom.spec.property import Kind
 PER_STATE_THRESHOLD = 10_000  # with fewer states, fixed costs dominate the memory per state
 PENDING = "still pending when a behaviour leaves the bounds"
 UNSATISFIED = "satisfied by no state within these bounds"
+REMEDIES = {  # for a phase that did not end
+    Phase.BEFORE_GST: "Lower the bounds. If a timer can fire without end, limit it with "
+    "timer_budgets= or a Bound: both apply only before GST.",
+    Phase.AFTER_GST: "Lower the bounds before GST, or pass empty_at_gst=True. If a term or a log "
+    "can grow without end, give after_gst() rounds= or bounds=.",
+    Phase.GRAPH: "Every state was visited: allow more time or memory.",
+}
 
 
 def search_report(model: Model, result: Result) -> Report:
@@ -133,6 +140,9 @@ def _conclusion(
     """Return the reason for the verdict, and a sentence that explains it."""
     if result.violation and trace and trace.property:
         return violation_summary(trace), trace.property.description
+    if result.stopped and model.after_gst and type(result) is Result:
+        reason = f"{result.phase.value} did not end ({result.stopped})"
+        return f"{reason}; nothing is claimed", REMEDIES[result.phase]
     if result.stopped:
         undecided = [each.name for each in parts if each.verdict is Verdict.INCOMPLETE]
         if RAISED in undecided:

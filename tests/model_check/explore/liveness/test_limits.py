@@ -105,3 +105,26 @@ def test_a_limit_ends_the_check(
     assert result.verdict is Verdict.INCOMPLETE
     assert reason in (result.stopped or "")
     assert (result.parts[0].verdict, result.parts[0].summary) == (Verdict.INCOMPLETE, "not checked")
+    assert ("the check of the state graph" in result.headline) == bool(model.after_gst)
+
+
+class Endless(Cycle):
+    """Counts without end."""
+
+    def fire(self, state: int, timer: Hashable) -> Step[int]:
+        return Step(state + 1)
+
+
+@pytest.mark.parametrize("reference", [True, False])
+@pytest.mark.parametrize(
+    ("budgets", "phase", "remedy"),
+    [({}, "before GST", "timer_budgets="), ({"next": 1}, "after GST", "bounds=")],
+)
+def test_an_incomplete_search_names_its_phase(
+    budgets: dict[str, int], phase: str, remedy: str, *, reference: bool
+) -> None:
+    model = after_gst(Model(protocol=Endless(), properties=(), timer_budgets=budgets), two)
+    result = check(model, max_states=20, reference=reference)
+
+    assert f"the search {phase} did not end (reached 20 states)" in result.headline
+    assert remedy in result.description
