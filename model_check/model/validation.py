@@ -262,7 +262,10 @@ def _environment(model: "Model") -> Iterator[str]:
     if unknown := {each for pair in network.partitioned for each in pair} - set(model.nodes):
         yield f"the partition names unknown nodes: {sorted(unknown)}"
     if model.rounds and replace(network, keeps_ignored=False) != Network() and not model.synchrony:
-        yield "UnboundedRounds requires the default Network(): remove network= or rounds="
+        remedy = "remove network= or rounds="
+        if network.partitioned:
+            remedy += "; after_gst(network=...) accepts a partition"
+        yield f"UnboundedRounds requires the default Network(): {remedy}"
     if model.rounds and network.keeps_ignored and not model.drops_only_stale:
         yield "UnboundedRounds drops ignored messages: to keep them, give it is_stale="
     if name := _lacking(model, model.requests_at, "request"):

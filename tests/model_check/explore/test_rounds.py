@@ -10,6 +10,7 @@ from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import after_gst
 from paxiom.model_check.protocols.paxos.dueling import paxos_dueling
 from paxiom.model_check.protocols.raft.elections import raft_elections
 from paxiom.spec.property import Subject, always_eventually
@@ -86,3 +87,12 @@ def test_a_monitor_that_records_rounds_is_rejected() -> None:
 def test_unbounded_rounds_need_a_finite_network() -> None:
     with pytest.raises(ModelError, match=r"requires the default Network\(\)"):
         replace(raft_elections(), network=Network(delivery=Delivery.FIFO))
+
+
+def test_a_partition_is_accepted_only_after_gst() -> None:
+    model = raft_elections()
+    network = Network(partitioned=((model.nodes[0], model.nodes[1]),))
+
+    assert after_gst(model, network=network).after_gst
+    with pytest.raises(ModelError, match=r"after_gst\(network=\.\.\.\) accepts a partition"):
+        replace(model, network=network)
