@@ -1,4 +1,7 @@
-"""The assumptions on which a verdict rests, other than the model's network, faults and bounds."""
+"""The assumptions on which a verdict rests, other than the model's network, faults and bounds.
+
+docs/reference/partial-synchrony.md defines the phrases that concern GST.
+"""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -34,9 +37,12 @@ def assumptions(model: Model, timers: Mapping[str, Fairness] | None = None) -> d
 
 
 def _timer_budgets(model: Model) -> Iterator[str]:
-    for name, limit in sorted(model.timer_budgets.items()):
-        times = "once" if limit == 1 else f"{limit:,} times"
-        yield f"each node fires {name} at most {times}{' before GST' * bool(model.after_gst)}"
+    limits = ", ".join(
+        f"{name} at most {'once' if limit == 1 else f'{limit:,} times'}"
+        for name, limit in sorted(model.timer_budgets.items())
+    )
+    if limits:
+        yield f"each node fires {limits}{' before GST' if model.after_gst else ''}"
 
 
 def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[str]:
@@ -47,7 +53,7 @@ def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[s
             for prop in phase.properties
         ):
             continue
-        weak, unfair = ["each message delivery"], list[str]()
+        weak, unfair = ["deliveries"], list[str]()
         if phase.skew:
             weak.append("clock ticks")
         if phase.network.resets is not None:
@@ -66,25 +72,26 @@ def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[s
             "messages from Byzantine nodes": phase.faults.byzantine,
         }
         unfair += [name for name, occurs in optional.items() if occurs]
-        yield f"{prefix}weak fairness for {', '.join(weak)}"
-        yield from _timer_fairness(phase, timers)
-        if phase.synchrony:
-            yield "a step that only has to wait for its turn does not count as disabled"
+        groups = {"weak": weak, "strong": list[str](), "none": unfair, "as declared": list[str]()}
+        for strength, name in _timer_fairness(phase, timers):
+            groups[strength].append(name)
+        listed = (f"{each} for {', '.join(names)}" for each, names in groups.items() if names)
+        yield prefix + "; ".join(listed)
         if phase.rounds:
-            yield "timers or messages that differ only in their round numbers count as one action"
-        if unfair:
-            yield f"no fairness for {', '.join(unfair)}"
+            yield "modulo rounds"
 
 
-def _timer_fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[str]:
+def _timer_fairness(
+    model: Model, timers: Mapping[str, Fairness] | None
+) -> Iterator[tuple[str, str]]:
+    """Yield pairs of a strength of fairness and the timers that have it."""
     is_declared = any(type(each).fairness is not Protocol.fairness for each in model.protocols)
     if timers is None and is_declared:
-        yield "each timer has the fairness that the protocol declares"
+        yield "as declared", "timers"
         return
-    for strength, word in ((Fairness.STRONG, "strong"), (Fairness.NONE, "no")):
-        if names := sorted(name for name, each in (timers or {}).items() if each is strength):
-            yield f"{word} fairness for the timer{'s' * (len(names) > 1)} {', '.join(names)}"
-    yield f"weak fairness for each {'other ' if timers else ''}timer"
+    for name, strength in sorted((timers or {}).items()):
+        yield strength.value, f"timer {name}"
+    yield "weak", "other timers" if timers else "timers"
 
 
 def _of_system(model: Model, system: TransitionSystem[Any]) -> dict[str, str]:
@@ -132,17 +139,17 @@ def _exempt(model: Model) -> Iterator[str]:
 def _at_gst(model: Model) -> Iterator[str]:
     if not model.after_gst:
         return
-    restarted = " in which crashed nodes have restarted" if model.restarts_before_gst else ""
+    restarted = " after all restarts" if model.restarts_before_gst else ""
     if model.drains_before_gst:
-        yield f"may occur only in states{restarted} with no message in flight that can arrive"
+        yield f"only in states{restarted} with no message in flight that can arrive"
         return
-    yield f"may occur in any reachable state{restarted}"
+    yield f"in any state{restarted}"
     if model.empty_at_gst:
-        yield "messages in flight at GST are lost"
+        yield "messages in flight are lost"
     elif model.network.delivery is Delivery.DUPLICATING and not model.tracks_optional:
-        yield "messages in flight at GST are delivered, even if they were delivered before"
+        yield "messages in flight are delivered, even as duplicates"
     else:
-        yield "messages in flight at GST are delivered"
+        yield "messages in flight are delivered"
 
 
 def _after_gst(model: Model) -> Iterator[str]:
@@ -151,26 +158,24 @@ def _after_gst(model: Model) -> Iterator[str]:
     if not after:
         return
     if not (after.faults.limits or after.network.lossy):
-        yield "no node fails and no message is lost"
+        yield "no faults or loss"
     if partitioned := ", ".join(f"{a}-{b}" for a, b in after.network.partitioned):
-        yield f"the only partitioned links are {partitioned}"
+        yield f"broken links: {partitioned}"
     elif model.network.partitioned:
-        yield "all partitions heal"
-    yield "timeouts, client requests and restarts occur only when no message can be delivered"
-    yield from _delivery_after_gst(after)
+        yield "partitions heal"
+    yield "lock-step delivery postpones other steps"
+    yield from _undeliverable(model, after)
     if after.election_timers:
-        timers = f"election timers ({', '.join(after.election_timers)})"
-        if rules := dict.fromkeys(map(_name, filter(None, map(after.heartbeat_rule, after.nodes)))):
-            yield f"{timers} fire only at nodes that receive no heartbeats ({', '.join(rules)})"
-        else:
-            yield f"no heartbeats suppress the {timers}"
-        backoff = after.rounds and after.rounds.backoff
-        yield (
-            "the node in the lowest round times out first" if backoff else "nodes time out in turn"
-        )
-    yield from (f"bound: {name}" for name in after.bound_names)
+        order = "lowest round first" if after.rounds and after.rounds.backoff else "in turn"
+        rules = dict.fromkeys(map(_name, filter(None, map(after.heartbeat_rule, after.nodes))))
+        heartbeats = f"unless reset by {', '.join(rules)}" if rules else "no heartbeats"
+        yield f"timeouts ({', '.join(after.election_timers)}) {order}, {heartbeats}"
+    if after.bound_names and after.bound_names == model.bound_names:
+        yield "same bounds"
+    else:
+        yield from (f"bound: {name}" for name in after.bound_names)
     if names := ", ".join(repr(prop.name) for prop in after.properties if prop.after):
-        yield f"for {names}, only premises that hold after GST are checked"
+        yield f"earlier premises of {names} are ignored"
 
 
 def _name(rule: object) -> str:
@@ -179,31 +184,21 @@ def _name(rule: object) -> str:
     return "heartbeats=" if name == "<lambda>" else name
 
 
-def _delivery_after_gst(after: Model) -> Iterator[str]:
-    yield "messages are delivered in synchronous rounds"
-    if after.network.delivery is Delivery.ONCE:
-        if after.undeliverable is Undeliverable.DISCARDED and not after.drops_only_stale:
-            yield "a message to a node that is down is discarded"
-        elif after.undeliverable is Undeliverable.KEPT and after.backlog:
-            yield (
-                f"an undeliverable message with {after.backlog} or more copies in flight is not "
-                "retransmitted, unless the step also changes the sender's state"
-            )
-    elif (
-        after.network.delivery is Delivery.FIFO
-        and after.backlog is not None
-        and after.fair_restarts
-    ):
-        yield (
-            f"a crashed node whose queue exceeds {after.backlog} messages restarts before the next "
-            "timeout or client request"
-        )
+def _undeliverable(model: Model, after: Model) -> Iterator[str]:
+    can_fail = model.faults.limits or after.faults.limits
+    if after.network.delivery is Delivery.FIFO:
+        if after.backlog is not None and after.fair_restarts:
+            yield f"a node restarts once its backlog exceeds {after.backlog}"
+    elif after.undeliverable is Undeliverable.KEPT and after.backlog:
+        yield f"no retransmission beyond a backlog of {after.backlog}"
+    elif after.undeliverable is Undeliverable.DISCARDED and can_fail and not after.drops_only_stale:
+        yield "down nodes lose messages"
 
 
 def _rounds(model: Model) -> Iterator[str]:
     if rounds := model.rounds or (model.after_gst and model.after_gst.rounds):
-        yield f"round numbers are unbounded{'' if model.rounds else ' after GST'}"
-        period = f" and on their remainder modulo {rounds.period}" if rounds.period > 1 else ""
-        yield f"the model is assumed to depend only on their order{period} (tested, not proved)"
+        yield "unbounded" if model.rounds else "unbounded after GST"
+        period = f" and remainder modulo {rounds.period}" if rounds.period > 1 else ""
+        yield f"only order{period} assumed to matter (tested, not proved)"
         if rounds.is_stale:
-            yield "a message for which is_stale() is true is assumed to be ignored forever"
+            yield "stale messages assumed to stay ignored"

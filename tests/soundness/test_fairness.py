@@ -137,13 +137,13 @@ def test_a_timer_without_fairness_still_rules_out_a_deadlock(kind: Kind) -> None
 @pytest.mark.parametrize(
     ("strength", "assumption", "reason"),
     [
-        (WEAK, "weak fairness for each timer", "weakly fair, disabled after step 1"),
+        (WEAK, "weak for deliveries, timers", "weakly fair, disabled after step 1"),
         (
             NONE,
-            "no fairness for the timer finish; weak fairness for each other",
+            "other timers; none for timer finish",
             "no fairness assumed",
         ),
-        (STRONG, "strong fairness for the timer finish; weak fairness for each other", None),
+        (STRONG, "other timers; strong for timer finish", None),
     ],
 )
 def test_a_result_states_the_fairness_of_the_timers(
@@ -167,7 +167,7 @@ def test_timers_of_one_action_are_listed_separately_if_their_fairness_differs() 
     model = model_of(Machine(table, lambda timer: STRONG if timer[1] == 1 else WEAK), DONE)
     assumed = dict(check(model).rows)["fairness"]
 
-    assert "strong fairness for the timers ('go', 1), run;" in assumed
+    assert assumed.endswith("strong for timer ('go', 1), timer run")
 
 
 def test_each_role_declares_the_fairness_of_its_own_timers() -> None:
@@ -177,7 +177,7 @@ def test_each_role_declares_the_fairness_of_its_own_timers() -> None:
     assumed = dict(check(models[0]).rows)["fairness"]
 
     assert [verdict(each) for each in models] == ["HOLDS", "VIOLATED"]
-    assert "strong fairness for the timer 'finish' at n1;" in assumed
+    assert assumed.endswith("strong for timer 'finish' at n1")
 
 
 class Choosing(Machine):
@@ -281,7 +281,7 @@ def test_a_baseline_notices_a_stronger_assumption(tmp_path: Path) -> None:
     Baseline(path, "lock", update=True).applied_to(check(weak, reference=True))
     case = Baseline(path, "lock").applied_to(check(strong, reference=True))
 
-    assert any("strong fairness for the timer finish" in text for _, text in case.rows)
+    assert any("strong for timer finish" in text for _, text in case.rows)
     assert ("", OTHER_CLAIM) in case.rows
 
 

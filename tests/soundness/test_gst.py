@@ -2,6 +2,7 @@
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
+from textwrap import wrap
 from typing import Any
 
 import pytest
@@ -17,6 +18,7 @@ from paxiom import (
     Send,
     Step,
     Subject,
+    UnboundedRounds,
     after_gst,
     check,
 )
@@ -180,16 +182,33 @@ def test_retransmissions_to_a_node_that_is_down(
 @pytest.mark.parametrize(
     ("network", "phrase"),
     [
-        (Network(capacity=2), "with 2 or more copies"),
-        (Network(delivery=Delivery.FIFO, capacity=2), "queue exceeds 2"),
+        (Network(capacity=2), "beyond a backlog of 2"),
+        (Network(delivery=Delivery.FIFO, capacity=2), "backlog exceeds 2"),
         (Network(partitioned=((N1, N2),)), "partitions heal"),
-        (Network(), "only premises that hold after GST are checked"),
+        (Network(), "earlier premises of"),
     ],
 )
 def test_assumptions_after_gst_are_printed(network: Network, phrase: str) -> None:
     model = after_gst(model_of(ECHO, network=network), temporal(Kind.LEADS_TO, after=bool))
 
     assert phrase in assumptions(model)["after GST"]
+
+
+@pytest.mark.parametrize(("crashes", "backoff"), [(0, False), (1, True)])
+def test_the_assumptions_are_short_and_state_what_varies(crashes: int, *, backoff: bool) -> None:
+    rounds = UnboundedRounds(current=lambda _: None, backoff=backoff)
+    protocol = Automata((to("idle"), to("idle")), {"idle": to("done")})
+    before = model_of(
+        protocol, rounds=rounds, timer_budgets={"timer": 1}, faults=Faults(crashes=crashes)
+    )
+    network = Network(partitioned=((N1, N2),))
+    assumed = assumptions(after_gst(before, DONE, election_timers=("timer",), network=network))
+
+    assert sum(len(wrap(text, 64)) for text in assumed.values()) <= 8 + 2 * crashes
+    assert "broken links: n1-n2" in assumed["after GST"]
+    assert ("lowest round first" if backoff else "in turn") in assumed["after GST"]
+    assert ("down nodes lose messages" in assumed["after GST"]) == bool(crashes)
+    assert ("after all restarts" in assumed["GST"]) == bool(crashes)
 
 
 def test_a_link_may_stay_partitioned() -> None:

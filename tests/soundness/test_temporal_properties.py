@@ -122,8 +122,8 @@ def test_pairs_are_ordered(states: str, expected: str) -> None:
 @pytest.mark.parametrize(
     ("restarts", "phrase"),
     [
-        (True, "weak fairness for each message delivery, restarts"),
-        (False, "no fairness for restarts"),
+        (True, "weak for deliveries, restarts"),
+        (False, "none for restarts"),
     ],
 )
 def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -> None:
@@ -136,7 +136,7 @@ def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -
 
     assert "fair behaviour" in report.headline
     assert phrase in fairness
-    assert "weak fairness for each timer" in fairness
+    assert fairness.partition(";")[0].endswith("timers")
 
 
 @pytest.mark.parametrize("bounds", [(), (Bound("not done", lambda state: state != "done"),)])
