@@ -27,6 +27,7 @@ WALKTHROUGHS = (
     "docs/explanation/bookkeeper.md",
     "docs/how-to/refinement.md",
     "docs/how-to/modelling.md",
+    "docs/how-to/liveness.md",
     "docs/reference/node-protocol.md",
     "docs/how-to/existing-code.md",
     "docs/how-to/rules.md",
@@ -38,6 +39,8 @@ PAGES_WITH_PROGRAMS = (
     "how-to/random-testing",
     "how-to/stepping",
 )
+# The first block of these pages is quoted from an example.
+QUOTED = {"docs/how-to/byzantine.md": "reliable_broadcast", "docs/how-to/liveness.md": "corridor"}
 TESTED_ELSEWHERE = ("docs/tutorial/cluster.md", "docs/how-to/members.md")
 PAGES = {
     page.relative_to(SOURCE).as_posix(): page.read_text()
@@ -80,7 +83,8 @@ def readers_files(tmp_path: Path) -> Iterator[None]:
             if name := FILE_NAME.match(block):
                 with (tmp_path / name[1]).open("a") as file:
                     file.write(block)
-            assert name or page not in WALKTHROUGHS, f"{page} has a block without a file name"
+            elif page not in QUOTED or block != python(page)[0]:
+                assert page not in WALKTHROUGHS, f"{page} has a block without a file name"
     yield
     for path in tmp_path.glob("*.py"):
         sys.modules.pop(path.stem, None)
@@ -193,12 +197,9 @@ def test_byzantine_protocols_hold(paxiom: Run, command: str) -> None:
     assert paxiom(*command.split()).code == 0
 
 
-@pytest.mark.parametrize(
-    ("page", "example"),
-    [("how-to/byzantine", "reliable_broadcast"), ("how-to/liveness", "corridor")],
-)
+@pytest.mark.parametrize(("page", "example"), QUOTED.items())
 def test_quoted_code_is_in_the_example(page: str, example: str) -> None:
-    assert python(f"docs/{page}.md")[0] in (SOURCE / "examples" / f"{example}.py").read_text()
+    assert python(page)[0] in (SOURCE / "examples" / f"{example}.py").read_text()
 
 
 def test_the_patterns_miss_no_example() -> None:
