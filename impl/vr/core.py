@@ -19,9 +19,9 @@ Departures. A replica persists its view before it sends messages in it: see
 arrives: truncating the log first, as in VRR 5.2, loses committed requests (Vanlightly, "VR
 Revisited: State Transfer", 2022). State transfer also serves replicas that missed StartView, and is
 acknowledged with PrepareOk. Messages that carry a log carry no op-number. The *client table* is
-derived from the log; storing the results of requests is left to the application. The heartbeat does
-not retransmit a lost Prepare: the backup detects the gap at the next Prepare, and fills it by state
-transfer.
+derived from the log; storing the results of requests is left to the application. VRR leaves out the
+retransmission of lost messages. Here the heartbeat repeats the last Prepare until it is committed;
+a backup that has missed earlier ones gets them by state transfer.
 
 Left out: truncating the log (VRR 5.1); sending only part of the log in view changes (5.3);
 witnesses, batching and reads (6); reconfiguration (7).
@@ -274,6 +274,12 @@ class Replication(LogProtocol[Replica, Message]):
         """Never decrease the commit-number: a message may be late (VRR 4.1, step 7)."""
         return max(replica.commit, commit)
 
+    def heartbeat(self, replica: Replica) -> Prepare | Commit:
+        """Resend the last Prepare until it is committed, then send Commit (VRR 4.1, step 6)."""
+        if replica.commit < replica.op:
+            return Prepare(replica.view, replica.op, replica.log[-1], replica.commit)
+        return Commit(replica.view, replica.commit)
+
     # Rules: view changes.
 
     def may_send_log(self, status: ViewChange, node_id: NodeId) -> bool:
@@ -329,7 +335,7 @@ class Replication(LogProtocol[Replica, Message]):
     def fire(self, state: Replica, timer: Hashable) -> Step[Replica]:
         """Send a heartbeat, or start a view change."""
         if timer is Timer.COMMIT:
-            return Step(state, self.send_to_others(state, Commit(state.view, state.commit)))
+            return Step(state, self.send_to_others(state, self.heartbeat(state)))
         return self.finish_step(state, self.change_view(state, state.view + 1))
 
     def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:

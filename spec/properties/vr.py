@@ -29,7 +29,7 @@ from paxiom.spec.properties.replicated_log import (
     stable_committed_prefix,
     state_machine_safety,
 )
-from paxiom.spec.property import Explanation, Subject, always, reachable
+from paxiom.spec.property import Explanation, Subject, always, always_eventually, reachable
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +40,7 @@ class VrReplica(replication.LogReplica):
 
     normal: int
     primary: bool = False
+    recovering: bool = False
 
     @property
     def leads(self) -> bool:
@@ -80,6 +81,12 @@ def executed_once(history: LogHistory) -> bool:
     """No request is executed at two indexes, however often its client sends it."""
     entries = [each.entry for each in history.committed]
     return len(entries) == len(set(entries))
+
+
+@always_eventually(Subject.NODE)
+def recovery_completes(replica: VrReplica) -> bool:
+    """No replica stays in recovery, even if there is no request for it to execute."""
+    return not replica.recovering
 
 
 @reachable(Subject.HISTORY)

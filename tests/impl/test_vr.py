@@ -140,6 +140,14 @@ def test_an_idle_primary_sends_its_commit_number() -> None:
     assert sent(receive(replica(N2), Commit(0, 1))) == [(N1, GetState(0, 0))]
 
 
+def test_the_heartbeat_repeats_the_last_prepare_until_it_is_committed() -> None:
+    prepare = Prepare(0, 2, B, 0)
+
+    assert sent(VR.fire(replica(N1, A, B), Timer.COMMIT)) == [(N2, prepare), (N3, prepare)]
+    assert sent(receive(replica(N2, A, B), prepare)) == [(N1, PrepareOk(0, 2))]
+    assert sent(receive(replica(N2), prepare)) == [(N1, GetState(0, 0))]
+
+
 # --- view changes (VRR 4.2) -----------------------------------------------------------------------
 
 

@@ -6,7 +6,7 @@ from paxiom.impl.names import MAX_LABELS
 from paxiom.impl.quorum import majority
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.vr import Recovering, Replica, Retired, Timer, ViewstampedReplication
-from paxiom.model_check.model.environment import Bound, Requests, UnboundedRounds
+from paxiom.model_check.model.environment import Bound, Faults, Requests, UnboundedRounds
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
@@ -16,7 +16,6 @@ from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import (
     DUPLICATING,
     AnyNetwork,
-    CrashFaults,
     NodeCount,
     ProtocolModel,
     Refines,
@@ -28,8 +27,21 @@ from paxiom.model_check.protocols.vr.refinement import VrMapping
 from paxiom.model_check.protocols.vr.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import vr as spec
-from paxiom.spec.properties.replicated_log import a_leader_commits_its_log, some_commit
+from paxiom.spec.properties.replicated_log import some_commit, termination
 from paxiom.spec.property import DOWN, Down
+
+
+def has_quorum_with_logs(model: Model) -> bool:
+    """Whether a majority never fails: a replica counts as failed until it has recovered (VRR 4.3).
+
+    Two of three replicas that recover at the same time wait for each other forever.
+    """
+    return 2 * sum(model.faults.limits.values()) < len(model.nodes)
+
+
+def view_of(replica: Replica) -> int | None:
+    """Return the view, or None for a replica that never starts another."""
+    return None if isinstance(replica.status, Retired) else replica.view
 
 
 class VrModel(ProtocolModel):
@@ -38,14 +50,17 @@ class VrModel(ProtocolModel):
     Checks the safety of the replicated log. Any replica may receive a request, but only the primary
     accepts it. Source: Liskov and Cowling, Viewstamped Replication Revisited, 2012.
 
-    Unless faults are specified, one node may crash and restart. With ``liveness`` or
-    ``refinement``, the default is no faults.
+    Unless faults are specified, one node may crash and restart. With ``liveness``, one node may
+    stop instead. With ``refinement``, the default is no faults. A replica counts as failed until it
+    has recovered, so three replicas do not terminate with both a crash and a crash-stop.
 
     The spec has no recovery, so ``refinement`` rejects crashes.
     """
 
     protocol: type[ViewstampedReplication] = ViewstampedReplication
-    nodes: NodeCount = 3
+    nodes: Annotated[
+        NodeCount, Vary(3, 2, 4, 5, 1, where=has_quorum_with_logs, for_liveness=True)
+    ] = 3
     views: Views = 2
     clients: Annotated[int, "Number of clients.", Limits(1, MAX_LABELS), Vary(1, 2)] = 1
     operations: Annotated[
@@ -53,8 +68,12 @@ class VrModel(ProtocolModel):
     ] = 1
     requests: RequestCount = 1
     network: AnyNetwork = DUPLICATING
-    faults: CrashFaults = None
-    liveness: Annotated[bool, "Also check that, after GST, a primary commits its log."] = False
+    faults: Annotated[
+        Faults | None,
+        Vary(crashes=range(4), disk_losses=range(3)),
+        Vary(crashes=range(3), crash_stops=range(3), where=has_quorum_with_logs, for_liveness=True),
+    ] = None
+    liveness: Annotated[bool, "Also check termination after GST."] = False
     refinement: Refines = False
 
     def build(self) -> Model:
@@ -69,9 +88,12 @@ class VrModel(ProtocolModel):
         )
         instance = self.protocol(nodes=names, quorum=majority(names), **self.extra_fields())
 
+        def observe_log(replica: Replica) -> spec.VrReplica | Down:
+            """To a safety property, a replica that has lost its log is down."""
+            return DOWN if isinstance(replica.status, Recovering) else observe_replica(replica)
+
         def observe_replica(replica: Replica) -> spec.VrReplica | Down:
-            """Return what properties observe of a replica. With no log it counts as down."""
-            if isinstance(replica.status, Recovering | Retired):
+            if isinstance(replica.status, Retired):
                 return DOWN
             return spec.VrReplica(
                 replica.view,
@@ -80,6 +102,7 @@ class VrModel(ProtocolModel):
                 min(replica.commit, replica.op),
                 replica.normal,
                 instance.is_primary(replica),
+                isinstance(replica.status, Recovering),
             )
 
         model = Model(
@@ -90,17 +113,21 @@ class VrModel(ProtocolModel):
             faults=faults,
             requests=Requests(nodes=names, commands=commands, per_node=self.requests),
             monitor=LogMonitor(),
-            observe=observe_replica,
+            observe=observe_log,
             bounds=(Bound(f"views <= {views}", lambda replica: replica.view < views),),
             symmetry=(client_names,),
         )
         if self.liveness:
+            recovery = (spec.recovery_completes,) if faults.crashes else ()
             model = after_gst(
                 model,
-                a_leader_commits_its_log,
+                termination,
+                *recovery,
                 election_timers=(Timer.VIEW_CHANGE,),
+                observe=observe_replica,
+                # Each replica that has failed can be the primary of a view that never starts.
                 rounds=UnboundedRounds(
-                    current=lambda replica: replica.view, max_gap=views + 1, period=self.nodes
+                    current=view_of, max_gap=views + self.nodes // 2, period=self.nodes
                 ),
                 empty_at_gst=True,
             )

@@ -3,12 +3,14 @@
 TruncatesWhileCatchingUp and ForgetsView are bugs of the protocol as published.
 """
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Persist
+from paxiom.impl.protocol import Persist, Step
 from paxiom.impl.requests import Request
 from paxiom.impl.vr import (
+    Commit,
     Log,
     Normal,
     Prepare,
@@ -17,6 +19,7 @@ from paxiom.impl.vr import (
     RecoveryResponse,
     Replica,
     Stable,
+    Timer,
     ViewChange,
     ViewstampedReplication,
 )
@@ -222,6 +225,39 @@ class PreparesInOldViews(ViewstampedReplication):
 
     def may_prepare(self, replica: Replica, prepare: Prepare) -> bool:
         return True
+
+
+@mutant(vr, "termination", liveness=True, faults=Faults(), views=1)
+class NeverResendsPrepare(ViewstampedReplication):
+    """The heartbeat is always a Commit: it prevents a view change, but repairs no lost Prepare.
+
+    (vmware-archive/haret#128)
+    """
+
+    def heartbeat(self, replica: Replica) -> Prepare | Commit:
+        return Commit(replica.view, replica.commit)
+
+
+@mutant(vr, "termination", liveness=True, faults=Faults(), views=1)
+class AcknowledgesOnce(ViewstampedReplication):
+    """A backup ignores a Prepare that is already in its log, although its PrepareOk may be lost.
+
+    (vmware-archive/haret#128; penberg/vsr-rs#4)
+    """
+
+    def on_prepare(self, replica: Replica, prepare: Prepare) -> Step[Replica] | None:
+        if self.may_prepare(replica, prepare) and prepare.op <= replica.op:
+            return None
+        return ViewstampedReplication.on_prepare(self, replica, prepare)
+
+
+@mutant(vr, "termination", liveness=True, faults=CRASH, views=1)
+class NeverResendsRecovery(ViewstampedReplication):
+    """A recovering replica asks only once (penberg/vsr-rs#4)."""
+
+    def timers(self, state: Replica) -> Iterable[Timer]:
+        timers = ViewstampedReplication.timers(self, state)
+        return [timer for timer in timers if timer is not Timer.RECOVER]
 
 
 @mutant(vr, None, faults=Faults())

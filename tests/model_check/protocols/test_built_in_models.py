@@ -21,7 +21,7 @@ COUNTS: dict[str, tuple[dict[str, Any], int, int]] = {
     "paxos": ({"ballots": 2, "faults": Faults()}, 1_225, 2_772),
     "raft": ({"terms": 2, "max_log": 1, "requests": 0, "faults": Faults()}, 266, 1_052),
     "register": ({}, 1_937, 5_164),
-    "vr": ({"faults": Faults()}, 448, 1_278),
+    "vr": ({"faults": Faults()}, 448, 1_410),
     "zab": ({"elections": 2, "faults": Faults()}, 1_217, 2_068),
     "zyzzyva": ({"faults": Faults()}, 145, 200),
 }

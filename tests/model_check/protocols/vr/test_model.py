@@ -1,15 +1,23 @@
 """Viewstamped Replication within bounds: exhaustively by both explorers, and randomly beyond."""
 
+from functools import partial
+from itertools import product
 from typing import Any
 
 import pytest
 
+from paxiom import check
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Step
+from paxiom.impl.vr import Recovery, Replica, ViewstampedReplication
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.ranges import Space
+from paxiom.protocols import vr as default_vr
 from support.agreement import both_hold, exhausted, holds, summary
 from support.fault_free import vr
 from support.faults import NONE_OR_ONE
@@ -53,13 +61,13 @@ def test_engine_and_reference_agree_on_more(bounds: dict[str, Any]) -> None:
 
 @pytest.mark.thorough
 def test_two_views() -> None:
-    """242,176 states: messages are lost, duplicated or delayed, and the view changes any time."""
+    """Messages are lost, duplicated or delayed, and the view changes any time."""
     holds(vr())
 
 
 @pytest.mark.thorough
 def test_three_views_of_two_nodes() -> None:
-    """The first primary leads again; 410,116 states."""
+    """The first primary leads again."""
     holds(vr(nodes=2, views=3, operations=2, requests=2))
 
 
@@ -71,26 +79,75 @@ def test_one_client_and_another() -> None:
 
 @pytest.mark.thorough
 def test_a_replica_recovers_twice() -> None:
-    """220,860 states: each time with a new nonce, and from any replica that has the log."""
+    """Each time with a new nonce, and from any replica that has the log."""
     holds(vr(views=1, faults=Faults(crashes=2)))
 
 
 @pytest.mark.slow
 def test_recovery_and_two_requests() -> None:
-    """10,983,432 states."""
     holds(vr(views=1, operations=2, requests=2, faults=Faults(crashes=1)))
 
 
 @pytest.mark.slow
 def test_recovery_and_a_view_change() -> None:
-    """33,008,570 states: a crash, possibly mid-step, during a view change."""
+    """A crash, possibly mid-step, during a view change."""
     holds(vr(faults=Faults(crashes=1)))
 
 
 @pytest.mark.slow
 def test_a_lost_disk() -> None:
-    """2,556,640 states: the remaining replicas are a quorum, and make progress."""
+    """The remaining replicas are a quorum, and make progress."""
     holds(vr(faults=Faults(disk_losses=1)))
+
+
+# --- liveness -------------------------------------------------------------------------------------
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("faults", [Faults(crashes=1), Faults(crash_stops=1)], ids=str)
+def test_it_terminates_although_a_replica_fails(faults: Faults) -> None:
+    report = check(vr(liveness=True, views=1, faults=faults))
+
+    assert report
+    assert not report.warnings
+
+
+class RespondsOnlyWithRequests(ViewstampedReplication):
+    """A replica with an empty log ignores Recovery."""
+
+    def on_recovery(
+        self, replica: Replica, source: NodeId, recovery: Recovery
+    ) -> Step[Replica] | None:
+        return super().on_recovery(replica, source, recovery) if replica.log else None
+
+
+@pytest.mark.thorough
+def test_a_replica_that_stays_in_recovery_is_not_excused() -> None:
+    """Nothing is committed that it has not applied, so termination alone would hold."""
+    model = vr(protocol=RespondsOnlyWithRequests, liveness=True, views=1, faults=Faults(crashes=1))
+
+    assert check(model).violated == "recovery completes"
+
+
+@pytest.mark.thorough
+def test_recovery_needs_a_quorum_of_other_replicas() -> None:
+    model = vr(nodes=2, liveness=True, views=1, faults=Faults(crashes=1))
+
+    assert check(model).violated == "termination"
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("fixed", [{}, {"faults": Faults(crashes=1)}], ids=str)
+def test_the_ranges_count_a_recovering_replica_as_failed(fixed: dict[str, Any]) -> None:
+    space = Space(partial(default_vr, liveness=True, **fixed))
+    relevant = {"nodes", "crashes", "crash-stops"}
+    indexes = [range(len(axis.settings)) if axis.name in relevant else [0] for axis in space.axes]
+
+    models = filter(None, map(space.model, product(*indexes)))
+
+    sizes = {(len(each.nodes), each.faults.crashes + each.faults.crash_stops) for each in models}
+    assert {(3, 1), (5, 1)} <= sizes
+    assert all(nodes > 2 * failed for nodes, failed in sizes)
 
 
 # --- at random, beyond bounds ---------------------------------------------------------------------

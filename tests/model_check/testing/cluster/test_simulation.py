@@ -219,6 +219,24 @@ def test_a_write_waits_for_one_sync_not_two_in_a_row(monkeypatch: pytest.MonkeyP
     assert [bool(call.result) for call in simulation.recorder.calls.values()] == [True, True]
 
 
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_a_write_whose_messages_are_lost_takes_under_a_second(protocol: str) -> None:
+    """Heartbeats keep the leader in place, so it must resend the write itself."""
+    simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), protocol), seed=0)
+    simulation.wait_for_leaders()
+    simulation.call(0, Put("x", "a"), 30.0)
+    simulation.world.run(2)
+    leader = simulation.leader
+    leader.drop_outbound()
+    simulation.call(0, Put("x", "b"), 30.0)
+    simulation.world.run(0.05)
+    assert not simulation.is_free(0)
+    leader.heal()
+    simulation.world.run(0.9)
+
+    assert [bool(call.result) for call in simulation.recorder.calls.values()] == [True, True]
+
+
 def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
     """Its Recovery messages must not reset the backups' timers: it waits for a new primary."""
     simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
