@@ -4,8 +4,7 @@ Source: Castro and Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999, sec
 replicas execute the same requests in the same order, each exactly once.
 """
 
-from collections import Counter
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterable
 
 from paxiom.spec.properties.replicated_log import (
     applied_in_order,
@@ -13,7 +12,7 @@ from paxiom.spec.properties.replicated_log import (
     some_commit,
     state_machine_safety,
 )
-from paxiom.spec.property import Subject, always, always_eventually
+from paxiom.spec.property import Property, Subject, always, eventually
 
 Executed = tuple[Hashable, ...]
 
@@ -31,11 +30,16 @@ def executed_once(executed: Executed) -> bool:
     return len(set(executed)) == len(executed)
 
 
-@always_eventually(Subject.NODES)
-def some_result_is_accepted(replicas: Sequence[Executed | None]) -> bool:
-    """A client accepts a result: more than a third of the replicas have executed its request."""
-    executed = Counter(request for each in replicas for request in each or ())
-    return any(3 * count > len(replicas) for count in executed.values())
+def termination_of(requests: Iterable[Hashable]) -> Property:
+    """Return the liveness property for ``requests``, which clients have sent to all replicas."""
+    expected = frozenset(requests)
+
+    @eventually(Subject.NODE)
+    def termination(executed: Executed) -> bool:
+        """Every correct replica executes every request."""
+        return expected <= frozenset(executed)
+
+    return termination
 
 
 PROPERTIES = (

@@ -8,6 +8,7 @@ from paxiom.impl.byzantine.pbft.core import (
     Checkpoint,
     Commit,
     Entry,
+    Executed,
     Message,
     NewView,
     Prepare,
@@ -57,6 +58,7 @@ class Pbft(ViewChanges):
                 yield Prepare(view, slot, request)
                 yield Commit(view, slot, request)
         yield from self._checkpoints()
+        yield from self._answers()
         yield from self._provable(node, Evidence())
 
     def _checkpoints(self) -> Iterator[Checkpoint]:
@@ -64,6 +66,13 @@ class Pbft(ViewChanges):
             yield from (
                 Checkpoint(slot, each) for each in permutations(self.initial_requests, slot)
             )
+
+    def _answers(self) -> Iterator[Executed]:
+        """Yield each order of all requests, at any slot; no other state is counted."""
+        if self.views == 1 or self.slots < len(self.initial_requests):
+            return  # no correct replica answers
+        for slot in range(1, self.slots + 1):
+            yield from (Executed(slot, each) for each in permutations(self.initial_requests))
 
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message

@@ -20,6 +20,11 @@ signatures cannot be forged. A replica does not buffer a message that arrives ea
 message must be delivered again. Clients send their requests to all replicas. Timeouts have no
 duration: a timer may fire at any time.
 
+Three rules are added, so that every correct replica executes every request. A new primary proposes
+the requests that it knows, without waiting for their clients to retry. The primary has a timer too.
+A replica that has left its view alone gets the state from f+1 others; as published, it waits for a
+view change or a checkpoint that may never come.
+
 Left out: message authentication codes, and the optimisations of section 5.
 """
 
@@ -115,7 +120,23 @@ class NewView:
     proposals: frozenset[tuple[int, Proposal]]
 
 
-Message = PrePrepare | Prepare | Commit | Checkpoint | ViewChange | NewView
+@dataclass(frozen=True, slots=True)
+class Propose:
+    """New primary to itself: a request to propose, in a step of its own."""
+
+    view: Round
+    request: Request
+
+
+@dataclass(frozen=True, slots=True)
+class Executed:
+    """The answer to a report: the sender waits for no request, and has this state at this slot."""
+
+    slot: int
+    state: State
+
+
+Message = PrePrepare | Prepare | Commit | Checkpoint | ViewChange | NewView | Propose | Executed
 
 
 class Timer(Enum):
@@ -162,7 +183,8 @@ class Replica:
     stable: Stable = Stable()
     checkpoints: frozenset[tuple[NodeId, Checkpoint]] = frozenset()
     reports: Reports = frozenset()  # for the view that this replica will start as primary
-    ahead: frozenset[tuple[NodeId, Round]] = frozenset()  # senders of reports for later views
+    ahead: frozenset[tuple[NodeId, Round]] = frozenset()  # who is in a later view, and in which
+    answers: frozenset[tuple[NodeId, Executed]] = frozenset()  # to this replica's reports
 
 
 def entry_at(replica: Replica, slot: int) -> Entry | None:
@@ -280,7 +302,7 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
                 return self.on_commit(state, source, message)
             case Checkpoint():
                 return self.on_checkpoint(state, source, message)
-            case ViewChange() | NewView():
+            case ViewChange() | NewView() | Propose() | Executed():
                 return None
         assert_never(message)
 
@@ -401,18 +423,9 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         """Discard the log up to a stable checkpoint, and fetch its state if needed (PBFT 4.3)."""
         if stable.slot <= replica.stable.slot:
             return Step(replica)
-        effects: tuple[Effect, ...] = ()
-        if stable.slot > replica.executed:
-            effects = (Restore(stable.slot, stable.state),)
-            executed = frozenset(stable.state)
-            replica = replace(
-                replica,
-                executed=stable.slot,
-                state=stable.state,
-                waiting=replica.waiting - executed,
-            )
+        restored = self.restore(replica, stable.slot, stable.state)
         after = replace(
-            replica,
+            restored.state,
             stable=stable,
             log=frozenset(each for each in replica.log if each.slot > stable.slot),
             prepared=frozenset(each for each in replica.prepared if each.slot > stable.slot),
@@ -420,7 +433,15 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
                 each for each in replica.checkpoints if each[1].slot > stable.slot
             ),
         )
-        return Step(after, effects)
+        return Step(after, restored.effects)
+
+    def restore(self, replica: Replica, slot: int, state: State) -> Step[Replica]:
+        """Continue from the state at a slot, unless that slot is already executed."""
+        if slot <= replica.executed:
+            return Step(replica)
+        waiting = replica.waiting - frozenset(state)
+        after = replace(replica, executed=slot, state=state, waiting=waiting)
+        return Step(after, (Restore(slot, state),))
 
     # Views.
 

@@ -5,11 +5,13 @@ from dataclasses import dataclass, replace
 
 from paxiom.impl.byzantine.pbft.core import (
     Entry,
+    Executed,
     Message,
     NewView,
     NormalCase,
     Prepared,
     Proposal,
+    Propose,
     Replica,
     Reports,
     Stable,
@@ -17,9 +19,16 @@ from paxiom.impl.byzantine.pbft.core import (
     ViewChange,
 )
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Step
+from paxiom.impl.protocol import Send, Step
+from paxiom.impl.requests import Request
 
 Reported = frozenset[tuple[NodeId, Prepared]]  # certificates for a slot, with their senders
+
+
+def in_view(replica: Replica, view: int) -> Replica:
+    """Move to a view, and remember who is beyond it: those reports are not sent again."""
+    ahead = frozenset((node, later) for node, later in replica.ahead if later > view)
+    return replace(replica, view=view, reports=frozenset(), ahead=ahead)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,8 +38,8 @@ class ViewChanges(NormalCase):
     # Rules: leaving a view.
 
     def suspects(self, replica: Replica) -> bool:
-        """A timer runs while a known request is not executed, except at the primary (PBFT 4.4)."""
-        return bool(replica.waiting) and not self.is_primary(replica)
+        """A timer runs while a known request is not executed (PBFT 4.4), even at the primary."""
+        return bool(replica.waiting)
 
     def join_later_view(self, replica: Replica) -> int | None:
         """Join the lowest of the later views that f+1 replicas are in (PBFT 4.5.2)."""
@@ -65,6 +74,20 @@ class ViewChanges(NormalCase):
         """Accept a NEW-VIEW only if its proposals follow from its reports (PBFT 4.4)."""
         return message.proposals == self.proposals(message.reports)
 
+    def requests_to_propose(self, replica: Replica) -> frozenset[Request]:
+        """A new primary proposes what it waits for, as if the clients had retried (PBFT 4.1)."""
+        return replica.waiting - {entry.request for entry in replica.log}
+
+    # Rules: catching up.
+
+    def answer_report(self, replica: Replica) -> Executed | None:
+        """Send the state to a replica that still waits, as in a state transfer (PBFT 4.3)."""
+        return Executed(replica.executed, replica.state)
+
+    def may_catch_up(self, senders: frozenset[NodeId]) -> bool:
+        """Accept a state from f+1 replicas, as a client accepts a result (PBFT 4.1)."""
+        return self.weak.is_quorum(senders)
+
     # Events.
 
     def timers(self, state: Replica) -> Iterable[Timer]:
@@ -82,6 +105,10 @@ class ViewChanges(NormalCase):
                 return self.on_view_change(state, source, message)
             case NewView():
                 return self.on_new_view(state, source, message)
+            case Propose():
+                return self.on_propose(state, source, message)
+            case Executed():
+                return self.on_executed(state, source, message)
             case _:
                 return NormalCase.receive(self, state, source, message)
 
@@ -90,7 +117,7 @@ class ViewChanges(NormalCase):
     def leave_view(self, replica: Replica, view: int) -> Step[Replica]:
         """Stop participating in earlier views, and report what is prepared (PBFT 4.4)."""
         report = ViewChange(view, replica.stable, self.report_prepared(replica))
-        after = replace(replica, view=view, active=False, reports=frozenset(), ahead=frozenset())
+        after = replace(in_view(replica, view), active=False)
         log = frozenset(each for each in replica.log if self.takes_part_in(after, each.view))
         step = self.on_view_change(replace(after, log=log), replica.id, report)
         result = step or Step(replace(after, log=log))
@@ -104,12 +131,14 @@ class ViewChanges(NormalCase):
             return None
         if self.waits_for(replica, report.view) and self.primary(report.view) == replica.id:
             return self.count_report(replica, source, report)
-        vote = source, report.view
-        if report.view <= replica.view or self.suspects(replica) or vote in replica.ahead:
+        ahead = dict(replica.ahead)
+        if report.view <= ahead.get(source, replica.view) or self.suspects(replica):
             return None
-        after = replace(replica, ahead=replica.ahead | {vote})
+        after = replace(replica, ahead=frozenset((ahead | {source: report.view}).items()))
         view = self.join_later_view(after)
-        return Step(after) if view is None else self.leave_view(after, view)
+        step = Step(after) if view is None else self.leave_view(after, view)
+        answer = self.answer_report(replica)
+        return Step(step.state, (Send(source, answer), *step.effects)) if answer else step
 
     def count_report(
         self, replica: Replica, source: NodeId, report: ViewChange
@@ -131,7 +160,18 @@ class ViewChanges(NormalCase):
         """New primary: re-propose the requests that the reports list as prepared (PBFT 4.4)."""
         message = NewView(replica.view, replica.reports, self.proposals(replica.reports))
         step = self.enter_view(replica, message)
-        return Step(step.state, (*self.send_to_others(replica, message), *step.effects))
+        requests = sorted(self.requests_to_propose(step.state), key=repr)
+        to_itself = (Send(replica.id, Propose(replica.view, request)) for request in requests)
+        return Step(step.state, (*self.send_to_others(replica, message), *step.effects, *to_itself))
+
+    def on_propose(
+        self, replica: Replica, source: NodeId, message: Propose
+    ) -> Step[Replica] | None:
+        """New primary: give a slot to a request that it still waits for."""
+        is_current = source == replica.id and self.takes_part_in(replica, message.view)
+        if not is_current or message.request not in replica.waiting:
+            return None
+        return self.assign_slot(replica, message.request)
 
     def proposals(self, reports: Reports) -> frozenset[tuple[int, Proposal]]:
         """Compute the proposals for the slots after the latest stable checkpoint (PBFT 4.4)."""
@@ -164,17 +204,33 @@ class ViewChanges(NormalCase):
         """Adopt the latest checkpoint, and accept all proposals (PBFT 4.4)."""
         stable: Stable = max((each.stable for _, each in message.reports), key=lambda s: s.slot)
         adopted = self.adopt(replica, stable)
-        after = replace(
-            adopted.state,
-            view=message.view,
-            active=True,
-            log=frozenset(),
-            reports=frozenset(),
-            ahead=frozenset(),
-        )
+        after = replace(in_view(adopted.state, message.view), active=True, log=frozenset())
         effects = list(adopted.effects)
         for slot, request in sorted(message.proposals, key=lambda each: each[0]):
             if self.is_in_window(after, slot):
                 step = self.accept(after, Entry(message.view, slot, request))
                 after, effects = step.state, [*effects, *step.effects]
         return Step(after, tuple(effects))
+
+    # Catching up.
+
+    def on_executed(
+        self, replica: Replica, source: NodeId, answer: Executed
+    ) -> Step[Replica] | None:
+        """Count a state in which all that the replica waits for is executed; f+1 of them suffice.
+
+        Equal states may have different slots, since a null or repeated request changes no state.
+        The replica continues from the lowest. If a Byzantine replica has understated it, the slots
+        in between hold only requests that are no longer new.
+        """
+        ends_wait = replica.waiting and replica.waiting <= frozenset(answer.state)
+        if not ends_wait or (source, answer) in replica.answers:
+            return None
+        answers = replica.answers | {(source, answer)}
+        slots = [(each.slot, node) for node, each in answers if each.state == answer.state]
+        if not self.may_catch_up(frozenset(node for _, node in slots)):
+            return Step(replace(replica, answers=answers))
+        slot = max(min(slots)[0], replica.executed + 1)
+        restored = self.restore(replace(replica, answers=frozenset()), slot, answer.state)
+        step = self.execute(restored.state)
+        return Step(step.state, (*restored.effects, *step.effects))

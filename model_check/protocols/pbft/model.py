@@ -1,24 +1,25 @@
 """PBFT in a bounded environment."""
 
-from dataclasses import replace
 from typing import Annotated
 
 from paxiom.impl.byzantine.pbft import (
     Checkpoint,
     Commit,
+    Executed,
     Message,
     NewView,
     Pbft,
     Phase,
     Prepare,
     PrePrepare,
+    Propose,
     Replica,
     Timer,
     ViewChange,
     entry_at,
 )
 from paxiom.impl.names import MAX_LABELS
-from paxiom.impl.quorum import Threshold, byzantine
+from paxiom.impl.quorum import Threshold, byzantine, max_byzantine
 from paxiom.impl.requests import Client, Request
 from paxiom.model_check.model.environment import (
     Bound,
@@ -28,24 +29,23 @@ from paxiom.model_check.model.environment import (
     Requests,
     UnboundedRounds,
 )
-from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.errors import ModelError, require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import (
-    ByzantineFaults,
     ByzantineNodeCount,
     ProtocolModel,
     Refines,
     Slots,
-    Views,
+    byzantine_within_tolerance,
 )
 from paxiom.model_check.protocols.pbft.refinement import PbftMapping
 from paxiom.model_check.protocols.pbft.refinement import refinement as refinement_of
 from paxiom.model_check.refinement.refinement import refined
-from paxiom.spec.properties.pbft import PROPERTIES, some_result_is_accepted
+from paxiom.spec.properties.pbft import PROPERTIES, termination_of
 
 OBSOLETE_FROM_PHASE = {  # once a slot reaches this phase, the message type is obsolete
     PrePrepare: Phase.ACCEPTED.value,
@@ -61,6 +61,10 @@ def is_stale(replica: Replica, message: Message) -> bool:
             return message.slot <= replica.stable.slot
         case ViewChange() | NewView():
             return message.view < replica.view + replica.active
+        case Propose():
+            return message.view < replica.view or message.request not in replica.waiting
+        case Executed():
+            return True
         case _:
             entry = entry_at(replica, message.slot)
             is_obsolete = (
@@ -75,6 +79,17 @@ def uses_byzantine_node(model: Model) -> bool:
     return model.faults.byzantine > 0 or model.protocol.byzantine_node is None
 
 
+def tolerates_crash_stops(model: Model) -> bool:
+    """Whether fewer than a third of the replicas may stop."""
+    return model.faults.crash_stops <= max_byzantine(len(model.nodes))
+
+
+def delivers_checkpoints(model: Model) -> bool:
+    """Whether no CHECKPOINT can be lost at GST: unlike other messages, nothing replaces it."""
+    assert isinstance(model.protocol, Pbft)
+    return not model.empty_at_gst or model.protocol.slots < model.protocol.interval
+
+
 class PbftModel(ProtocolModel):
     """PBFT with view changes and checkpoints.
 
@@ -82,43 +97,68 @@ class PbftModel(ProtocolModel):
     Practical Byzantine Fault Tolerance, OSDI 1999.
 
     A replica buffers no early message, so by default the network keeps it.
+
+    Unless faults are specified, one replica may be Byzantine. With ``liveness``, none can be, and
+    one may stop instead.
     """
 
     protocol: type[Pbft] = Pbft
-    nodes: ByzantineNodeCount = 4
-    views: Views = 2
+    nodes: Annotated[
+        ByzantineNodeCount, Vary(4, 5, 3, 7, where=tolerates_crash_stops, for_liveness=True)
+    ] = 4
+    views: Annotated[
+        int | None,
+        "Maximum number of views (default: 2, or 1 before GST with ``liveness``).",
+        Limits(1),
+        Vary(1, 2, 3),
+    ] = None
     slots: Annotated[Slots, Vary(1, 2)] = 1
     requests: Annotated[
-        int,
-        "Number of clients. Each sends one request to all replicas.",
+        int | None,
+        "Number of clients (default: 2, or 1 with ``liveness``). Each sends one request to all "
+        "replicas.",
         Limits(1, MAX_LABELS),
         Vary(1, 2),
-    ] = 2
+    ] = None
     quorum: Annotated[int | None, "Size of a certificate (default: 2f+1 of 3f+1)."] = None
     interval: Annotated[int, "Slots between checkpoints.", Limits(1), Vary(100, 1, 2)] = 100
     network: Network = Network(delivery=Delivery.DUPLICATING, keeps_ignored=True)
-    faults: ByzantineFaults = Faults(byzantine=1)
+    faults: Annotated[
+        Faults | None,
+        Vary(byzantine=range(2), where=byzantine_within_tolerance),
+        Vary(crash_stops=range(3), where=tolerates_crash_stops, for_liveness=True),
+    ] = None
     byzantine_node: Annotated[
         int | None,
         "The only replica that may be Byzantine, numbered from 1 (default: any). A refinement "
         "check needs a fixed replica; it defaults to the primary of the last view, which can "
         "misreport every view.",
         Vary(None, 1, 2, where=uses_byzantine_node),
+        Vary(None, for_liveness=True),
     ] = None
     liveness: Annotated[
-        bool,
-        "Also check that a client receives its result after GST. No replica is Byzantine then.",
+        bool, "Also check that, after GST, every correct replica executes every request."
     ] = False
+    empty_at_gst: Annotated[
+        bool,
+        "With ``liveness``, the messages in flight at GST are lost, which leaves far fewer states. "
+        "Otherwise they are delivered.",
+        Vary(True, False, where=delivers_checkpoints, for_liveness=True),
+    ] = True
     refinement: Refines = False
 
     def build(self) -> Model:
         """Return the model."""
-        names, views, slots = self.names, self.views, self.slots
-        faults, byzantine_node = self.faults, self.byzantine_node
+        if not (self.liveness or self.empty_at_gst):
+            raise ModelError("pbft: without --liveness there is no GST: remove --no-empty-at-gst")
+        names, slots, byzantine_node = self.names, self.slots, self.byzantine_node
+        default_bound = 1 if self.liveness else 2
+        views, requests = self.views or default_bound, self.requests or default_bound
+        faults = self.faults or (Faults(crash_stops=1) if self.liveness else Faults(byzantine=1))
         require_counts(
             self.model_name, 1, self.nodes, quorum=self.quorum, byzantine_node=byzantine_node
         )
-        clients = tuple(Client(f"c{number}") for number in range(1, self.requests + 1))
+        clients = tuple(Client(f"c{number}") for number in range(1, requests + 1))
         commands = tuple(Request(client, 1) for client in clients)
         quorum_pair = byzantine(names)
         if self.refinement and faults.byzantine:
@@ -128,7 +168,7 @@ class PbftModel(ProtocolModel):
             (f"only {faulty} may be Byzantine; --byzantine-node chooses another",) if faulty else ()
         )
         if self.liveness:
-            faults, assumptions = replace(faults, byzantine=0), ("no replica is Byzantine",)
+            assumptions = ("no replica is Byzantine",)
         instance = self.protocol(
             nodes=names,
             quorum=quorum_pair.first if self.quorum is None else Threshold(names, self.quorum),
@@ -145,6 +185,9 @@ class PbftModel(ProtocolModel):
         expected_messages += [ViewChange, NewView] if views > 1 else []
         expected_messages += [Checkpoint] if slots >= self.interval else []
 
+        # All replicas know the requests. Only the first primary waits for one to arrive again.
+        receivers = names[:1] if self.liveness else names
+
         def last_slot(replica: Replica) -> int:
             return max((entry.slot for entry in replica.log), default=0)
 
@@ -154,7 +197,7 @@ class PbftModel(ProtocolModel):
             properties=PROPERTIES,
             network=self.network,
             faults=faults,
-            requests=Requests(nodes=names, commands=commands, per_node=slots),
+            requests=Requests(nodes=receivers, commands=commands, per_node=slots),
             monitor=LogMonitor(initial_commands=commands),
             observe=lambda replica: replica.state,
             bounds=(
@@ -168,14 +211,12 @@ class PbftModel(ProtocolModel):
         if self.liveness:
             model = after_gst(
                 model,
-                some_result_is_accepted,
+                termination_of(commands),
                 election_timers=(Timer.SUSPECT,),
-                # A retrying client reaches the primary before a timeout.
-                heartbeats=lambda _state, _source, message: isinstance(message, PrePrepare),
-                requests=Requests(nodes=names, commands=commands, per_node=None),
+                empty_at_gst=self.empty_at_gst,
                 rounds=UnboundedRounds(
-                    current=lambda replica: replica.view,
-                    max_gap=views + 1,
+                    current=lambda replica: replica.view if instance.suspects(replica) else None,
+                    max_gap=views + self.nodes,
                     period=self.nodes,
                     is_stale=is_stale,
                     backoff=True,

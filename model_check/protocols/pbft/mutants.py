@@ -1,4 +1,4 @@
-"""Mutants of PBFT, one for each safety rule.
+"""Mutants of PBFT, at least one for each rule.
 
 Each mutant is checked with the smallest number of views that exposes its bug.
 """
@@ -6,6 +6,7 @@ Each mutant is checked with the smallest number of views that exposes its bug.
 from paxiom.impl.byzantine.pbft import (
     Commit,
     Entry,
+    Executed,
     NewView,
     Pbft,
     Phase,
@@ -160,6 +161,44 @@ class TrustsOneCheckpoint(Pbft):
 
     def is_stable(self, senders: frozenset[NodeId]) -> bool:
         return True
+
+
+@mutant(pbft, "same order", slots=2)
+class TrustsOneAnswer(Pbft):
+    """A replica that has fallen behind takes the state of the first replica that answers."""
+
+    def may_catch_up(self, senders: frozenset[NodeId]) -> bool:
+        return True
+
+
+@mutant(pbft, "termination", liveness=True, faults=Faults(), nodes=2)
+class PrimaryNeverTimesOut(Pbft):
+    """Only backups have a timer, so a primary that is left behind never catches up.
+
+    (PBFT 4.4; hyperledger-labs/minbft#97)
+    """
+
+    def suspects(self, replica: Replica) -> bool:
+        return Pbft.suspects(self, replica) and not self.is_primary(replica)
+
+
+@mutant(pbft, "termination", liveness=True, faults=Faults(), nodes=2)
+class WaitsForRetries(Pbft):
+    """A new primary proposes only requests that arrive again, which may be after each timeout."""
+
+    def requests_to_propose(self, replica: Replica) -> frozenset[Request]:
+        return frozenset()
+
+
+@mutant(pbft, "termination", liveness=True, faults=Faults())
+class NeverAnswersReports(Pbft):
+    """A replica that has left its view alone executes nothing until the others follow it.
+
+    (PBFT as published; hyperledger-archives/fabric#1120)
+    """
+
+    def answer_report(self, replica: Replica) -> Executed | None:
+        return None
 
 
 @mutant(pbft, None)

@@ -19,7 +19,7 @@ from paxiom.impl.vr import Timer as ViewTimer
 from paxiom.impl.zab import Nominee, Zab
 from paxiom.model_check.explore import engine, reference
 from paxiom.model_check.explore.result import Result, Verdict
-from paxiom.model_check.model.environment import Delivery, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.pbft.model import pbft
 from support.fault_free import multi_paxos, paxos, raft, vr, zab
@@ -88,9 +88,8 @@ SMALL = [
     pytest.param(zab, PAIR, ProposesAPromisedEpoch, id="zab"),
     pytest.param(
         pbft,
-        {"liveness": True, "requests": 1},
+        PAIR | {"views": 2, "faults": Faults()},
         TriesOnePrimary,
-        marks=pytest.mark.slow,
         id="pbft",
     ),
 ]
@@ -128,16 +127,7 @@ def _summary(found: Result) -> tuple[object, ...]:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("make", "bounds"),
-    [
-        *(pytest.param(*each.values[:2], id=each.id) for each in SMALL[:-1]),
-        pytest.param(
-            pbft,
-            {"liveness": True, "requests": 1, "views": 1},
-            marks=pytest.mark.thorough,
-            id="pbft",
-        ),
-    ],
+    ("make", "bounds"), [pytest.param(*each.values[:2], id=each.id) for each in SMALL]
 )
 def test_both_explorers_continue_from_the_same_states_at_gst(
     make: Make, bounds: dict[str, Any]
@@ -157,7 +147,7 @@ def test_both_explorers_continue_from_the_same_states_at_gst(
         pytest.param(multi_paxos, {"slots": 1}, id="multi-paxos"),
         pytest.param(vr, {}, id="vr"),
         pytest.param(zab, {}, id="zab"),
-        pytest.param(pbft, {"requests": 1}, id="pbft"),
+        pytest.param(pbft, {}, id="pbft"),
     ],
 )
 def test_dueling_proposers_decide_after_gst(make: Make, bounds: dict[str, Any]) -> None:
