@@ -6,6 +6,7 @@ memory is finite: once a state recurs with the actions in the same order, the ru
 does not repeat, or that leaves the bounds, is *undecided*.
 """
 
+from collections import defaultdict
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
 from random import Random
@@ -186,17 +187,17 @@ class _Scheduler:
     def next_step(self, state: GlobalState) -> Transition | None:
         """Return the next step, which is pruned only if it must be; None to stutter forever."""
         model = self.model
-        enabled = {
-            self._number(position, event): (position, event)
-            for position in range(len(model.nodes))
-            for event in events_at(model, state, position)
-            if not isinstance(event, Fail)
-        }
+        enabled = defaultdict[int, list[tuple[int, Event]]](list)  # events may differ in rounds
+        for position in range(len(model.nodes)):
+            for event in events_at(model, state, position):
+                if not isinstance(event, Fail):
+                    enabled[self._number(position, event)].append((position, event))
         for number in filter(enabled.__contains__, self.queue):
             alternative, is_taken = self._draws[number]
             steps = [
                 step
-                for step in steps_of_event(model, state, *enabled[number])
+                for position, event in enabled[number]
+                for step in steps_of_event(model, state, position, event)
                 if not step.outcome.fault and step.target != state
                 if fairness(model, step) is not Fairness.NONE or (is_taken and not step.pruned_by)
             ]
