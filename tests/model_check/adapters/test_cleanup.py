@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from threading import Thread
 from typing import Any
@@ -23,6 +24,7 @@ from paxiom import Faults, Run, ThreadedNode, Verdict, check
 from support.waiting import N1, Program, exactly, model_of, never, node_of
 
 STARTED = list[Any]()  # coroutines and greenlets
+CTRL_C = partial(signal.raise_signal, signal.SIGINT)  # a node may not call it by that name
 
 
 def clean_up(node: Any) -> None:
@@ -138,7 +140,7 @@ def process_state() -> object:
     ("finish", "exit_code"),
     [
         (lambda node: setattr(node, "outcome", "bad"), 1),
-        (lambda _: signal.raise_signal(signal.SIGINT), 130),
+        (lambda _: CTRL_C(), 130),
         (throw_interrupt, 130),
     ],
     ids=["violation", "SIGINT", "KeyboardInterrupt"],
@@ -177,7 +179,7 @@ def test_an_interrupt_that_a_node_swallows_makes_the_search_incomplete() -> None
     def swallows(_: object) -> None:
         time.sleep(1)
         with suppress(BaseException):
-            signal.raise_signal(signal.SIGINT)
+            CTRL_C()
 
     model, before = model_of(node_of(swallows), files="written"), process_state()
 
