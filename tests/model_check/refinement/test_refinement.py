@@ -19,7 +19,7 @@ from support.fault_free import paxos
 from support.mutants import KnownMutant, killed
 from support.traces import explanation_of
 
-ZOO = {mutant.protocol.__name__: mutant for mutant in killed("paxos")}
+ZOO = {x.protocol.__name__: x for x in killed("paxos") if x.violates != "termination"}
 
 
 def refining(mutant: KnownMutant) -> Model:

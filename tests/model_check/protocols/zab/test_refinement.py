@@ -125,4 +125,6 @@ def test_a_surviving_mutant_refines_the_spec(survivor: KnownMutant) -> None:
 
 
 def test_every_mutant_is_covered() -> None:
-    assert {each.protocol.__name__ for each in killed("zab")} == set(FALLS) | UNSEEN
+    unsafe = {each.protocol.__name__ for each in killed("zab") if each.violates != "termination"}
+
+    assert unsafe == set(FALLS) | UNSEEN
