@@ -1,6 +1,11 @@
-"""Raft with all its extensions, as clusters run it."""
+"""Raft with all its extensions, as clusters run it.
 
-from collections.abc import Callable, Hashable
+Departure. A server that may not campaign, such as a witness or a new member, still has an election
+timeout, on which it only forgets its leader. The sources do not combine such servers with leader
+stickiness (OD §4.2.3, see :mod:`paxiom.impl.raft.pre_vote`).
+"""
+
+from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, replace
 from itertools import accumulate
 from typing import ClassVar
@@ -8,7 +13,7 @@ from typing import ClassVar
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send, Step
 from paxiom.impl.raft import reads, snapshots, transfer
-from paxiom.impl.raft.core import AppendEntries, Peer, Server
+from paxiom.impl.raft.core import AppendEntries, Follower, Peer, Server, Timer
 from paxiom.impl.raft.lease import LeaseServer, LeaseTransferRaft, LeaseTransferServer, leased
 from paxiom.impl.raft.membership import Configuration, MemberServer, Membership
 from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndex, ReadIndexResponse, ReadServer
@@ -66,6 +71,24 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
     def may_campaign(self, server: Server) -> bool:
         """Only voters that store data may campaign."""
         return server.id not in self.witnesses and super().may_campaign(server)
+
+    def forgets_silent_leader(self, server: Server) -> bool:
+        """Stickiness ends after an election timeout, even without a campaign (OD §4.2.3).
+
+        Otherwise such a server would ignore every successor of a failed leader.
+        """
+        return not self.may_campaign(server) and self.leader_hint(server) not in (None, server.id)
+
+    def timers(self, state: Server) -> Iterable[Hashable]:
+        """Every server that follows a leader has an election timeout."""
+        timers = super().timers(state)
+        return (*timers, Timer.ELECTION) if self.forgets_silent_leader(state) else timers
+
+    def time_out(self, server: Server) -> Step[Server]:
+        """Campaign, or else only forget the leader."""
+        if self.forgets_silent_leader(server):
+            return Step(replace(server, role=Follower()))
+        return super().time_out(server)
 
     def may_transfer_to(self, server: TransferServer, peer: Peer) -> bool:
         """Never transfer leadership to a witness."""

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.impl.names import node_ids
+from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Lead, Reply
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import AppendEntriesResponse, Leader, Timer
@@ -57,7 +57,7 @@ def test_a_witness_takes_no_role_that_needs_data() -> None:
     cluster.fire(N1, Timer.ELECTION)
     leader = cluster.nodes[N1]
 
-    assert Timer.ELECTION not in cluster.protocol.timers(cluster.nodes[N2])
+    assert cluster.protocol.fire(cluster.nodes[N2], Timer.ELECTION).effects == ()
     assert cluster.protocol.read(cluster.nodes[N2], "read") is None
     refused = cluster.protocol.rejection(leader, ConfChange(remove=frozenset({N1, N3})))
     assert refused == Rejection("only witnesses, which store no data, would remain")
@@ -81,3 +81,35 @@ def test_a_leader_ignores_a_response_from_a_server_that_is_not_a_member(
 
     assert isinstance(leader.role, Leader)
     assert (step.state.role, step.effects) == (leader.role, ())
+
+
+@pytest.mark.parametrize(
+    ("voters", "witnesses", "changes"),
+    [
+        pytest.param((N1, N2, N3), (N3,), [], id="witness"),
+        pytest.param(
+            (N1, N2),
+            (),
+            [ConfChange(learners=frozenset({N3})), ConfChange(add=frozenset({N3}))],
+            id="learner that misses its promotion",
+        ),
+    ],
+)
+def test_a_server_that_does_not_campaign_votes_once_its_leader_is_silent(
+    voters: tuple[NodeId, ...], witnesses: tuple[NodeId, ...], changes: list[ConfChange]
+) -> None:
+    cluster = Cluster(FullRaft(nodes=(N1, N2, N3), quorum=majority(voters), witnesses=witnesses))
+    cluster.fire(N1, Timer.ELECTION)
+    for change in changes:
+        if change.add:
+            cluster.is_lost = lambda send: send.to == N3
+        cluster.request(N1, change)
+    cluster.is_lost = lambda send: send.to == N1
+    cluster.fire(N2, Timer.ELECTION)
+    assert leaders(cluster) == [N1]
+
+    assert Timer.ELECTION in cluster.protocol.timers(cluster.nodes[N3])
+    cluster.fire(N3, Timer.ELECTION)
+    assert Timer.ELECTION not in cluster.protocol.timers(cluster.nodes[N3])
+    cluster.fire(N2, Timer.ELECTION)
+    assert leaders(cluster) == [N1, N2]
