@@ -25,6 +25,7 @@ disrupt the cluster (RAFT §6); pre-vote prevents that. One entry type serves bo
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
+from itertools import chain
 from typing import ClassVar
 
 from paxiom.impl import requests
@@ -126,9 +127,15 @@ class Membership(Raft):
         return tuple(sorted((members.all_members | members.removed) - {server.id}))
 
     def may_campaign(self, server: Server) -> bool:
-        """Voters may campaign, as may a removed voter until it applies its removal (OD §4.2.2)."""
-        settled = self.applied_configuration(server)
-        return settled.has_voter(server.id) or self.members_of(server).has_voter(server.id)
+        """Voters may campaign, as may a removed voter until it applies its removal (OD §4.2.2).
+
+        After a restart, the configuration that added it may be among those not yet applied.
+        """
+        commands = (entry.command for entry in server.log[server.applied : server.last_index])
+        return any(
+            isinstance(members, Configuration) and members.has_voter(server.id)
+            for members in chain([self.applied_configuration(server)], commands)
+        )
 
     # Rules: changes.
 
