@@ -27,7 +27,7 @@ from paxiom.spec.properties.replicated_log import (
     stable_committed_prefix,
     state_machine_safety,
 )
-from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
+from paxiom.spec.property import Explanation, Subject, always, step
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,15 +213,6 @@ def commits_in_own_term(before: RaftReplica | None, after: RaftReplica | None) -
     if before is None or after is None or not after.leads or after.commit <= before.commit:
         return True
     return after.commit <= len(after.log) and after.log[after.commit - 1].term == after.term
-
-
-@always_eventually(Subject.NODES)
-def all_followers_catch_up(replicas: tuple[RaftReplica | None, ...]) -> bool:
-    """Some leader knows that every peer stores its entire log."""
-    return any(
-        each and each.progress and {peer.match for peer in each.progress} == {len(each.log)}
-        for each in replicas
-    )
 
 
 # --- leadership transfer ------------------------------------------------------------------------

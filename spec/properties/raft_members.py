@@ -12,7 +12,7 @@ from typing import Self
 
 from paxiom.spec.properties import raft
 from paxiom.spec.properties.replicated_log import CommittedEntry, LogHistory, Names, durability, has
-from paxiom.spec.property import Explanation, Subject, always, always_eventually, step
+from paxiom.spec.property import Explanation, Subject, always, step
 
 Voters = tuple[frozenset[Hashable], ...]  # a quorum needs a majority of each set
 
@@ -137,16 +137,6 @@ def uses_latest_configuration(replica: MemberMachine) -> bool:
     return replica.voters_in_use == replica.voters
 
 
-@always_eventually(Subject.NODES)
-def reconfiguration_completes(replicas: tuple[MemberReplica | None, ...]) -> bool:
-    """Some voter leads, has committed its entire log, and has left joint consensus."""
-    return any(
-        each and each.leads and each.commit == len(each.log) and each.node in each.voters[0]
-        for each in replicas
-        if each is None or len(each.voters) == 1
-    )
-
-
 @step(Subject.NODES)
 def no_disruptive_server(
     before: tuple[MemberReplica | None, ...], after: tuple[MemberReplica | None, ...]
@@ -161,5 +151,4 @@ def no_disruptive_server(
     return not has_leader or all(each.term <= latest for each in after if each)
 
 
-AFTER_GST = reconfiguration_completes, no_disruptive_server
 SAFETY = tuple(electable_nodes_are_complete if each is durability else each for each in raft.SAFETY)

@@ -252,26 +252,6 @@ def no_leader_is_disrupted(
     return all(replica.term <= latest for replica in after if replica)
 
 
-@step(Subject.NODES)
-def a_leader_keeps_its_term(
-    before: tuple[LogReplica | None, ...], after: tuple[LogReplica | None, ...]
-) -> bool:
-    """A leader stays in its term while a majority is in that term."""
-    terms = [replica.term for replica in before if replica]
-    return all(
-        new is None or new.term == old.term
-        for old, new in zip(before, after, strict=True)
-        if old and old.leads and 2 * terms.count(old.term) > len(before)
-    )
-
-
-@eventually_always(Subject.NODES)
-def stable_leadership(replicas: tuple[LogReplica | None, ...]) -> bool:
-    """Eventually, the latest term always has a leader."""
-    latest = max((each.term for each in replicas if each), default=0)
-    return any(each and each.leads and each.term == latest for each in replicas)
-
-
 @always(Subject.NODES)
 def bounded_term_gap(replicas: tuple[LogReplica | None, ...]) -> bool:
     """A majority of the nodes is at most one term behind the latest term."""

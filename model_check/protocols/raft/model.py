@@ -7,6 +7,8 @@ from typing import Annotated, Any, TypeVar
 from paxiom.impl.names import Value, values
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Entry, Leader, Raft, Retired, Server, Timer
+from paxiom.impl.raft.membership import Membership
+from paxiom.impl.service import Replica, Replicated
 from paxiom.model_check.model.environment import Bound, Faults, Requests, UnboundedRounds
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
@@ -21,7 +23,6 @@ from paxiom.model_check.protocols.parameters import (
     ProtocolModel,
     Refines,
     RequestCount,
-    Terms,
     ValueCount,
     default_faults,
     default_network,
@@ -31,15 +32,14 @@ from paxiom.model_check.protocols.raft.refinement import refinement as refinemen
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.properties.replicated_log import (
-    a_leader_commits_its_log,
     no_leader_is_disrupted,
     some_commit,
     some_leader,
+    termination,
 )
-from paxiom.spec.property import DOWN, Down
+from paxiom.spec.property import DOWN, Down, Property
 
 Observed = TypeVar("Observed", bound=spec.RaftReplica)
-LIVENESS = (a_leader_commits_its_log, no_leader_is_disrupted)
 raft_after_gst = partial(after_gst, election_timers=(Timer.ELECTION,), empty_at_gst=True)
 
 
@@ -59,6 +59,11 @@ def replica(server: Server) -> spec.RaftReplica | Down:
     return spec.RaftReplica(server.term, log, server.commit, server.applied, progress)
 
 
+def server_of(node: Server | Replica) -> Server:
+    """Return the Raft layer of a node that may also have a state machine."""
+    return node.server if isinstance(node, Replica) else node
+
+
 def with_fields(
     observed: spec.RaftReplica | Down, cls: type[Observed], **extra: Any
 ) -> Observed | Down:
@@ -74,6 +79,16 @@ def has_entries(model: Model) -> bool:
     return bool(protocol.noop or model.requests)
 
 
+def commits_without_clients(model: Model) -> bool:
+    """Whether a new leader needs no request to commit the entries that it inherits (RAFT §8)."""
+    protocol: Any = model.protocol.log if isinstance(model.protocol, Replicated) else model.protocol
+    return bool(protocol.noop or not model.requests)
+
+
+# Without no-ops or requests no log grows, so that endless elections repeat a state.
+NOOP_FOR_LIVENESS = Vary(True, False, where=commits_without_clients, for_liveness=True)
+
+
 class RaftModel(ProtocolModel):
     """Raft: leader election and log replication.
 
@@ -81,13 +96,18 @@ class RaftModel(ProtocolModel):
     indexes. Source: Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm,
     2014.
 
-    Unless faults are specified, one node may crash and restart. With ``liveness`` or
-    ``refinement``, the default is no faults.
+    Unless faults are specified, one node may crash and restart. With ``liveness``, one node may
+    stop instead. With ``refinement``, the default is no faults.
     """
 
     protocol: type[Raft] = Raft
     nodes: NodeCount = 3
-    terms: Annotated[Terms, Vary(1, 2, 3, 4)] = 2
+    terms: Annotated[
+        int | None,
+        "Maximum number of terms (default: 2, or 1 before GST with ``liveness``).",
+        Limits(1),
+        Vary(1, 2, 3, 4),
+    ] = None
     max_log: Annotated[int, "Maximum number of log entries.", Limits(0), Vary(1, 2, 3)] = 1
     value_count: ValueCount = 1
     requests: Annotated[
@@ -103,15 +123,21 @@ class RaftModel(ProtocolModel):
     noop: Annotated[
         bool | None,
         "A new leader appends a no-op, so logs grow even without clients (default: yes, unless "
-        "the no-op would leave no room in the log for a request).",
+        "the no-op would leave no room in the log for a request, and ``liveness`` is off).",
         Vary(True, False, where=has_entries),
+        NOOP_FOR_LIVENESS,
     ] = None
     network: AnyNetwork | None = DUPLICATING
     faults: CrashFaults = None
     liveness: Annotated[
-        bool, "Also check that, after GST, a leader commits its log and is not deposed."
+        bool, "Also check termination after GST, and that no leader is disrupted."
     ] = False
     refinement: Refines = False
+
+    @property
+    def max_term(self) -> int:
+        """``terms``, or its default."""
+        return self.terms or (1 if self.liveness else 2)
 
     @property
     def requests_per_node(self) -> int:
@@ -135,9 +161,13 @@ class RaftModel(ProtocolModel):
             nodes=self.names,
             quorum=majority(self.names[: self.nodes]),
             batch=self.batch,
-            noop=has_room if self.noop is None else self.noop,
+            noop=(has_room or self.liveness) if self.noop is None else self.noop,
             **self.extra_fields(),
         )
+
+    def default_faults(self) -> Faults:
+        """Return the faults that apply if none are specified."""
+        return default_faults(liveness=self.liveness, refinement=self.refinement)
 
     def build(self) -> Model:
         """Return the safety model, with the liveness and refinement checks that were asked for."""
@@ -148,7 +178,7 @@ class RaftModel(ProtocolModel):
 
     def safety_model(self) -> Model:
         """Return the model without its liveness and refinement checks."""
-        names, commands, terms, max_log = self.names, self.proposals, self.terms, self.max_log
+        names, commands, terms, max_log = self.names, self.proposals, self.max_term, self.max_log
         per_node = self.requests_per_node
         return Model(
             name=self.model_name,
@@ -156,8 +186,7 @@ class RaftModel(ProtocolModel):
             properties=(*spec.SAFETY, some_leader, some_commit),
             network=self.network
             or default_network(liveness=self.liveness, refinement=self.refinement),
-            faults=self.faults
-            or default_faults(liveness=self.liveness, refinement=self.refinement),
+            faults=self.faults or self.default_faults(),
             requests=Requests(nodes=names, commands=commands, per_node=per_node)
             if commands
             else None,
@@ -172,14 +201,25 @@ class RaftModel(ProtocolModel):
 
     def with_liveness(self, model: Model) -> Model:
         """Add what must hold after GST."""
-        rounds = UnboundedRounds(current=lambda server: server.term, max_gap=self.terms + 1)
-        return raft_after_gst(model, *LIVENESS, rounds=rounds)
+        return self.terminating(model, no_leader_is_disrupted)
+
+    def terminating(self, model: Model, *properties: Property, **changes: Any) -> Model:
+        """Check ``properties`` and termination after GST, where terms are unbounded."""
+        instance = self.server()
+
+        def current(node: Server | Replica) -> int | None:
+            server = server_of(node)
+            is_passive = isinstance(instance, Membership) and not instance.may_campaign(server)
+            return None if is_passive else server.term
+
+        rounds = UnboundedRounds(current=current, max_gap=self.max_term + len(self.names))
+        return raft_after_gst(model, *properties, termination, rounds=rounds, **changes)
 
     def with_refinement(self, model: Model) -> Model:
         """Replace the properties with those of the refinement."""
         server = self.server()
         # Extend the bounds by one: a step that exceeds them is checked before it is pruned.
-        refinement = refinement_of(server, self.proposals, self.terms + 1, self.max_log + 1)
+        refinement = refinement_of(server, self.proposals, self.max_term + 1, self.max_log + 1)
         return refined(model, RaftMapping(server), refinement)
 
 
@@ -189,9 +229,15 @@ raft = model_function(RaftModel)
 class RaftExtensionModel(RaftModel):
     """The defaults and ranges that the models of Raft's extensions share."""
 
-    terms: Terms = 2
+    terms: Annotated[int | None, Vary(1, 2, 3)] = None
     requests: Annotated[RequestCount, Limits(0)] = 1
     noop: Annotated[
-        bool, "A new leader appends a no-op, so logs grow even without clients.", Vary(True, False)
+        bool,
+        "A new leader appends a no-op, so logs grow even without clients.",
+        Vary(True, False),
+        NOOP_FOR_LIVENESS,
     ] = True
-    faults: Faults = Faults()
+
+    def default_faults(self) -> Faults:
+        """Only a liveness check has a fault."""
+        return super().default_faults() if self.liveness else Faults()

@@ -6,9 +6,9 @@ from typing import Annotated
 
 from paxiom.impl.names import MAX_LABELS, NodeId
 from paxiom.impl.protocol import Step
-from paxiom.impl.raft import Follower, Server, Stable
+from paxiom.impl.raft import Follower, Log, Server, Stable
 from paxiom.impl.raft.witness import WitnessedRaft
-from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.environment import Delivery, Faults, Network, UnboundedRounds
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model, extended
 from paxiom.model_check.model.options import Limits
@@ -24,12 +24,21 @@ from paxiom.spec.properties.raft_partition import (
     one_history,
     two_leaders,
 )
-from paxiom.spec.properties.replicated_log import applied_in_order, state_machine_safety
+from paxiom.spec.properties.replicated_log import (
+    applied_in_order,
+    state_machine_safety,
+    termination,
+)
 
 
 @dataclass(frozen=True, kw_only=True)
 class PreElectedRaft(WitnessedRaft):
     """Raft that starts with the first server already elected."""
+
+    def log_at_election(self, server: Server) -> Log:
+        """Append a no-op only if there are entries to commit with it (RAFT §8)."""
+        has_backlog = server.commit < server.last_index
+        return super().log_at_election(server) if has_backlog else server.log
 
     def start(self, node: NodeId) -> Step[Server]:
         """Start as the leader or a follower of term 1."""
@@ -47,22 +56,26 @@ class RaftPartitionModel(ProtocolModel):
     """
 
     protocol: type[PreElectedRaft] = PreElectedRaft
-    nodes: Annotated[int, Limits(2, MAX_LABELS), Vary(5, 3, 4)] = 5
+    nodes: Annotated[
+        int | None,
+        "Number of nodes (default: 5, or 3 with ``liveness``).",
+        Limits(2, MAX_LABELS),
+        Vary(5, 3, 4),
+    ] = None  # type: ignore[assignment]  # this model does not use ``names``
     partition_size: Annotated[
-        int,
-        "Number of servers on the leader's side of the partition. It must be at most half of the "
-        "nodes.",
+        int | None,
+        "Number of servers on the leader's side of the partition: at most half of the nodes, which "
+        "is the default.",
         Vary(1, 2),
-    ] = 2
+    ] = None
     witnesses: Annotated[Witnesses, Vary(0, 1)] = 0
     terms: Terms = 2
-    liveness: Annotated[
-        bool, "Heal the partition at GST, and also check that the logs converge."
-    ] = False
+    liveness: Annotated[bool, "Heal the partition at GST, and also check termination."] = False
 
     def build(self) -> Model:
         """Return the model."""
-        nodes, partition_size, witnesses = self.nodes, self.partition_size, self.witnesses
+        nodes, witnesses = self.nodes or (3 if self.liveness else 5), self.witnesses
+        partition_size = nodes // 2 if self.partition_size is None else self.partition_size
         require_counts(self.model_name, 1, nodes // 2, partition_size=partition_size)
         require_counts(self.model_name, 0, nodes - partition_size, witnesses=witnesses)
         base_model = raft(
@@ -71,7 +84,7 @@ class RaftPartitionModel(ProtocolModel):
             max_log=self.terms,
             requests=1,
             value_count=2,
-            noop=False,
+            noop=True,
             faults=Faults(),
         )
         leader_side, other_side = (
@@ -102,7 +115,12 @@ class RaftPartitionModel(ProtocolModel):
         )
         if not self.liveness:
             return model
-        return raft_after_gst(model, commits_agree, one_history, bounds=base_model.bounds)
+        rounds = UnboundedRounds(
+            current=lambda server: None if server.id in witness_nodes else server.term,
+            max_gap=self.terms + nodes,
+        )
+        properties = commits_agree, one_history, termination
+        return raft_after_gst(model, *properties, rounds=rounds, requests=None)
 
 
 raft_partition = model_function(RaftPartitionModel)

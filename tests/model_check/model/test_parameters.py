@@ -92,7 +92,7 @@ def test_the_help_is_inherited(paxiom: Run, tmp_path: Path, future: str) -> None
 
     shown = " ".join(paxiom("models", str(tmp_path / "m.py")).out.split())
 
-    assert "--terms INT = 7 Maximum number of terms." in shown
+    assert "--terms INT = 7 Maximum number of terms" in shown
     assert "--batch INT = 2 Not with --liveness." in shown
 
 

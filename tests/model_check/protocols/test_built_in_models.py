@@ -96,6 +96,7 @@ def test_a_model_passes_strict_at_its_defaults(paxiom: Run, name: str) -> None:
         ("raft-pre-vote", "--refinement"),
         ("raft-transfer", "--liveness"),
         ("raft-reads", "--liveness"),
+        ("raft-full", "--liveness"),
         ("raft-full", "--refinement"),
     ],
 )

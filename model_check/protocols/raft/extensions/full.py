@@ -9,6 +9,7 @@ from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.service import Replica
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
@@ -25,9 +26,13 @@ from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
 from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
     refinement as refinement_of,
 )
+from paxiom.model_check.protocols.raft.extensions.pre_vote import (
+    BrokenLinks,
+    with_broken_links,
+    with_one_candidate,
+)
 from paxiom.model_check.protocols.raft.extensions.snapshots import (
     EntryRecorder,
-    SnapshotEvery,
     SnapshotMapping,
     TrailingEntries,
     snapshot_fields,
@@ -57,23 +62,38 @@ def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine | D
     )
 
 
-class RaftFullModel(RaftMembershipModel, fixed=("learners", "batch", "noop", "liveness")):
+class RaftFullModel(RaftMembershipModel, fixed=("learners", "batch", "noop")):
     """Raft with the extensions that the runtime uses.
 
     Combines the models raft-membership, raft-snapshots, raft-pre-vote and raft-transfer. Clients
     request only configuration changes and leadership transfers.
 
-    Unless a network is specified, it is duplicating. With ``refinement``, the default is a lossy
-    network with a capacity of one.
+    Unless a network is specified, it is duplicating. With ``liveness`` or ``refinement``, the
+    default is a lossy network with a capacity of one.
     """
 
     protocol: type[Any] = FullRaft
     nodes: Annotated[int, Vary(2, 3, 1)] = 2
-    terms: int = 1
-    snapshot_every: SnapshotEvery = 1
+    add: Annotated[
+        int, "Number of spare servers that a configuration change adds.", Vary(1, 0, 2)
+    ] = 1
+    remove: Annotated[int, "Number of initial voters that a configuration change removes."] = 0
+    terms: Annotated[int, "Maximum number of terms."] = 1
+    snapshot_every: Annotated[
+        int | None,
+        "Number of newly applied entries after which a node may take a snapshot (default: 1, or 2 "
+        "with ``liveness``).",
+        Limits(1),
+        Vary(1, 2),
+    ] = None
     trailing_entries: TrailingEntries = 0
     requests: Annotated[int, "Maximum number of client requests per node."] = 1
+    broken_links: BrokenLinks = None
     network: LowCapacityFirst = None
+    liveness: Annotated[
+        bool,
+        "Also check termination after GST, which includes that a configuration change completes.",
+    ] = False
 
     def server_class(self) -> type[FullRaft]:
         """Return ``protocol``, unless it replaces another layer."""
@@ -81,7 +101,12 @@ class RaftFullModel(RaftMembershipModel, fixed=("learners", "batch", "noop", "li
 
     def extra_fields(self) -> dict[str, Any]:
         """Say when to take a snapshot, and how to send it."""
-        return super().extra_fields() | snapshot_fields(self.snapshot_every, self.trailing_entries)
+        every = self.snapshot_every or (2 if self.liveness else 1)
+        return super().extra_fields() | snapshot_fields(every, self.trailing_entries)
+
+    def build(self) -> Model:
+        """Add the broken links."""
+        return with_broken_links(super().build(), self.broken_links)
 
     def safety_model(self) -> Model:
         """Add transfers, and a state machine that records every entry."""
@@ -101,13 +126,17 @@ class RaftFullModel(RaftMembershipModel, fixed=("learners", "batch", "noop", "li
             expected_actions=(
                 f"fire {SNAPSHOT}",
                 "receive InstallSnapshot",
-                *(("receive TimeoutNow",) if self.terms > 1 else ()),  # it starts a new term
+                *(("receive TimeoutNow",) if self.max_term > 1 else ()),  # it starts a new term
             ),
         )
 
+    def with_liveness(self, model: Model) -> Model:
+        """Check that what clients have requested before GST ends. A transfer disrupts a leader."""
+        return self.terminating(with_one_candidate(model, self.max_term), requests=None)
+
     def with_refinement(self, model: Model) -> Model:
         """Map the servers as if they never compacted their logs."""
-        plain, terms, log = with_rules(self.server(), FullRaft), self.terms + 1, self.max_log + 1
+        plain, terms, log = with_rules(self.server(), FullRaft), self.max_term + 1, self.max_log + 1
         changes = self.conf_changes if self.requests else ()
         mapping = SnapshotMapping(MembershipMapping(plain, terms, log))
         return refined(model, mapping, refinement_of(plain, changes, terms, log))

@@ -3,13 +3,12 @@
 from dataclasses import replace
 from functools import partial
 from itertools import combinations, product
-from typing import Annotated
+from typing import Annotated, Any
 
 from paxiom.impl.names import MAX_LABELS, NodeId, node_ids
 from paxiom.impl.raft import Entry, Server
 from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import ConfChange
-from paxiom.model_check.model.environment import UnboundedRounds
 from paxiom.model_check.model.errors import require_counts
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LogMonitor
@@ -25,7 +24,6 @@ from paxiom.model_check.protocols.raft.extensions.membership_refinement import (
 )
 from paxiom.model_check.protocols.raft.model import (
     RaftExtensionModel,
-    raft_after_gst,
     replica,
     with_fields,
 )
@@ -61,34 +59,61 @@ def changes(voters: Nodes, spares: Nodes, add: int, remove: int) -> tuple[ConfCh
     return tuple(ConfChange(frozenset(added), frozenset(removed)) for added, removed in pairs)
 
 
+def tolerates_new_voters(model: Model) -> bool:
+    """Whether every voter that is added stays in touch with the old ones, even without pre-vote.
+
+    If a leader without its entry is elected, it is never contacted again and disrupts all leaders
+    (RAFT §6); that takes three old voters. If the leader stops, it may split the vote with a server
+    that does not know it, until random timeouts break the tie.
+    """
+    protocol: Any = model.protocol
+    adds = any(isinstance(change, ConfChange) and change.add for change in model.commands)
+    return not adds or (len(protocol.quorum.members) <= 2 and not model.faults.crash_stops)  # noqa: PLR2004
+
+
 class RaftMembershipModel(RaftExtensionModel, fixed=("value_count",)):
     """Raft with membership changes and joint consensus.
 
     Checks Raft's safety properties (RAFT Figure 3) across single-server changes and joint
     consensus. Source: Ongaro's thesis, chapter 4.
+
+    Without pre-vote, a server that the leader no longer contacts disrupts it forever. So with
+    ``liveness`` clients request only one change, and a sweep adds voters only to clusters of at
+    most two, in which no server stops. The model raft-full has neither limit.
     """
 
     protocol: type[Membership] = Membership
-    nodes: Annotated[int, "Number of initial voters.", Vary(3, 2, 4, 1)] = 3
+    nodes: Annotated[
+        int, "Number of initial voters.", Vary(3, 2, 4, 1), Vary(2, 3, 1, 4, for_liveness=True)
+    ] = 3
     spare: Annotated[int, "Number of further servers that can be added.", Limits(0), Vary(1, 2)] = 1
     add: Annotated[
-        int, "Number of spare servers that a configuration change adds.", Limits(0), Vary(1, 0, 2)
-    ] = 1
+        int | None,
+        "Number of spare servers that a configuration change adds (default: 1, or 0 with "
+        "``liveness``).",
+        Limits(0),
+        Vary(1, 0, 2),
+        Vary(1, 0, 2, where=tolerates_new_voters, for_liveness=True),
+    ] = None
     remove: Annotated[
-        int,
-        "Number of initial voters that a configuration change removes.",
+        int | None,
+        "Number of initial voters that a configuration change removes (default: 0, or 1 with "
+        "``liveness``).",
         Limits(0),
         Vary(0, 1, 2),
-    ] = 0
+        Vary(1, 0, 2, for_liveness=True),
+    ] = None
     learners: Annotated[
-        bool, "Also allow spare servers to be added as learners.", Vary(False, True)
+        bool,
+        "Also allow spare servers to be added as learners; with ``liveness``, only as such.",
+        Vary(False, True),
     ] = False
     max_log: Annotated[int, Vary(2, 3, 4)] = 2
     requests: Annotated[int, "Maximum number of configuration changes requested per server."] = 1
     liveness: Annotated[
         bool,
-        "Also check that, after GST, a configuration change completes and no removed server "
-        "disrupts the leader.",
+        "Also check termination after GST, which includes that a configuration change completes, "
+        "and that no removed server disrupts the leader.",
     ] = False
 
     @property
@@ -100,7 +125,13 @@ class RaftMembershipModel(RaftExtensionModel, fixed=("value_count",)):
     @property
     def conf_changes(self) -> tuple[ConfChange, ...]:
         """The changes that clients may request."""
-        plain = changes(self.names[: self.nodes], self.names[self.nodes :], self.add, self.remove)
+        add, remove = (0, 1) if self.liveness else (1, 0)
+        plain = changes(
+            self.names[: self.nodes],
+            self.names[self.nodes :],
+            add if self.add is None else self.add,
+            remove if self.remove is None else self.remove,
+        )
         as_learners = (ConfChange(learners=each.add, remove=each.remove) for each in plain)
         return (*plain, *as_learners) if self.learners else plain
 
@@ -126,17 +157,15 @@ class RaftMembershipModel(RaftExtensionModel, fixed=("value_count",)):
         )
 
     def with_liveness(self, model: Model) -> Model:
-        """Compare only the terms of servers that may campaign."""
-        instance = self.server()
-        rounds = UnboundedRounds(
-            current=lambda server: server.term if instance.may_campaign(server) else None,
-            max_gap=self.terms + 1,
-        )
-        return raft_after_gst(model, *spec.AFTER_GST, rounds=rounds)
+        """Keep the last change only. Any server may lead, so the others are symmetric to it."""
+        if self.requests:
+            requests = replace(model.workloads[0], commands=self.conf_changes[-1:])
+            model = replace(model, requests=requests, symmetry=())
+        return self.terminating(model, spec.no_disruptive_server)
 
     def with_refinement(self, model: Model) -> Model:
         """Refine the spec with configurations."""
-        server, terms, log = self.server(), self.terms + 1, self.max_log + 1
+        server, terms, log = self.server(), self.max_term + 1, self.max_log + 1
         mapping = MembershipMapping(server, terms, log)
         return refined(model, mapping, refinement_of(server, self.conf_changes, terms, log))
 

@@ -7,16 +7,17 @@ from typing import Annotated, Any, ClassVar
 from paxiom.impl.raft.reads import ReadIndexRaft
 from paxiom.impl.requests import Client, Read, Request, Write
 from paxiom.impl.service import Replica, Replicated, Response
-from paxiom.model_check.model.environment import Requests, UnboundedRounds
+from paxiom.model_check.model.environment import Requests
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LoggedCallMonitor, RequestMonitor
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.protocols.parameters import LowCapacityFirst
-from paxiom.model_check.protocols.raft.model import RaftExtensionModel, raft_after_gst
+from paxiom.model_check.protocols.raft.model import RaftExtensionModel, replica, with_fields
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import linearizability
+from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.properties.replicated_log import applied_in_order
-from paxiom.spec.property import Subject, always_eventually
+from paxiom.spec.property import Down, Subject, always_eventually
 
 WRITER, READER = Client("writer"), Client("reader")
 
@@ -42,15 +43,22 @@ class RequestVariable(Variable):
         return after, Response(operation.client, operation.number, value)
 
 
-def pending_read_count(node: Replica) -> int:
-    """Return the number of pending reads at a server."""
-    return len(node.server.reads)
+@dataclass(frozen=True, slots=True)
+class Reading(RaftReplica):
+    """The observation of a server, with the number of its pending reads."""
+
+    pending_reads: int = 0
+
+
+def observe_reads(node: Replica) -> Reading | Down:
+    """Return the part of a server that properties observe."""
+    return with_fields(replica(node.server), Reading, pending_reads=len(node.server.reads))
 
 
 @always_eventually(Subject.NODES)
-def no_read_waits(pending_counts: tuple[int | None, ...]) -> bool:
+def no_read_waits(replicas: tuple[Reading | None, ...]) -> bool:
     """Every read completes or is abandoned."""
-    return not any(pending_counts)
+    return not any(server.pending_reads for server in replicas if server)
 
 
 class RaftReadsModel(RaftExtensionModel, fixed=("value_count", "batch", "refinement")):
@@ -66,7 +74,7 @@ class RaftReadsModel(RaftExtensionModel, fixed=("value_count", "batch", "refinem
     protocol: type[ReadIndexRaft] = ReadIndexRaft
     max_log: int = 3
     network: LowCapacityFirst = None
-    liveness: Annotated[bool, "Also check that no read stays pending after GST."] = False
+    liveness: Annotated[bool, "Also check termination after GST, and that every read ends."] = False
 
     def safety_model(self) -> Model:
         """Put a register on the log."""
@@ -83,15 +91,16 @@ class RaftReadsModel(RaftExtensionModel, fixed=("value_count", "batch", "refinem
             ),
             requests=Requests(nodes=self.names, commands=commands, per_node=self.requests),
             monitor=LoggedCallMonitor(RequestMonitor()),
-            observe=pending_read_count,
+            observe=observe_reads,
             bounds=tuple(map(of_server, model.bounds)),
             symmetry=(self.names,),
         )
 
     def with_liveness(self, model: Model) -> Model:
         """Check that reads end, once clients have stopped."""
-        rounds = UnboundedRounds(current=lambda node: node.server.term, max_gap=self.terms + 1)
-        return raft_after_gst(model, no_read_waits, rounds=rounds, requests=None)
+        if self.max_term == self.requests == 1:  # the only leader gets the write or the read
+            model = model.without({linearizability.some_value_is_returned.name})
+        return self.terminating(model, no_read_waits, requests=None)
 
 
 raft_reads = model_function(RaftReadsModel)

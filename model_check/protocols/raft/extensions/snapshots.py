@@ -9,11 +9,10 @@ from collections.abc import Hashable
 from dataclasses import replace
 from typing import Annotated, Any
 
-from paxiom.impl.protocol import SNAPSHOT, Apply, Persist, Reply, Restore
+from paxiom.impl.protocol import SNAPSHOT, Apply, Fairness, Persist, Reply, Restore
 from paxiom.impl.raft import Raft, Stable
 from paxiom.impl.raft.snapshots import CompactedStable, SnapshotRaft
 from paxiom.impl.service import Replica, Replicated
-from paxiom.model_check.model.environment import UnboundedRounds
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import Limits
@@ -21,10 +20,8 @@ from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.raft.model import (
-    LIVENESS,
     RaftExtensionModel,
     observe_entry,
-    raft_after_gst,
     replica,
     with_fields,
 )
@@ -37,12 +34,6 @@ from paxiom.spec.properties.services import Queue
 from paxiom.spec.property import Down
 
 Entries = tuple[Hashable, ...]
-SnapshotEvery = Annotated[
-    int,
-    "Number of newly applied entries after which a node may take a snapshot.",
-    Limits(1),
-    Vary(1, 2),
-]
 TrailingEntries = Annotated[
     int,
     "Number of entries that stay in the log although a snapshot covers them.",
@@ -57,6 +48,10 @@ class EntryRecorder(Replicated):
     def command(self, entry: Hashable) -> Hashable:
         """Return the whole entry, rather than only its command."""
         return entry
+
+    def fairness(self, timer: Hashable) -> Fairness:
+        """Compaction is optional, so termination must not depend on it."""
+        return Fairness.NONE if timer == SNAPSHOT else super().fairness(timer)
 
 
 def uncompacted(stable: CompactedStable) -> Stable:
@@ -143,12 +138,14 @@ class RaftSnapshotsModel(RaftExtensionModel):
 
     protocol: type[Any] = SnapshotRaft
     max_log: int = 2
-    snapshot_every: SnapshotEvery = 1
+    snapshot_every: Annotated[
+        int,
+        "Number of newly applied entries after which a node may take a snapshot.",
+        Limits(1),
+        Vary(1, 2),
+    ] = 1
     trailing_entries: TrailingEntries = 0
     requests: Annotated[int, Vary(0, 1, 2)] = 0
-    liveness: Annotated[
-        bool, "Also check that, after GST, a leader commits its log and every follower catches up."
-    ] = False
 
     def server_class(self) -> type[Raft]:
         """Return ``protocol``, unless it replaces another layer."""
@@ -175,19 +172,10 @@ class RaftSnapshotsModel(RaftExtensionModel):
             ),
         )
 
-    def with_liveness(self, model: Model) -> Model:
-        """Also check that followers catch up."""
-        return raft_after_gst(
-            model,
-            *LIVENESS,
-            spec.all_followers_catch_up,
-            rounds=UnboundedRounds(current=lambda node: node.server.term, max_gap=self.terms + 1),
-        )
-
     def with_refinement(self, model: Model) -> Model:
         """Map the servers as if they never compacted their logs."""
         plain = with_rules(self.server(), Raft)
-        refinement = refinement_of(plain, self.proposals, self.terms + 1, self.max_log + 1)
+        refinement = refinement_of(plain, self.proposals, self.max_term + 1, self.max_log + 1)
         return refined(model, SnapshotMapping(RaftMapping(plain)), refinement)
 
 

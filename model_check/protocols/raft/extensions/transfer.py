@@ -9,10 +9,9 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.protocols.parameters import LowCapacityFirst
-from paxiom.model_check.protocols.raft.extensions.pre_vote import restrict_candidates
+from paxiom.model_check.protocols.raft.extensions.pre_vote import with_one_candidate
 from paxiom.model_check.protocols.raft.model import (
     RaftExtensionModel,
-    raft_after_gst,
     replica,
     with_fields,
 )
@@ -40,8 +39,8 @@ class RaftTransferModel(RaftExtensionModel, fixed=("batch",)):
     network: LowCapacityFirst = None
     liveness: Annotated[
         bool,
-        "Also check that a transfer that begins after GST completes without an election timeout. "
-        "Before GST, only the first server campaigns and no transfer begins.",
+        "Also check termination after GST, and that a transfer completes without an election "
+        "timeout. No transfer begins before GST; raft-full has no such restriction.",
     ] = False
 
     def safety_model(self) -> Model:
@@ -59,9 +58,9 @@ class RaftTransferModel(RaftExtensionModel, fixed=("batch",)):
         if self.refinement:
             raise ModelError(f"{self.model_name}: check liveness and refinement separately")
         no_transfer = Bound("no transfer before GST", lambda server: not server.leaving)
-        bounds = (*model.bounds, restrict_candidates(self.names[0]), no_transfer)
-        before_gst = replace(model, bounds=bounds, symmetry=())
-        return raft_after_gst(before_gst, spec.transfer_completes, bounds=model.bounds)
+        model = with_one_candidate(model, self.max_term)
+        before_gst = replace(model, bounds=(*model.bounds, no_transfer))
+        return self.terminating(before_gst, spec.transfer_completes)
 
 
 raft_transfer = model_function(RaftTransferModel)

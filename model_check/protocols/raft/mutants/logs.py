@@ -75,9 +75,7 @@ class AcknowledgesBeforePersisting(Raft):
         return (*sorted((*durable, *others), key=lambda each: not is_response(each)),)
 
 
-@mutant(
-    raft, "a leader commits its log", max_log=2, requests=0, faults=Faults(), nodes=2, liveness=True
-)
+@mutant(raft, "termination", terms=2, max_log=2, faults=Faults(), nodes=2, liveness=True)
 class StopsAtOldTerms(Raft):
     """A leader stops advancing its commit index at the first entry of an earlier term.
 
@@ -89,6 +87,52 @@ class StopsAtOldTerms(Raft):
         uncommitted, peers = range(server.commit + 1, server.last_index + 1), server.role.peers
         committable = takewhile(lambda index: self.may_commit(server, peers, index), uncommitted)
         return replace(server, commit=max((server.commit, *committable)))
+
+
+@mutant(raft, "termination", faults=Faults(), nodes=2, liveness=True)
+class NeverResumesProbe(Raft):
+    """Heartbeats carry no entries and resume nothing, so lost entries are never sent again.
+
+    (etcd-io/etcd#7042)
+    """
+
+    def fire(self, state: Server, timer: Hashable) -> Step[Server]:
+        if timer is not Timer.HEARTBEAT:
+            return super().fire(state, timer)
+        assert isinstance(state.role, Leader)
+        match = {peer.node: peer.match for peer in state.role.peers}
+
+        def heartbeat(node: NodeId) -> Send:
+            term = term_at(state.log, match[node])
+            return Send(node, AppendEntries(state.term, match[node], term, (), state.commit))
+
+        return Step(state, tuple(map(heartbeat, self.peers_of(state))))
+
+
+@mutant(raft, None, faults=Faults(), nodes=2, liveness=True)
+class AnnouncesCommit(Raft):
+    """A leader also announces a new commit index at once, as etcd does, which is harmless."""
+
+    def on_append_response(
+        self, server: Server, source: NodeId, response: AppendEntriesResponse
+    ) -> Step[Server] | None:
+        step = super().on_append_response(server, source, response)
+        if step is None or step.state.commit == server.commit:
+            return step
+        return Step(step.state, self.replicate(step.state))
+
+
+@mutant(raft, "termination", liveness=True)
+class AnnouncesCommitOnce(AnnouncesCommit):
+    """Heartbeats omit the commit index, so a follower that misses its announcement stays behind.
+
+    (etcd-io/etcd#3170)
+    """
+
+    def fire(self, state: Server, timer: Hashable) -> Step[Server]:
+        if timer is not Timer.HEARTBEAT:
+            return super().fire(state, timer)
+        return Step(state, self.replicate(replace(state, commit=0)))
 
 
 @mutant(raft, None, max_log=2, requests=1, faults=CRASH, nodes=2, terms=1, noop=True)

@@ -6,7 +6,7 @@ from paxiom.impl.raft import Candidate, RequestVote, Server
 from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import Nodes
-from paxiom.model_check.model.environment import Delivery, Faults, Network
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.parameters import LOW_CAPACITY
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
@@ -109,11 +109,12 @@ class UsesAppliedConfiguration(Membership):
 
 @mutant(
     raft_membership,
-    "reconfiguration completes",
-    terms=1,
+    "termination",
+    nodes=1,
+    add=1,
+    remove=0,
+    faults=Faults(crashes=1),
     liveness=True,
-    faults=Faults(crash_stops=1),
-    network=Network(delivery=Delivery.FIFO, capacity=2),
 )
 class NewServerDoesNotVote(Membership):
     """A server does not vote until its own log shows that it is a voter (etcd-io/etcd#10998)."""
@@ -122,7 +123,16 @@ class NewServerDoesNotVote(Membership):
         return self.may_campaign(server) and super().may_grant_vote(server, candidate, request)
 
 
-@mutant(raft_membership, "reconfiguration completes", nodes=1, remove=1, max_log=4, liveness=True)
+@mutant(
+    raft_membership,
+    "termination",
+    nodes=1,
+    add=1,
+    terms=2,
+    max_log=4,
+    faults=Faults(),
+    liveness=True,
+)
 class StaysInInheritedJointConsensus(Membership):
     """A new leader does not leave a joint configuration that an earlier leader entered.
 
@@ -134,9 +144,7 @@ class StaysInInheritedJointConsensus(Membership):
         return super().may_leave_joint(server) and changes[-1].term == server.term
 
 
-@mutant(
-    raft_membership, "reconfiguration completes", nodes=2, spare=0, add=0, remove=1, liveness=True
-)
+@mutant(raft_membership, "termination", nodes=2, spare=0, terms=2, faults=Faults(), liveness=True)
 class StopsCampaigningEarly(Membership):
     """A server stops campaigning as soon as its log contains its removal, even if uncommitted.
 
@@ -147,16 +155,7 @@ class StopsCampaigningEarly(Membership):
         return server.id in self.members_of(server).voters
 
 
-@mutant(
-    raft_membership,
-    "no disruptive server",
-    nodes=2,
-    spare=0,
-    add=0,
-    remove=1,
-    terms=1,
-    liveness=True,
-)
+@mutant(raft_membership, "no disruptive server", nodes=2, spare=0, faults=Faults(), liveness=True)
 class DropsRemovedPeers(Membership):
     """A leader stops replicating to a removed server at once, so that server keeps campaigning.
 
@@ -177,20 +176,35 @@ class LeavesJointConsensusEarly(Membership):
         return bool(self.members_of(server).outgoing)
 
 
-@mutant(
-    raft_membership,
-    "reconfiguration completes",
-    nodes=2,
-    spare=0,
-    add=0,
-    remove=1,
-    terms=1,
-    liveness=True,
-)
+@mutant(raft_membership, "termination", nodes=2, spare=0, faults=Faults(), liveness=True)
 class RemovedLeaderStays(Membership):
     """A leader that has been removed does not step down (etcd-io/etcd#11038)."""
 
     def is_removed(self, server: Server) -> bool:
+        return False
+
+
+@mutant(raft_membership, "termination", nodes=1, add=1, faults=Faults(crashes=1), liveness=True)
+class OutgoingVoterOmitsOwnVote(Membership):
+    """During joint consensus, a candidate that is only an old voter does not count its own vote.
+
+    (scylladb/scylladb#10618)
+    """
+
+    def wins(self, server: Server, candidate: Candidate) -> bool:
+        if server.id in self.members_of(server).voters:
+            return super().wins(server, candidate)
+        return super().wins(server, Candidate(candidate.votes - {server.id}))
+
+
+@mutant(raft_full, "termination", snapshot_every=3, liveness=True)
+class FollowsDeadLeader(FullRaft):
+    """A server that may not campaign never times out, so it ignores a failed leader's successors.
+
+    (an earlier version of this project)
+    """
+
+    def forgets_silent_leader(self, server: Server) -> bool:
         return False
 
 

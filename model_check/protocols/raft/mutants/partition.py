@@ -13,7 +13,7 @@ class CommitsAlone(PreElectedRaft):
         return True
 
 
-@mutant(raft_partition, "commits agree", nodes=3, partition_size=1, liveness=True)
+@mutant(raft_partition, "commits agree", liveness=True)
 class AcceptsStaleLeader(PreElectedRaft):
     """A server accepts entries from the leader of an earlier term after the partition heals."""
 

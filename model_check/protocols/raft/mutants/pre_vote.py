@@ -2,20 +2,16 @@
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
-from paxiom.impl.raft import Candidate, Leader, RequestVote, Server
+from paxiom.impl.raft import AppendEntriesResponse, Candidate, Leader, RequestVote, Server
 from paxiom.impl.raft.pre_vote import Message, PreVote, PreVoteRaft, RequestPreVote
+from paxiom.impl.raft.transfer import TransferRaft
+from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
 
 
 @mutant(
-    raft_pre_vote,
-    "a leader commits its log",
-    terms=1,
-    max_log=0,
-    noop=False,
-    liveness=True,
-    nodes=2,
+    raft_pre_vote, "termination", max_log=0, noop=False, faults=Faults(), liveness=True, nodes=2
 )
 class IgnoresOtherTerms(PreVoteRaft):
     """A server ignores pre-vote requests and responses from other terms.
@@ -30,13 +26,7 @@ class IgnoresOtherTerms(PreVoteRaft):
 
 
 @mutant(
-    raft_pre_vote,
-    "a leader commits its log",
-    terms=1,
-    max_log=0,
-    noop=False,
-    liveness=True,
-    nodes=2,
+    raft_pre_vote, "termination", max_log=0, noop=False, faults=Faults(), liveness=True, nodes=2
 )
 class IgnoresTermOfPreVote(PreVoteRaft):
     """A server responds to pre-votes, but does not adopt a higher term from them.
@@ -50,7 +40,28 @@ class IgnoresTermOfPreVote(PreVoteRaft):
         return super().adopt_term(server, message)
 
 
-@mutant(raft_pre_vote, None, terms=1, max_log=0, noop=False, liveness=True, nodes=2)
+@mutant(
+    raft_pre_vote,
+    "termination",
+    nodes=2,
+    terms=2,
+    network=Network(capacity=2),
+    faults=Faults(),
+    liveness=True,
+)
+class IgnoresTermOfResponse(PreVoteRaft):
+    """A leader ignores a higher term in a response, and keeps sending what the follower rejects.
+
+    Because of stickiness, the follower's requests for pre-votes do not depose it either.
+    """
+
+    def adopt_term(self, server: Server, message: Message) -> Server:
+        if isinstance(message, AppendEntriesResponse):
+            return server
+        return super().adopt_term(server, message)  # type: ignore[arg-type]
+
+
+@mutant(raft_pre_vote, None, max_log=0, noop=False, faults=Faults(), liveness=True, nodes=2)
 class IgnoresFormerLeader(PreVoteRaft):
     """A server ignores vote requests even from its former leader, which has stepped down.
 
@@ -74,20 +85,18 @@ class StaysCandidate(PreVoteRaft):
         return not isinstance(server.role, Candidate)
 
 
-@mutant(
-    raft_pre_vote, "a leader keeps its term", max_log=0, noop=False, liveness=True, isolated=True
-)
+@mutant(raft_pre_vote, "bounded term gap", max_log=0, noop=False)
 class SkipsPreVote(PreVoteRaft):
-    """A server campaigns without a pre-vote, so one that was isolated disrupts the leader.
+    """A server campaigns without a pre-vote, so one that is isolated runs ahead in its term.
 
-    (Ongaro's thesis, section 9.6)
+    It then deposes the leader when it rejoins. (Ongaro's thesis, section 9.6)
     """
 
     def needs_pre_votes(self, server: Server) -> bool:
         return False
 
 
-@mutant(raft_pre_vote, None, terms=1, liveness=True, nodes=2)
+@mutant(raft_pre_vote, None, faults=Faults(), liveness=True, nodes=2, terms=2)
 class IgnoresLogOfPreCandidate(PreVoteRaft):
     """A server grants a pre-vote to a candidate whose log is not up-to-date.
 
@@ -98,7 +107,9 @@ class IgnoresLogOfPreCandidate(PreVoteRaft):
         return request.term == server.term
 
 
-@mutant(raft_pre_vote, None, terms=1, max_log=0, noop=False, liveness=True, nodes=2)
+@mutant(
+    raft_pre_vote, None, max_log=0, noop=False, faults=Faults(), liveness=True, nodes=2, terms=2
+)
 class LeaderGrantsPreVote(PreVoteRaft):
     """A leader grants pre-votes.
 
@@ -115,12 +126,12 @@ class LeaderGrantsPreVote(PreVoteRaft):
 
 @mutant(
     raft_pre_vote,
-    "stable leadership",
-    terms=1,
+    "termination",
     max_log=0,
     noop=False,
     liveness=True,
-    reachable_peers=1,
+    faults=Faults(),
+    broken_links="n1-n3",
 )
 class NoLeaderStickiness(PreVoteRaft):
     """A server grants votes although it has a live leader (no leader stickiness).
@@ -135,7 +146,14 @@ class NoLeaderStickiness(PreVoteRaft):
 
 
 @mutant(
-    raft_pre_vote, "a leader commits its log", terms=1, liveness=True, nodes=4, reachable_peers=1
+    raft_pre_vote,
+    "termination",
+    max_log=0,
+    noop=False,
+    faults=Faults(),
+    liveness=True,
+    nodes=4,
+    broken_links="n1-n3,n1-n4",
 )
 class SkipsCheckQuorum(PreVoteRaft):
     """A leader without a quorum does not step down, and its followers block any election.
@@ -145,3 +163,22 @@ class SkipsCheckQuorum(PreVoteRaft):
 
     def hears_quorum(self, server: Server) -> bool:
         return True
+
+
+@mutant(
+    raft_pre_vote,
+    "termination",
+    max_log=0,
+    noop=False,
+    faults=Faults(),
+    liveness=True,
+    broken_links="n1-n3",
+)
+class WithoutPreVote(TransferRaft):
+    """Every election is forced, like a transferee's: there is neither pre-vote nor stickiness.
+
+    One broken link then deposes every leader. (Cloudflare, 2 November 2020)
+    """
+
+    def time_out(self, server: Server) -> Step[Server]:
+        return self.take_over(server)

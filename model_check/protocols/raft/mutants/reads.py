@@ -57,7 +57,16 @@ class ReadsBeforeApplying(FollowerReadRaft):
         return read.index is not None
 
 
-@mutant(raft_reads, "no read waits", noop=False, nodes=2, max_log=2, liveness=True)
+@mutant(
+    raft_reads,
+    "no read waits",
+    noop=False,
+    nodes=2,
+    terms=2,
+    max_log=2,
+    faults=Faults(),
+    liveness=True,
+)
 class WritesNoNoop(ReadIndexRaft):
     """A new leader appends no no-op, so it never learns the commit index and reads block.
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Persist, Restore, Send, Step
-from paxiom.impl.raft import AppendEntries, Log, Peer, Raft, Server, Stable
+from paxiom.impl.raft import AppendEntries, AppendEntriesResponse, Log, Peer, Raft, Server, Stable
 from paxiom.impl.raft.snapshots import (
     CompactedLog,
     CompactedStable,
@@ -109,17 +109,12 @@ class CompactsUnappliedEntries(SnapshotRaft):
         return server.last_index
 
 
-@mutant(
-    raft_snapshots,
-    "all followers catch up",
-    max_log=1,
-    liveness=True,
-    network=CAPACITY_ONE,
-)
+@mutant(raft_snapshots, None, max_log=1, network=CAPACITY_ONE)
 class IgnoresHigherTerm(SnapshotRaft):
     """A leader ignores a higher term in a response to InstallSnapshot.
 
-    (braft, found by Specula, MC-2)
+    Without pre-vote, the follower then times out, and its vote request deposes the leader. With
+    pre-vote, compare IgnoresTermOfResponse. (braft, found by Specula, MC-2)
     """
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
@@ -130,11 +125,12 @@ class IgnoresHigherTerm(SnapshotRaft):
 
 @mutant(
     raft_snapshots,
-    "a leader commits its log",
-    terms=1,
+    "termination",
+    nodes=2,
     max_log=1,
     snapshot_every=2,
     requests=2,
+    faults=Faults(),
     liveness=True,
 )
 class ForgetsTermOfSnapshot(SnapshotRaft):
@@ -152,6 +148,44 @@ class ForgetsTermOfSnapshot(SnapshotRaft):
         ):
             return replace(send, message=replace(append, prev_term=0))
         return send
+
+
+@mutant(
+    raft_snapshots, "termination", max_log=1, network=CAPACITY_ONE, faults=Faults(), liveness=True
+)
+class RefusesShorterSnapshot(SnapshotRaft):
+    """A follower refuses a snapshot that does not extend its log, though that may be stale.
+
+    (RedisLabs/raft#49)
+    """
+
+    def is_needed(self, server: Server, install: InstallSnapshot) -> bool:
+        return install.index > server.last_index
+
+
+@mutant(
+    raft_snapshots,
+    "termination",
+    max_log=1,
+    requests=1,
+    network=CAPACITY_ONE,
+    faults=Faults(),
+    liveness=True,
+)
+class RejectsBelowSnapshot(SnapshotRaft):
+    """A follower rejects entries that precede its snapshot, with a hint that changes nothing.
+
+    (scylladb/scylladb#9552)
+    """
+
+    def on_append_entries(
+        self, server: Server, source: NodeId, append: AppendEntries
+    ) -> Step[Server] | None:
+        is_compacted = append.prev_index < compacted(server.log).last_included_index
+        if append.term != server.term or not is_compacted:
+            return super().on_append_entries(server, source, append)
+        rejection = AppendEntriesResponse(server.term, success=False, index=append.prev_index)
+        return Step(self.follow(server, source), (Send(source, rejection),))
 
 
 @mutant(raft_snapshots, "state machine matches log", nodes=1, terms=1, max_log=1, faults=CRASH)

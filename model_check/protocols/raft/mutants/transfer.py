@@ -5,11 +5,12 @@ from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Peer, RequestVote, Server
 from paxiom.impl.raft.pre_vote import PreVoteRaft
 from paxiom.impl.raft.transfer import TransferRaft, TransferServer
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
 
 
-@mutant(raft_transfer, "transfer completes", max_log=0, noop=False, liveness=True)
+@mutant(raft_transfer, "transfer completes", max_log=0, noop=False, faults=Faults(), liveness=True)
 class TransfereeRunsPreVote(TransferRaft):
     """The transferee starts with a pre-vote, which no server grants while it has a leader.
 
@@ -20,7 +21,7 @@ class TransfereeRunsPreVote(TransferRaft):
         return self.time_out(server)
 
 
-@mutant(raft_transfer, "transfer completes", max_log=0, noop=False, liveness=True)
+@mutant(raft_transfer, "transfer completes", max_log=0, noop=False, faults=Faults(), liveness=True)
 class IgnoresTransferee(TransferRaft):
     """A server that has a leader ignores the transferee like any other candidate.
 

@@ -1,23 +1,19 @@
 """PreVote and CheckQuorum keep a working leader stable, and each of their rules is needed."""
 
-from typing import Any
-
 import pytest
 
-from paxiom.impl.names import NodeId
-from paxiom.impl.raft import Raft, RequestVote, Server
+from paxiom.impl.raft import Raft
 from paxiom.impl.raft.pre_vote import PreVoteRaft
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
-from support.agreement import both_hold, no_violation
+from support.agreement import both_hold
 from support.mutants import (
     KnownMutant,
     assert_holds,
     each,
-    explore,
     killed,
-    mutant_named,
     rules,
     survivors,
 )
@@ -36,29 +32,9 @@ def test_every_rule_has_a_mutant() -> None:
     }
 
 
-class PlainRaft(PreVoteRaft):
-    """Raft without PreVote and CheckQuorum."""
-
-    def needs_pre_votes(self, server: Server) -> bool:
-        return False
-
-    def is_disruptive(self, server: Server, candidate: NodeId, request: RequestVote) -> bool:
-        return False
-
-    def hears_quorum(self, server: Server) -> bool:
-        return True
-
-
 @pytest.mark.thorough
-def test_one_broken_link_prevents_a_stable_leader_in_plain_raft() -> None:
-    bounds = mutant_named("raft-pre-vote.NoLeaderStickiness").arguments
-    plain, whole = (
-        explore(raft_pre_vote(protocol=each, **bounds)) for each in (PlainRaft, PreVoteRaft)
-    )
-
-    assert plain.violation
-    assert plain.violation.name == "stable leadership"
-    assert no_violation(whole)
+def test_a_server_that_is_isolated_after_gst_disrupts_nothing_and_need_not_catch_up() -> None:
+    assert_holds(raft_pre_vote(liveness=True, faults=Faults(), broken_links="n1-n2,n1-n3"))
 
 
 @pytest.mark.thorough
@@ -78,11 +54,19 @@ def test_raft_with_pre_votes_refines_the_spec_of_raft() -> None:
 
 
 def test_a_broken_link_without_liveness_is_rejected() -> None:
-    with pytest.raises(ModelError, match="need liveness=True"):
-        raft_pre_vote(reachable_peers=1)
+    with pytest.raises(ModelError, match="needs liveness=True"):
+        raft_pre_vote(broken_links="n1-n2")
 
 
-@pytest.mark.parametrize("partition", [{"isolated": True}, {"reachable_peers": 1}], ids=str)
-def test_a_partition_with_refinement_is_rejected(partition: dict[str, Any]) -> None:
-    with pytest.raises(ModelError, match="a partition and refinement separately"):
-        raft_pre_vote(liveness=True, refinement=True, **partition)
+@pytest.mark.parametrize("links", ["", "n1", "n1-n1", "n1-n4", "n1-n2-n3", "n1-n2-n9", "n1-n2,"])
+def test_a_link_joins_two_nodes(links: str) -> None:
+    with pytest.raises(ModelError, match="write two of n1, n2, n3"):
+        raft_pre_vote(liveness=True, broken_links=links)
+
+
+def test_links_break_only_after_gst() -> None:
+    model = raft_pre_vote(liveness=True, broken_links="n3-n1,n2-n3")
+
+    assert model.after_gst
+    assert model.after_gst.network.partitioned == (("n1", "n3"), ("n2", "n3"))
+    assert not model.network.partitioned

@@ -24,11 +24,9 @@ def test_a_mutant_removes_one_rule(mutant: KnownMutant) -> None:
 
 def test_every_rule_has_a_mutant() -> None:
     ours, theirs = (rules(of) for of in (TransferRaft, PreVoteRaft))
+    removed = {mutant.rule for mutant in killed("raft-transfer", "raft-pre-vote")}
 
-    assert (
-        ours - theirs
-        == {"may_resume", *(mutant.rule for mutant in killed("raft-transfer"))} - theirs
-    )
+    assert ours - theirs == {"may_resume", *removed} - theirs
 
 
 @pytest.mark.thorough
