@@ -25,7 +25,6 @@ disrupt the cluster (RAFT §6); pre-vote prevents that. One entry type serves bo
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
-from itertools import chain
 from typing import ClassVar
 
 from paxiom.impl import requests
@@ -131,10 +130,9 @@ class Membership(Raft):
 
         After a restart, the configuration that added it may be among those not yet applied.
         """
-        commands = (entry.command for entry in server.log[server.applied : server.last_index])
-        return any(
-            isinstance(members, Configuration) and members.has_voter(server.id)
-            for members in chain([self.applied_configuration(server)], commands)
+        return self.applied_configuration(server).has_voter(server.id) or any(
+            isinstance(entry.command, Configuration) and entry.command.has_voter(server.id)
+            for entry in server.log[server.applied : server.last_index]
         )
 
     # Rules: changes.

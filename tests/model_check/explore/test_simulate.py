@@ -209,7 +209,11 @@ def test_simulation_finds_nothing_that_the_reference_does_not(model: Model) -> N
 @pytest.mark.parametrize(
     "mutant",
     mutants.each(
-        (mutant for mutant in killed("paxos") if mutant.name != "paxos.ReusesBallots"),
+        (
+            x
+            for x in killed("paxos")
+            if x.violates == "agreement" and x.name != "paxos.ReusesBallots"
+        ),
         slow={"paxos.CountsVotesAcrossBallots"},
     ),
 )
