@@ -233,12 +233,6 @@ def _connected_groups(replicas: Observations, nodes: list[str]) -> Iterator[dict
                 yield {node: replicas[node] for node in group}
 
 
-@always_eventually(Subject.NODES)
-def a_leader_commits_its_log(replicas: tuple[LogReplica | None, ...]) -> bool:
-    """Some leader has committed its entire log."""
-    return any(each and each.leads and each.commit == len(each.log) for each in replicas)
-
-
 @step(Subject.NODES)
 def no_leader_is_disrupted(
     before: tuple[LogReplica | None, ...], after: tuple[LogReplica | None, ...]

@@ -132,7 +132,8 @@ def process_state() -> object:
     signals = [*map(signal.getsignal, (signal.SIGALRM, signal.SIGINT))]
     with pytest.raises(RuntimeError, match="no running event loop"):
         asyncio.get_running_loop()
-    return [dict(vars(x)) for x in modules], hooks, signals, threading.enumerate(), Path.cwd()
+    attributes = [{name: getattr(x, name) for name in dir(x)} for x in modules]
+    return attributes, hooks, signals, threading.enumerate(), Path.cwd()
 
 
 @pytest.mark.thorough(after=6)
