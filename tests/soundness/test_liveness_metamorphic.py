@@ -168,7 +168,7 @@ def test_what_a_fair_run_violates_a_search_violates_too(
     network: Network,
     data: st.DataObject,
 ) -> None:
-    kept = [each for each in model.properties if each.kind is not Kind.STAYS_REACHABLE]
+    kept = tuple(each for each in model.properties if each.kind is not Kind.STAYS_REACHABLE)
     faults = data.draw(st.sampled_from([Faults(), Faults(crashes=1), Faults(crash_stops=1)]))
     model = replace(model, properties=kept, network=network, faults=faults)
     model = with_gst(model) if gst else model

@@ -58,7 +58,7 @@ def trials_of(function: Callable[..., Model], workers: int, budget: float) -> li
     def submit(trial: Trial) -> Future[TrialOutcome | None]:
         trials.append(trial)
         future = Future[TrialOutcome | None]()
-        future.set_result(TrialOutcome(stopped, trial.max_seconds or 0, None, []))
+        future.set_result(TrialOutcome(stopped, trial.max_seconds or 0, None))
         return future
 
     Sweep(Space(function), search, max_seconds=budget)._drive(Workers(workers, None, submit))  # noqa: SLF001
