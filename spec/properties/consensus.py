@@ -132,3 +132,9 @@ def termination(nodes: Observations) -> bool:
     """If a proposer and a quorum keep running, every running learner eventually decides."""
     learners = (node for node in nodes if node and node.learns)
     return all(node.has_decided for node in learners) or not _a_proposer_has_a_quorum(nodes)
+
+
+@step(Subject.NODE)
+def no_proposer_gives_up(before: Participant | None, after: Participant | None) -> bool:
+    """A proposer that has not decided keeps proposing while it runs, as termination assumes."""
+    return not (before and after and before.proposes) or after.proposes or after.has_decided

@@ -10,7 +10,7 @@ from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
 from paxiom.impl.names import NodeId, values
 from paxiom.impl.quorum import Joint, Threshold, minimal_quorums
 from paxiom.model_check.model.environment import Bound, Requests, UnboundedRounds
-from paxiom.model_check.model.errors import require_counts
+from paxiom.model_check.model.errors import ModelError, require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.options import Limits
@@ -136,6 +136,11 @@ class MultiPaxosModel(ProtocolModel):
         require_counts(self.model_name, 1, self.nodes, acceptors=self.acceptors)
         quorums = phases(names[: self.acceptors], self.phase1, self.phase2, self.grid_rows)
         protocol = CatchUpPaxos if self.liveness and self.protocol is MultiPaxos else self.protocol
+        if self.liveness and not issubclass(protocol, CatchUpPaxos):
+            raise ModelError(
+                f"{self.model_name}: termination needs heartbeats and catching up: derive "
+                f"{protocol.__name__} from paxiom.impl.multi_paxos.catch_up.CatchUpPaxos"
+            )
         ranked = sorted(candidates)  # the order in which ballots break ties
 
         def ballot_number(ballot: Ballot) -> int:

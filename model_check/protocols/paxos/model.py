@@ -37,6 +37,7 @@ from paxiom.spec.properties.consensus import (
     agreement,
     integrity,
     irrevocability,
+    no_proposer_gives_up,
     some_decision,
     termination,
     validity,
@@ -151,6 +152,7 @@ class PaxosModel(ProtocolModel):
             model = after_gst(
                 model,
                 termination,
+                no_proposer_gives_up,
                 observe=partial(participant, names[: self.learners], minimal_quorums(both_phases)),
                 rounds=UnboundedRounds(current=last_round, max_gap=ballots + 1),
                 empty_at_gst=True,
