@@ -11,6 +11,7 @@ from functools import wraps
 from typing import Any, Concatenate, ParamSpec, get_args, get_origin
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
+from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.confirmation import vetted
@@ -242,8 +243,14 @@ class _Coverage:
         for (handler, kind), had_effect in sorted(self.events.items()):
             yield Gap(NO_EFFECT[handler].format(kind), not had_effect)
         synchrony = self.model.after_gst and self.model.after_gst.synchrony
-        if synchrony and synchrony.heartbeats:
-            text = "heartbeats= is true of no message that a fair timer sends after GST"
+        defaults = Protocol.is_heartbeat, LogProtocol.is_heartbeat
+        has_rule = any(type(each).is_heartbeat not in defaults for each in self.model.protocols)
+        if synchrony and (synchrony.heartbeats or (has_rule and synchrony.heartbeats is None)):
+            rule = "heartbeats=" if synchrony.heartbeats else "is_heartbeat()"
+            text = (
+                f"{rule} is true of no message that a fair timer sends after GST, so it resets no "
+                "election timer. Replies, and the messages of election timers, do not count"
+            )
             yield Gap(text, not self.has_heartbeat)
         called = {handler for handler, _ in self.events}
         if _defines(self.model, "fire"):

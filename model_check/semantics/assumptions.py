@@ -168,7 +168,8 @@ def _after_gst(model: Model) -> Iterator[str]:
     if after.election_timers:
         order = "lowest round first" if after.rounds and after.rounds.backoff else "in turn"
         rules = dict.fromkeys(map(_name, filter(None, map(after.heartbeat_rule, after.nodes))))
-        heartbeats = f"unless reset by {', '.join(rules)}" if rules else "no heartbeats"
+        reset = f"unless reset by periodic heartbeats ({', '.join(rules)})"
+        heartbeats = reset if rules else "no heartbeats"
         yield f"timeouts ({', '.join(after.election_timers)}) {order}, {heartbeats}"
     if after.bound_names and after.bound_names == model.bound_names:
         yield "same bounds"

@@ -271,3 +271,16 @@ def test_live_nodes_fire_a_timer_after_gst_that_had_no_budget_before() -> None:
     model = model_of(Objects(Mutable, (N1, N2)), timer_budgets=budgets, observe=lambda at: at.role)
 
     assert check(after_gst(model, UNDISTURBED)).violated == UNDISTURBED.name
+
+
+@pytest.mark.parametrize("election_timers", [(), ("election",)])
+def test_a_method_that_resets_no_timer_gets_a_warning(election_timers: tuple[str, ...]) -> None:
+    class Own(Pair):
+        def is_heartbeat(self, state: str, source: NodeId, message: Any) -> bool:
+            return bool(message == "a reply")
+
+    model = model_of(Own(), timer_budgets={"beat": 0, "election": 0})
+    anything = temporal(Kind.ALWAYS, bool)
+    report = check(after_gst(model, anything, election_timers=election_timers))
+
+    assert any("is_heartbeat() is true of no message" in each for each in report.warnings)
