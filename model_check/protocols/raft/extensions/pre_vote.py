@@ -13,7 +13,11 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import LowCapacityFirst
-from paxiom.model_check.protocols.raft.model import RaftExtensionModel, server_of
+from paxiom.model_check.protocols.raft.model import (
+    RaftExtensionModel,
+    commits_without_clients,
+    server_of,
+)
 from paxiom.spec.properties.replicated_log import bounded_term_gap
 
 BrokenLinks = Annotated[
@@ -82,6 +86,10 @@ class RaftPreVoteModel(RaftExtensionModel, fixed=("value_count", "batch")):
 
     protocol: type[PreVoteRaft] = PreVoteRaft
     requests: Annotated[int, Vary(0, 1)] = 0
+    # With no-ops, endless elections make the log grow, so that no fair run repeats.
+    noop: Annotated[
+        bool, Vary(True, False), Vary(False, True, where=commits_without_clients, for_liveness=True)
+    ] = True
     broken_links: BrokenLinks = None
     network: LowCapacityFirst = None
 
