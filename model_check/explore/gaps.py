@@ -22,6 +22,11 @@ class Gap(NamedTuple):
     advice: str = ""
 
 
+def never_pending(name: str) -> str:
+    """Return the warning for a temporal property that required nothing."""
+    return f"{name!r} was pending in no state: {VACUOUS}"
+
+
 def gaps_in(model: Model, result: Result) -> Iterator[Gap]:
     """Yield the gaps that the actions and the temporal properties of a result show."""
     is_empty = all(prop.kind is Kind.REACHABLE for prop in model.all_properties)
@@ -43,6 +48,6 @@ def gaps_in(model: Model, result: Result) -> Iterator[Gap]:
     if (liveness := result.liveness) and not deadlock.NAMES.issuperset(liveness.properties):
         for name, each in liveness.properties.items():
             if name not in deadlock.NAMES:
-                yield Gap(f"{name!r} was pending in no state: {VACUOUS}", not each.pending)
+                yield Gap(never_pending(name), not each.pending)
         text = "every fair behaviour leaves the bounds, so none was checked: raise the bounds"
         yield Gap(text, not liveness.has_fair_behaviour)

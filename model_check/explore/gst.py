@@ -85,26 +85,31 @@ def search_after_gst(
 def _require_known_timers(search: BreadthFirstSearch) -> None:
     """Raise ModelError if the name of an election timer matches nothing."""
     model = search.model
-    error = _unknown_timer(model, search.parents) if model.election_timers else None
+    error = model.election_timers and unknown_timer(model, timer_names(model, search.parents))
     if error and search.violations:  # the name may occur in a state that was not yet visited
         limit = len(search.parents) + LOOKAHEAD
         search = BreadthFirstSearch(replace(model, properties=()), search.parents)
         search.visit_all(limit, None)
-        error = _unknown_timer(model, search.parents)
+        error = unknown_timer(model, timer_names(model, search.parents))
     if error and not (search.stopped or search.violations):
         raise ModelError(f"model {model.name!r}: {error}")
 
 
-def _unknown_timer(model: Model, states: Iterable[GlobalState]) -> str | None:
-    """Describe an election timer that no node sets in ``states``.
+def timer_names(model: Model, states: Iterable[GlobalState]) -> set[str]:
+    """Return the names of the timers that nodes set in ``states``.
 
-    An enum's other members pass, since they may be unused at small bounds.
+    An enum's other members count too, since they may be unused at small bounds.
     """
     known = set[str]()
     for local in {local for state in states for local in state.locals}:
         timers = {each.timer for each in local_events(model, local) if isinstance(each, Fire)}
         for timer in timers - {ClockTimer.TICK}:
             known.update(map(kind_name, type(timer) if isinstance(timer, Enum) else [timer]))
+    return known
+
+
+def unknown_timer(model: Model, known: set[str]) -> str | None:
+    """Describe an election timer whose name is not ``known``."""
     if unknown := [name for name in model.election_timers if name not in known]:
         others = f"; choose from {', '.join(sorted(known))}" if known else ": remove it"
         return f"election_timers= names {unknown[0]!r}, which no node sets after GST{others}"

@@ -157,6 +157,7 @@ class Result:
     warnings: tuple[str, ...] = ()
     states_after_gst: int = 0
     fair_runs: int = 0
+    met: frozenset[str] = frozenset()  # the properties that were pending in a decided fair run
     undecided_runs: int = 0
     undecided: Trace | None = None
     reduced: bool = False

@@ -78,7 +78,7 @@ def _environment(model: ModelSummary, result: Result) -> Iterator[Row]:
         steps = result.pruned.get(name, 0)
         effect = f"pruned {count(steps, 'transition')}" if steps else "pruned nothing"
         effect = "pruned transitions" if steps and result.reduced else effect
-        yield "bound", f"{name} ({effect})"
+        yield "bound", name if result.fair_runs else f"{name} ({effect})"  # they count no pruning
 
 
 def _names(values: list[Json], last: str = "and") -> str:

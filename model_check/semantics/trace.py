@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import LONG, unbounded
 from paxiom.model_check.semantics.environment import Deliver, Event, Outcome, sort_concurrent
@@ -65,7 +66,15 @@ def gst_suffix(model: Model, trace: Trace) -> tuple[Model, Trace]:
 
 def across_gst(model: Model, prefix: Trace, suffix: Trace) -> Trace:
     """Join a trace of ``model``, at whose end GST occurs, and one of ``model.after_gst``."""
-    steps = replay_steps(model.reconnected, reconnected(model, prefix.end), suffix.steps)
+    try:
+        steps = replay_steps(model.reconnected, reconnected(model, prefix.end), suffix.steps)
+    except ReplayError as error:
+        if model.after_gst and model.after_gst.protocol is model.protocol:
+            raise
+        raise ModelError(
+            f"{error} in the protocol from before GST. after_gst(protocol=...) may only omit "
+            "steps of that protocol: add this step to it"
+        ) from None
     return replace(replace(suffix, steps=steps).following(prefix), gst=len(prefix))
 
 

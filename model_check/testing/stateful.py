@@ -30,9 +30,8 @@ from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.rerun import shrink_violation
-from paxiom.model_check.explore.walks.fair import FairRuns, require_sampled
+from paxiom.model_check.explore.walks.fair import Evidence, FairRuns, require_sampled
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.explore.walks.weighted import NO_DECIDED_RUN
 from paxiom.model_check.load import recorded_name
 from paxiom.model_check.model.errors import ModelCheckWarning, ModelError, UserError
 from paxiom.model_check.model.model import Model
@@ -55,7 +54,7 @@ __tracebackhide__ = True  # pytest shows no frame of this module
 BRANCHES = 10  # for each call of the rule
 MAX_BRANCHINGS = 3  # calls of that rule in one example; they share a model and its handler cache
 MAX_BURST = 30
-MAX_UNDECIDED = 10  # the examples after which it warns if no fair run was decided
+MAX_UNDECIDED = 10  # the examples after which it warns if the fair runs have shown too little
 SEEDS = st.binary(min_size=3, max_size=3).map(int.from_bytes)  # integers() favours small values
 
 
@@ -71,7 +70,7 @@ class _Test:
     bursts: dict[int, set[tuple[int, int]]] = field(default_factory=dict)  # seed -> start, length
     blamed: set[int] | None = None  # None until an example fails
     is_violated: bool = False  # the first failure was that of one of the model's properties
-    has_decided_run: bool = False
+    evidence: Evidence = field(default_factory=Evidence)
     examples: int = 0  # that have passed with a fair run
     failing: dict[str, Model] = field(default_factory=dict)  # by configuration, with warm caches
 
@@ -234,13 +233,13 @@ class ProtocolMachine(RuleBasedStateMachine):
     def __continue_fairly(self, cursor: Cursor, rng: Random) -> None:
         """Raise Violated if a fair run from ``cursor`` violates a property."""
         model, test = self.__model, self.__test
-        if not model.has_liveness or cursor.synchronous or cursor.has_raised:
+        if not model.has_liveness or cursor.has_raised:
             return
         for run in FairRuns(model).continuing(cursor, rng):
             if run.violation:
                 raise Violated(model, run.violation)
             event(f"fair run: {'decided' if run.is_decided else 'undecided'}")
-            test.has_decided_run |= run.is_decided
+            test.evidence.add(run)
 
     def check_invariants(self, *args: Any, **kwargs: Any) -> None:
         """Hypothesis calls this between rules.
@@ -311,10 +310,9 @@ class ProtocolMachine(RuleBasedStateMachine):
             if sys.exception() is outer:
                 self.__continue_fairly(self.run._cursor, Random(seed))  # noqa: S311
                 test.examples += 1
-                if not test.has_decided_run and test.examples == min(
-                    self.__examples, MAX_UNDECIDED
-                ):
-                    warn(f"{self.__model.name}: {NO_DECIDED_RUN}", ModelCheckWarning, stacklevel=1)
+                doubt, _ = test.evidence.doubt(self.__model)
+                if doubt and test.examples == min(self.__examples, MAX_UNDECIDED):
+                    warn(f"{self.__model.name}: {doubt}", ModelCheckWarning, stacklevel=1)
         finally:
             teardown()
 

@@ -147,7 +147,12 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:
     """Evaluate a temporal property on one trace; return INCOMPLETE if the trace is too short."""
-    return worst(_results(model, trace, prop).values()).verdict
+    return result_on(model, trace, prop).verdict
+
+
+def result_on(model: Model, trace: Trace, prop: Property) -> GraphResult:
+    """Return that verdict, with the number of states in which the property is pending."""
+    return worst(_results(model, trace, prop).values())
 
 
 def failing_group(model: Model, trace: Trace, prop: Property) -> Group:

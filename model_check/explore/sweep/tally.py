@@ -12,7 +12,7 @@ from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
 from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary
 from paxiom.model_check.explore.sweep.twins import Twins
-from paxiom.model_check.explore.walks.weighted import NO_DECIDED_RUN
+from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Model
@@ -37,6 +37,7 @@ class Tally:
         self.twins = Twins(space)
         self.skipped: set[Point] = set()  # the twins of configurations that had a trial
         self.reached: set[str] = set()  # the ``reachable`` properties that some trial satisfied
+        self.met: set[str] = set()  # the temporal properties that some fair run decided
         self.fair_runs, self.undecided_runs = Counter[Point](), Counter[Point]()
         self.gaps: dict[str, bool] = {}  # open if a complete search had it, and no trial closed it
 
@@ -44,6 +45,7 @@ class Tally:
         """Add the result of a trial."""
         self.models[point] = model
         self.reached.update(name for name, is_reached in result.examples.items() if is_reached)
+        self.met |= result.met
         self.fair_runs[point] += result.fair_runs
         self.undecided_runs[point] += result.undecided_runs
         is_complete = bool(result) or result.verdict is Verdict.VACUOUS or result.is_undecided
@@ -161,8 +163,8 @@ class Tally:
             yield "no trial took a step"
         if self.only_undecided is not None:
             yield NO_DECIDED_RUN
-        points = *self.exhausted, *(self.fair_runs - self.undecided_runs)
-        decided = {name for at in points for name in _property_names(self.models[at])}
+        decided = {name for at in self.exhausted for name in _property_names(self.models[at])}
+        decided |= self.met
         for name, prop in self.properties.items():
             if prop.kind is Kind.REACHABLE and not examples[name]:
                 yield f"no trial reached {name!r}"

@@ -12,7 +12,8 @@ from dataclasses import dataclass, replace
 from random import Random
 
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.explore.liveness.lasso import judge_lasso, verdict_on
+from paxiom.model_check.explore.gst import timer_names, unknown_timer
+from paxiom.model_check.explore.liveness.lasso import judge_lasso, result_on
 from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.environment import BYZANTINE
@@ -34,10 +35,11 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_step,
 )
 from paxiom.model_check.semantics.rounds import without_rounds
-from paxiom.model_check.semantics.trace import Trace, across_gst
+from paxiom.model_check.semantics.trace import Trace, across_gst, gst_suffix
 from paxiom.spec.property import Kind, Property
 
 STEPS_PER_NODE = 100  # after which a run is undecided; times the period, if leaders rotate
+NO_DECIDED_RUN = "no fair run repeated within its limit and the bounds"
 UNFAIR_SHARES = 0, 0.5, 1  # each run draws how many of the actions without fairness it takes
 
 
@@ -62,13 +64,19 @@ def require_sampled(model: Model) -> None:
 
 @dataclass(frozen=True, slots=True)
 class FairRun:
-    """One run: the steps of the model, and then those of ``after_gst`` if GST has occurred."""
+    """One run: the steps of the model, and then those of ``after_gst`` if GST has occurred.
+
+    Attributes:
+        pending: The temporal properties that a decided run had to meet, or that an undecided run
+            has yet to meet.
+    """
 
     model: Model
     before: Trace
     after: Trace | None = None
     violation: Violation | None = None
     is_decided: bool = False
+    pending: frozenset[str] = frozenset()
 
     @property
     def trace(self) -> Trace:
@@ -76,6 +84,40 @@ class FairRun:
         return (
             self.before if self.after is None else across_gst(self.model, self.before, self.after)
         )
+
+
+class Evidence:
+    """What the fair runs without a violation have shown so far.
+
+    Attributes:
+        met: The temporal properties that were pending in a decided run.
+    """
+
+    def __init__(self) -> None:
+        self.runs = self.undecided = 0
+        self.met, self._timers = set[str](), set[str]()
+        self._unmet = dict[str, FairRun]()  # the first run that left each property pending
+        self._first: FairRun | None = None
+
+    def add(self, run: FairRun) -> None:
+        """Count a run."""
+        self.runs, self._first = self.runs + 1, self._first or run
+        if run.is_decided:
+            self.met |= run.pending
+        else:
+            self.undecided += 1
+            self._unmet = dict.fromkeys(sorted(run.pending), run) | self._unmet
+        if run.after and run.model.after_gst and run.model.after_gst.election_timers:
+            states = (step.target for step in run.after.steps if step.target)
+            self._timers |= timer_names(run.model.after_gst, (run.after.initial, *states))
+
+    def doubt(self, model: Model) -> tuple[str | None, FairRun | None]:
+        """Say why the runs do not support PASSED, if they do not, and give one that shows it."""
+        if self.runs and self.undecided == self.runs:
+            return NO_DECIDED_RUN, self._first
+        if name := min(self._unmet.keys() - self.met, default=None):
+            return f"no fair run in which {name!r} was pending repeated", self._unmet[name]
+        return model.after_gst and unknown_timer(model.after_gst, self._timers), None
 
 
 class FairRuns:
@@ -92,6 +134,13 @@ class FairRuns:
     def continuing(self, cursor: Cursor, rng: Random) -> Iterator[FairRun]:
         """Yield a run for each phase that has temporal properties; half begin with a fault."""
         model = self.model
+        if cursor.synchronous:
+            phase, earlier = gst_suffix(model, cursor.trace)
+            suffix, violated = self._schedule(phase, earlier.end, rng)
+            before = Trace(cursor.trace.initial, cursor.trace.steps[: cursor.trace.gst])
+            after = suffix.following(earlier)
+            yield self._decided(FairRun(model, before, after), phase, after, violated)
+            return
         if rng.getrandbits(1):
             faults = [x for x in cursor.steps() if isinstance(x.event, Fail) and not x.pruned_by]
             if faults := [each for each in faults if each.outcome.fault != BYZANTINE]:
@@ -128,12 +177,15 @@ class FairRuns:
         if violated or (trace.steps and trace.steps[-1].target is None):
             violation = Violation.of(violated[0] if violated else None, run.trace)
             return replace(run, violation=violation)
+        results = {prop: result_on(phase, trace, prop) for prop in phase.temporal_properties}
         if trace.cycle_start is None:
-            return run
-        verdicts = (verdict_on(phase, trace, prop) for prop in phase.temporal_properties)
-        if Verdict.VIOLATED not in verdicts:
-            return replace(run, is_decided=True)
-        return replace(run, violation=judge_lasso(self.model, run.trace, lambda _: True)[1])
+            unmet = (x.name for x in results if results[x].verdict is Verdict.INCOMPLETE)
+            return replace(run, pending=frozenset(unmet))
+        if any(result.verdict is Verdict.VIOLATED for result in results.values()):
+            return replace(run, violation=judge_lasso(self.model, run.trace, lambda _: True)[1])
+        # A property of terminal states is pending only where it is violated.
+        met = (x.name for x in results if results[x].pending or x.kind is Kind.AT_TERMINAL_STATES)
+        return replace(run, is_decided=True, pending=frozenset(met))
 
     def _schedule(
         self, phase: Model, start: GlobalState, rng: Random

@@ -101,9 +101,7 @@ SPREADS = (3, 6)  # how many orders of magnitude a run's priorities span; each r
 CUT = 0.003  # multiplies the weight of a message that crosses the partition
 REFUSED = 0.3  # multiplies the weight of a message each time its delivery fails
 BACKOFF = 0.8  # each timeout, request or fault multiplies the weight of later ones by this
-NEEDLESS = (
-    1e-5  # multiplies the weight of a message loss that is indistinguishable from a long delay
-)
+NEEDLESS = 1e-5  # multiplies the weight of a loss that is indistinguishable from a long delay
 MIN_WEIGHT = 1e-12
 
 
@@ -265,7 +263,7 @@ class Schedule:
             rivals = len(self.model.nodes) * sum(type(each) is type(event) for each in events)
             weight *= BACKOFF ** self.moves[move] / rivals
         elif isinstance(event, Lose) and network.delivery is not Delivery.FIFO:
-            weight *= 1 if network.capacity else NEEDLESS
+            weight *= 1 if network.capacity or _is_delay_finite(self.model) else NEEDLESS
         candidate = Candidate(index, event, move, weight * self._priority() + MIN_WEIGHT)
         if isinstance(event, Deliver):
             candidate.link = frozenset({event.envelope.source, event.envelope.to} - {None})
@@ -368,3 +366,8 @@ def _complete_outcomes(
             return
         if outcome.fault is None:
             yield outcome
+
+
+def _is_delay_finite(model: Model) -> bool:
+    """Whether a fair run delivers the messages that a walk has left in flight."""
+    return bool(model.temporal_properties or (model.after_gst and not model.empty_at_gst))

@@ -9,10 +9,11 @@ import psutil
 
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.coverage import NO_EFFECT
+from paxiom.model_check.explore.gaps import never_pending
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult, WalkLimits
-from paxiom.model_check.explore.walks.fair import FairRun, FairRuns, require_sampled
+from paxiom.model_check.explore.walks.fair import Evidence, FairRun, FairRuns, require_sampled
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
@@ -20,7 +21,6 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind
 
 BRANCH_ONE_IN = 4  # a fair run begins at the last state of a walk, and at one in so many others
-NO_DECIDED_RUN = "no fair run repeated within its limit and the bounds"
 
 
 def weighted_walks(
@@ -48,8 +48,7 @@ class _Walker:
         self.start_time, self.process, self.fair = now(), psutil.Process(), FairRuns(model)
         self.violation: Violation | None = None
         self.stopped: str | None = None
-        self.undecided: FairRun | None = None  # the first such run
-        self.walks = self.undecided_runs = self.longest = 0
+        self.evidence, self.walks, self.longest = Evidence(), 0, 0
         self.fingerprints, self.reached, self.closed_gaps = set[int](), set[str](), set[str]()
         self.actions = Counter[str]()
 
@@ -89,9 +88,8 @@ class _Walker:
     def _record(self, run: FairRun, shared: int) -> None:
         """Count a fair run, whose first ``shared`` steps are those of its walk."""
         self.violation = run.violation
-        if not (run.is_decided or run.violation):
-            self.undecided_runs += 1
-            self.undecided = self.undecided or run
+        if not run.violation:
+            self.evidence.add(run)
         later = run.after.steps if run.after else ()
         self._count(replace(run.before, steps=(*run.before.steps[shared:], *later)), shared)
 
@@ -112,9 +110,10 @@ class _Walker:
         model, reached = self.model, self.reached | self.fair.reached
         goals = (prop.name for prop in model.all_properties if prop.kind is Kind.REACHABLE)
         examples, stopped = {name: name in reached for name in goals}, self.stopped
-        undecided = self.undecided if self.undecided_runs == self.walks else None
-        if undecided:
-            stopped = stopped or NO_DECIDED_RUN
+        doubt, undecided = (None, None) if self.violation else self.evidence.doubt(model)
+        stopped = stopped or doubt
+        temporal = (x.name for x in model.all_properties if x.kind.is_temporal)
+        vacuous = {never_pending(name): name not in self.evidence.met for name in temporal}
         if unreached := [repr(name) for name, is_reached in examples.items() if not is_reached]:
             stopped = stopped or f"no walk reached {', '.join(unreached)}"
         verdict = Verdict.INCOMPLETE if stopped else Verdict.PASSED
@@ -130,13 +129,15 @@ class _Walker:
             depth=self.longest,
             walks=self.walks,
             fair_runs=self.walks if model.has_liveness else 0,
-            undecided_runs=self.undecided_runs,
+            undecided_runs=self.evidence.undecided,
+            met=frozenset(self.evidence.met),
             undecided=undecided.trace if undecided else None,
             limit=self.limits.depth,
             seed=self.limits.seed,
             examples=examples,
             actions=dict(self.actions),
-            gaps=dict.fromkeys(self.closed_gaps, False),
+            gaps=dict.fromkeys(self.closed_gaps, False) | vacuous,
+            warnings=() if stopped or self.violation else tuple(x for x in vacuous if vacuous[x]),
             seconds=now() - self.start_time,
         )
 

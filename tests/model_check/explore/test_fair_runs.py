@@ -7,14 +7,18 @@ from runpy import run_path
 from typing import Annotated, Any
 
 import pytest
+from hypothesis.stateful import initialize
 
 from paxiom import (
     Bound,
     Faults,
     Model,
     ModelError,
+    Network,
     Node,
     Objects,
+    Requests,
+    Step,
     Subject,
     UserError,
     Vary,
@@ -25,6 +29,7 @@ from paxiom import (
 )
 from paxiom.model_check.model.errors import ModelCheckWarning
 from paxiom.spec.property import Kind
+from paxiom.testing import ProtocolMachine
 from support.automata import Automata, temporal, to
 from support.command import Run, write
 from support.lassos import FOR_EVER
@@ -113,6 +118,60 @@ def test_an_undecided_run_is_saved_if_all_are(paxiom: Run) -> None:
     assert "tick" in paxiom("show", "run.json").out
 
 
+def test_runs_without_a_request_do_not_vouch_for_those_with_one(models: dict[str, Any]) -> None:
+    class Retrying(models["Counting"]):  # type: ignore[misc,name-defined]
+        def timers(self, state: int) -> tuple[str, ...]:
+            return ("tick",) if state else ()
+
+        def request(self, state: int, command: object) -> Step[int]:
+            return Step(state + 1)
+
+    answered = temporal(Kind.LEADS_TO, lambda count: count < 0, after=bool)
+    requests, bound = Requests(nodes=(N1,), commands=("x",)), Bound("small", (3).__gt__)
+    report = simulate(model_of(Retrying(), answered, requests=requests, bounds=(bound,)), walks=40)
+
+    assert report.counts
+    assert report.counts.undecided_runs < 40
+    assert report.verdict.name == "INCOMPLETE"
+    assert report.trace
+
+
+def test_a_property_that_is_never_pending_gets_a_warning() -> None:
+    never = temporal(Kind.LEADS_TO, after="unheard of".__eq__)
+    report = simulate(replace(working(), properties=(ALL_DONE, never)), walks=5)
+
+    assert [each for each in report.warnings if "vacuously" in each] == [
+        f"{never.name!r} was pending in no state: it holds vacuously"
+    ]
+
+
+def test_a_misspelt_election_timer_does_not_pass() -> None:
+    model = after_gst(replace(working(), properties=()), ALL_DONE, election_timers=("timr",))
+
+    assert "'timr', which no node sets" in (simulate(model, walks=5).stopped or "")
+
+
+@pytest.mark.parametrize("phase", [lambda model: model, with_gst])
+def test_a_message_is_lost_although_the_network_could_delay_it(phase: Any) -> None:
+    timers = {"first": to("second", n2="commit"), "second": to("done", n2="commit")}
+    protocol = Automata((to("first"), to("waiting")), timers, {("waiting", "commit"): to("done")})
+    model = model_of(protocol, ALL_DONE, network=Network(lossy=True, drops=2))
+
+    assert simulate(phase(model), walks=300).violated
+
+
+@pytest.mark.parametrize("search", [check, simulate])
+def test_a_protocol_that_gains_a_step_at_gst_is_refused(search: Any) -> None:
+    model = after_gst(
+        model_of(Automata((to("busy"),))),
+        ALL_DONE,
+        protocol=Automata((to("busy"),), {"busy": to("stuck")}),
+    )
+
+    with pytest.raises(ModelError, match="may only omit steps"):
+        search(model)
+
+
 def test_the_same_seed_gives_the_same_runs(models: dict[str, Any]) -> None:
     one, other = (simulate(models["asking"], walks=9, seed=5).trace for _ in range(2))
 
@@ -162,6 +221,17 @@ def test_a_stateful_test_ends_with_a_fair_run(phase: Any) -> None:
     run_machine(machine_of(phase(working(faults=Faults(crashes=1)))), 5)
     with pytest.raises(Violated, match="eventually"):
         run_machine(machine_of(phase(working(resumes=False, faults=Faults(crashes=1)))))
+
+
+def test_a_stateful_test_that_has_reached_gst_continues_from_there() -> None:
+    @initialize()
+    def stabilize(self: ProtocolMachine) -> None:
+        self.run.stabilize()
+
+    stuck = with_gst(model_of(Automata((to("busy"),), {"busy": to("stuck")}), ALL_DONE))
+
+    with pytest.raises(Violated, match="eventually"):
+        run_machine(machine_of(stuck, stabilize=stabilize, branch=None), 3)
 
 
 def test_a_stateful_test_warns_if_no_run_was_decided(models: dict[str, Any]) -> None:
