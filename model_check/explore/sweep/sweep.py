@@ -51,6 +51,7 @@ MIN_PASS_SHARE = 0.05  # what its remaining trials may share, if the earlier one
 MAX_CANDIDATES = 100  # how many small configurations the first pass examines for one value
 WALK_SHARE = 0.35  # the fraction of the time that is spent on random walks
 FAIR_RUN_SHARE = 0.6  # the same, with temporal properties
+FAIR_TRIAL_SHARE = 0.5  # how long a trial of fair runs is, beside one of walks
 SIMULATION_EVERY = 5  # every fifth random-walk trial is a uniform simulation
 MIN_SECONDS = 1.0  # the shortest time limit of a trial; limits grow with the time already spent
 SHRINK_SHARE = 0.25  # additional time for shrinking, as a fraction of the time budget
@@ -198,13 +199,12 @@ class Sweep:
             trials = (self._search(each, inf, max_memory) for each in self._valid(self.repeat))
             return next(filter(None, trials), None)
         kinds = [self._searches(max_memory), self._walks(max_memory)]
-        has_liveness = any(model.has_liveness for model in self.tally.models.values())
-        share = FAIR_RUN_SHARE if has_liveness else WALK_SHARE
+        share = FAIR_RUN_SHARE if self._has_liveness else WALK_SHARE
         trial = None
         are_walks_behind = self._spent[True] < share * self._spent.total()
         if are_walks_behind and self.seconds > 1.5 * MIN_SECONDS:  # tiny spaces need no walks
             kinds.reverse()
-            if has_liveness:  # few searches end, so fair runs do not wait for the first pass
+            if self._has_liveness:  # few searches end, so fair runs do not wait for the first pass
                 trial = next(kinds[0], None)
         trial = trial or self._first_pass(max_memory)
         trial = trial or next(kinds[0], None) or next(kinds[1], None)
@@ -212,6 +212,10 @@ class Sweep:
             self._started[self.tally.twins.key(trial.point)] = trial.point
             self.planner.started(trial.point, is_walk=trial.method is not Method.SEARCH)
         return trial
+
+    @property
+    def _has_liveness(self) -> bool:
+        return any(model.has_liveness for model in self.tally.models.values())
 
     @property
     def _longest(self) -> float:
@@ -252,6 +256,8 @@ class Sweep:
         method, seconds = Method.SWARM, MIN_SECONDS + self.seconds / 60
         if self._seed % SIMULATION_EVERY == SIMULATION_EVERY - 1:
             method, seconds = Method.SIMULATION, 2.5 * seconds
+        if self._has_liveness:  # fair runs start at once, so many configurations get a few each
+            method, seconds = Method.SWARM, FAIR_TRIAL_SHARE * (MIN_SECONDS + self.seconds / 60)
         for point in self._valid(self.planner.walks(is_cached=method is Method.SIMULATION)):
             model = self.space.valid_model(point)
             if model.has_liveness or not model.rounds:  # uniform walks do not bound their gap
