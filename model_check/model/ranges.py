@@ -342,7 +342,8 @@ def _declared(
         for vary in metadata(hint, Vary):
             if is_liveness or not vary.for_liveness:
                 declared[name] = vary
-    if declared and any(each.name == REFINEMENT and each.kind is bool for each in options):
+    can_refine = any(each.name == REFINEMENT and each.kind is bool for each in options)
+    if declared and can_refine and not is_liveness:
         declared.setdefault(REFINEMENT, Vary((False, True)))
     return declared
 

@@ -2,12 +2,14 @@
 
 from collections.abc import Hashable
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
 from paxiom import Faults, ModelError, Step, check
 from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.paxos import Paxos, Server
+from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import multi_paxos, paxos
 
 
@@ -27,3 +29,10 @@ def test_a_variant_of_the_core_of_multi_paxos_raises_no_false_alarm() -> None:
 
     with pytest.raises(ModelError, match=r"derive Unchanged from .*CatchUpPaxos"):
         multi_paxos(protocol=Unchanged, liveness=True)
+
+
+def test_a_sweep_of_liveness_spends_no_time_on_refinement() -> None:
+    def varied(**options: bool) -> set[str]:
+        return {axis.name for axis in Space(partial(paxos, **options)).axes}
+
+    assert "refinement" in varied() - varied(liveness=True)
