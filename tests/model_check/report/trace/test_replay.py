@@ -318,7 +318,9 @@ def test_a_trace_names_its_built_in_model_or_mutant(paxiom: Run) -> None:
     assert paxiom("check", *words, "--trace=found").code == 1
     Path("mutant").write_text(json.dumps(zoo_run("raft.RejoinsEmpty")))
 
-    assert json.loads(Path("found").read_text())["origin"] == {
+    origin = json.loads(Path("found").read_text())["origin"]
+    assert origin.pop("defaults")["crash-stops"] == 0
+    assert origin == {
         "target": "paxos",
         "options": {"nodes": 2, "ballots": 2, "phase1": 1, "phase2": 1, "lossy": True},
     }
