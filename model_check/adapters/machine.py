@@ -56,6 +56,8 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     except KeyError:
         matches = (check for starts, check in CHECKS.items() if event.startswith(starts))
         check = _checks[event] = next(matches, None)
+    except TypeError:  # the interpreter is exiting, and has set this module's variables to None
+        return
     if check and now.node and now.node.current:  # observe and properties may log
         problem = check.format(event) if isinstance(check, str) else check(*arguments)
         if problem and not is_exempt():
