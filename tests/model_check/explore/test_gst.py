@@ -9,8 +9,8 @@ import pytest
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.byzantine.pbft import Pbft
 from paxiom.impl.byzantine.pbft import Replica as PbftReplica
-from paxiom.impl.multi_paxos import MultiPaxos
 from paxiom.impl.multi_paxos import Server as MultiPaxosServer
+from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
 from paxiom.impl.paxos import Paxos
 from paxiom.impl.paxos import Server as PaxosServer
 from paxiom.impl.protocol import Send
@@ -28,7 +28,7 @@ from support.mutants import assert_caught, assert_holds, mutant_named
 Make = Callable[..., Model]
 
 
-class NeverRetransmits(MultiPaxos):
+class NeverRetransmits(CatchUpPaxos):
     """A leader whose proposals are lost does not send them again."""
 
     def retransmissions(self, server: MultiPaxosServer) -> tuple[Send, ...]:
@@ -108,7 +108,7 @@ def test_a_rule_without_which_nothing_is_decided(
     assert result.violation is not None
     trace = result.violation.trace
     assert trace.gst is not None
-    assert result.violation.name in {each.name for each in make(**bounds).all_properties[-1:]}
+    assert result.violation.name == "termination"
 
 
 @pytest.mark.thorough
