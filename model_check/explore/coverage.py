@@ -246,10 +246,10 @@ class _Coverage:
         defaults = Protocol.is_heartbeat, LogProtocol.is_heartbeat
         has_rule = any(type(each).is_heartbeat not in defaults for each in self.model.protocols)
         if synchrony and (synchrony.heartbeats or (has_rule and synchrony.heartbeats is None)):
-            rule = "heartbeats=" if synchrony.heartbeats else "is_heartbeat()"
+            predicate = "heartbeats=" if synchrony.heartbeats else "is_heartbeat()"
             text = (
-                f"{rule} is true of no message that a fair timer sends after GST, so it resets no "
-                "election timer. Replies, and the messages of election timers, do not count"
+                f"{predicate} is true of no message that a fair timer sends after GST, so it "
+                "resets no election timer. Replies and election messages do not count"
             )
             yield Gap(text, not self.has_heartbeat)
         called = {handler for handler, _ in self.events}

@@ -85,7 +85,9 @@ def search_after_gst(
 def _require_known_timers(search: BreadthFirstSearch) -> None:
     """Raise ModelError if the name of an election timer matches nothing."""
     model = search.model
-    error = model.election_timers and unknown_timer(model, timer_names(model, search.parents))
+    if not model.election_timers:
+        return
+    error = unknown_timer(model, timer_names(model, search.parents))
     if error and search.violations:  # the name may occur in a state that was not yet visited
         limit = len(search.parents) + LOOKAHEAD
         search = BreadthFirstSearch(replace(model, properties=()), search.parents)

@@ -117,7 +117,7 @@ class Evidence:
             return NO_DECIDED_RUN, self._first
         if name := min(self._unmet.keys() - self.met, default=None):
             return f"no fair run in which {name!r} was pending repeated", self._unmet[name]
-        return model.after_gst and unknown_timer(model.after_gst, self._timers), None
+        return unknown_timer(model.after_gst or model, self._timers), None
 
 
 class FairRuns:
