@@ -32,7 +32,7 @@ def test_a_variant_of_the_core_of_multi_paxos_raises_no_false_alarm() -> None:
 
 
 def test_a_sweep_of_liveness_spends_no_time_on_refinement() -> None:
-    def varied(**options: bool) -> set[str]:
-        return {axis.name for axis in Space(partial(paxos, **options)).axes}
+    def varied(*, liveness: bool) -> set[str]:
+        return {axis.name for axis in Space(partial(paxos, liveness=liveness)).axes}
 
-    assert "refinement" in varied() - varied(liveness=True)
+    assert "refinement" in varied(liveness=False) - varied(liveness=True)
