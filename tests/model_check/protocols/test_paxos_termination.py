@@ -7,6 +7,7 @@ import pytest
 
 from paxiom import Faults, Model, Verdict, check
 from paxiom.impl.multi_paxos import MultiPaxos
+from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
 from paxiom.impl.names import node_ids
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.protocols import multi_paxos, paxos, zab
@@ -53,8 +54,10 @@ def test_nothing_is_required_once_no_running_node_may_lead(
 
 
 def test_the_core_of_multi_paxos_does_not_terminate() -> None:
-    class Core(MultiPaxos):
-        """Unlike the class itself, a subclass is not replaced by CatchUpPaxos."""
+    class Core(CatchUpPaxos):
+        """It never sends Progress, so it behaves as the core does."""
+
+        retransmissions = MultiPaxos.retransmissions
 
     assert termination(multi_paxos, protocol=Core, nodes=2, faults=Faults()) is Verdict.VIOLATED
 
