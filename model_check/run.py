@@ -10,7 +10,7 @@ from typing import Any, Self, TypedDict, Unpack
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
 from paxiom.model_check.explore.liveness.lasso import judge_lasso
-from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.explore.rerun import TraceMismatchError, violation_at
 from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Fault, Status
 from paxiom.model_check.model.errors import UserError
@@ -336,7 +336,7 @@ class Run:
         cursor: Cursor | None = self._cursor
         first = None
         while cursor:
-            first, cursor = _violation_at(cursor, selection) or first, cursor.previous
+            first, cursor = violation_at(cursor, selection.is_chosen) or first, cursor.previous
         return first
 
     def __repr__(self) -> str:
@@ -418,7 +418,7 @@ class Run:
     def _move(self, cursor: Cursor) -> None:
         """Go on to ``cursor``, unless a property cannot be evaluated there."""
         __tracebackhide__ = True
-        violation = _violation_at(cursor, self._selection)
+        violation = violation_at(cursor, self._selection.is_chosen)
         self._cursor = cursor
         self._fail(violation)
 
@@ -427,12 +427,6 @@ class Run:
         if violation:
             self._violation = self._violation or violation
             raise Violated(self.model, violation)
-
-
-def _violation_at(cursor: Cursor, selection: Selection) -> Violation | None:
-    """Return what the last step violates: a selected property, or that no handler raises."""
-    violated = next((each for each in cursor.violated() if selection.is_chosen(each.name)), None)
-    return Violation.of(violated, cursor.trace) if violated or cursor.has_raised else None
 
 
 def _boots(model: Model, start: Mapping[str, int]) -> list[Outcome]:

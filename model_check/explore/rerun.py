@@ -172,11 +172,16 @@ def is_within_bounds(model: Model, trace: Trace) -> bool:
     return is_whole and _is_searched(model, again.trace)
 
 
+def violation_at(
+    cursor: Cursor, is_chosen: Callable[[str], bool] = lambda _: True
+) -> Violation | None:
+    """Return what the last step violates: a chosen property, or that no handler raises."""
+    violated = next((each for each in cursor.violated() if is_chosen(each.name)), None)
+    return Violation.of(violated, cursor.trace) if violated or cursor.has_raised else None
+
+
 def _violation(cursor: Cursor, name: str | None) -> Violation | None:
-    """An exception in a handler is always a violation."""
-    if cursor.has_raised:
-        return Violation.of(None, cursor.trace)
-    return next((Violation.of(x, cursor.trace) for x in cursor.violated() if x.name == name), None)
+    return violation_at(cursor, lambda each: each == name)
 
 
 # --- shrinking ---------------------------------------------------------------------------------

@@ -14,6 +14,7 @@ from random import Random
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.gst import timer_names, unknown_timer
 from paxiom.model_check.explore.liveness.lasso import judge_lasso, result_on
+from paxiom.model_check.explore.rerun import violation_at
 from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.environment import BYZANTINE
@@ -145,7 +146,7 @@ class FairRuns:
             faults = [x for x in cursor.steps() if isinstance(x.event, Fail) and not x.pruned_by]
             if faults := [each for each in faults if each.outcome.fault != BYZANTINE]:
                 cursor = cursor.after(rng.choice(faults))
-                if violation := _violation_at(cursor):
+                if violation := violation_at(cursor):
                     yield FairRun(model, cursor.trace, violation=violation)
                     return
         if model.temporal_properties:
@@ -165,7 +166,7 @@ class FairRuns:
             if not steps or len(cursor.trace) > limit:
                 return FairRun(model, cursor.trace)
             cursor = cursor.after(rng.choice(steps))
-            if violation := _violation_at(cursor):
+            if violation := violation_at(cursor):
                 return FairRun(model, cursor.trace, violation=violation)
         suffix, violated = self._schedule(phase, state_at_gst(model, cursor.state), rng)
         return self._decided(FairRun(model, cursor.trace, suffix), phase, suffix, violated)
@@ -270,10 +271,3 @@ class _Scheduler:
 
 def _limit(phase: Model) -> int:
     return STEPS_PER_NODE * max(3, len(phase.nodes)) * (phase.rounds.period if phase.rounds else 1)
-
-
-def _violation_at(cursor: Cursor) -> Violation | None:
-    violated = cursor.violated()
-    if violated or cursor.has_raised:
-        return Violation.of(violated[0] if violated else None, cursor.trace)
-    return None
