@@ -49,7 +49,8 @@ class Compiler:
         """``indices`` maps each relation and variable to its index in a state."""
         self.sizes, self.rigid, self.functions = sizes, rigid, functions
         self.names: dict[int, str] = {}
-        self.namespace: dict[str, Any] = {"table": _table}
+        # Without a name, pickling searches every module for each compiled function.
+        self.namespace: dict[str, Any] = {"__name__": __name__, "table": _table}
         # The code for the tuples of each symbol that is part of the state, or a parameter.
         self.varying = {name: f"S[{index}]" for name, index in indices.items()}
 
