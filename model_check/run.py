@@ -31,13 +31,15 @@ from paxiom.model_check.semantics import environment as events
 from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.environment import Envelope, OptionalEnvelope, Outcome
-from paxiom.model_check.semantics.global_state import Transition, released_messages
+from paxiom.model_check.semantics.global_state import Transition, events_at, released_messages
 from paxiom.model_check.semantics.in_flight import observed_messages
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.target import Target, recorded_target
 
 ANY: Any = object()  # in place of a message, timer or command: whichever is enabled
 MAX_LISTED = 20  # the steps that an error lists
+
+_IGNORED = Outcome("ignore", events.LocalState(Status.DOWN, None))  # never part of a run
 
 Filter = Callable[[list[Transition]], list[Transition]]
 
@@ -147,7 +149,10 @@ class Run:
     # --- steps
 
     def deliver(self, source: str | None, to: str, message: object = ANY, /, **choice: Any) -> None:
-        """Deliver a message that is in flight, and that its receiver does not ignore.
+        """Deliver a message that is in flight; on a FIFO network, the first of its channel.
+
+        If the receiver ignores it or is down, the run takes no step, unless discarding the message
+        is a step of the model.
 
         ``choice`` is a :class:`Choice`, with any fields of the message that tell it from others,
         such as ``term=2``. If a model with temporal properties has both a message and its
@@ -385,8 +390,13 @@ class Run:
             raise StepError(f"{self.model.name} has no node {node!r}; it has {known}")
         at_node = [*self._cursor.steps(NodeId(node))]
         steps = [each for each in at_node if isinstance(each.event, kind)]
+        arrivals = self._arrivals(NodeId(node)) if kind is events.Deliver and not choice else []
+        steps += arrivals
         for narrow in filters:
             steps = narrow(steps)
+        if steps and all(each.outcome is _IGNORED for each in steps):
+            return
+        steps = [each for each in steps if each.outcome is not _IGNORED]
         found = _ending_as(kind, choice, steps)
         usable = [each for each in found if not each.pruned_by]
         if len({(each.target, each.outcome.error) for each in usable}) == 1:
@@ -394,13 +404,27 @@ class Run:
         elif usable:
             self._refuse("several steps match:", usable)
         elif found:
-            self._refuse(f"this step exceeds the bound {found[0].pruned_by!r}")
+            self._exceed(found[0])
         else:
             whole = [x for x in at_node if not x.outcome.fault or isinstance(x.event, events.Fail)]
             close = [each for each in steps or whole if not each.pruned_by]
-            ignored = ", or the node ignores the message" * (kind is events.Deliver)
+            ignored = ", or the node ignores the message" if kind is events.Deliver else ""
             others = f"{node} can take these:" if close else f"{node} can take no step"
             self._refuse(f"this step is not enabled{ignored}; {others}", close)
+
+    def _arrivals(self, node: NodeId) -> list[Transition]:
+        """Return a step that changes nothing for each message that may arrive at a node next."""
+        phase = self._cursor.synchronous or self._cursor
+        if self._cursor.has_raised:
+            return []
+        enabled = events_at(phase.model, phase.state, phase.model.nodes.index(node))
+        return [
+            Transition(node, x, _IGNORED, None) for x in enabled if isinstance(x, events.Deliver)
+        ]
+
+    def _exceed(self, step: Transition) -> None:
+        __tracebackhide__ = True
+        self._refuse(f"this step exceeds the bound {step.pruned_by!r}")
 
     def _refuse(self, problem: str, candidates: Sequence[Transition] = ()) -> None:
         __tracebackhide__ = True

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, Unpack
 from warnings import warn
 
+from paxiom.impl.names import NodeId
 from paxiom.model_check import api
 from paxiom.model_check.explore.rerun import is_within_bounds, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import INTERRUPTED
@@ -183,6 +184,9 @@ class _Script(Run):
             self._spend(fault.plural if node in self.model.fallible else f"faults of {node}")
         if cost := {events.Lose: "lost messages", events.Reset: "resets"}.get(kind):
             self._spend(cost)
+
+    def _arrivals(self, node: NodeId) -> list[Transition]:
+        return []  # a message that is now ignored is a step that the edit has disabled
 
     def _spend(self, name: str) -> None:
         if not self.spent["GST"]:

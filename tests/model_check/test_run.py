@@ -9,6 +9,7 @@ import pytest
 
 from paxiom import (
     Bound,
+    Delivery,
     Faults,
     Model,
     Network,
@@ -33,6 +34,7 @@ from paxiom import (
     replay,
 )
 from paxiom.protocols import paxos_dueling, raft
+from paxiom.testing import regression
 from support.command import script
 
 
@@ -130,6 +132,69 @@ def test_a_wrong_step_lists_the_candidates_and_changes_nothing(
 
     assert listed in str(error.value)
     assert str(run) == before
+
+
+@pytest.mark.parametrize(
+    ("network", "is_discarded"),
+    [
+        (Network(), False),
+        (Network(lossy=True), False),
+        (Network(delivery=Delivery.DUPLICATING), False),
+        (Network(capacity=9), True),
+        (Network(delivery=Delivery.FIFO), True),
+    ],
+)
+def test_an_ignored_message_is_discarded_only_if_the_network_would(
+    network: Network, *, is_discarded: bool
+) -> None:
+    run = asked(replace(MODEL, network=network))
+    run.fire("n2", "coin", alternative=1)
+
+    run.deliver("n1", "n2", Add(1))
+
+    assert run.nodes["n2"] == 10
+    assert (len(run), len(run.in_flight)) == ((3, 3) if is_discarded else (2, 4))
+
+
+def test_a_message_to_a_node_that_is_down_stays_in_flight() -> None:
+    run = asked()
+    run.crash("n2")
+
+    run.deliver("n1", "n2", Add(1))
+
+    assert (len(run), len(run.in_flight)) == (2, 4)
+
+
+@pytest.mark.parametrize(
+    ("message", "choice"), [(Add(2), {}), (Add(3), {}), (Add(1), {"crash_after": 0})]
+)
+def test_what_the_network_cannot_deliver_next_is_still_refused(message: Add, choice: Any) -> None:
+    run = asked(replace(MODEL, network=Network(delivery=Delivery.FIFO)))
+    run.crash("n2")
+
+    with pytest.raises(StepError, match="not enabled"):
+        run.deliver("n1", "n2", message, **choice)
+
+
+def test_a_candidate_of_raft_ignores_its_rival() -> None:
+    run = Run(raft())
+    run.fire("n1", "election")
+    run.fire("n2", "election")
+    before = run.nodes, run.in_flight
+
+    run.deliver("n1", "n2", next(each.message for each in run.in_flight if each.to == "n2"))
+
+    assert (run.nodes, run.in_flight) == before
+
+
+def test_a_regression_test_counts_an_ignored_message_as_a_disabled_step() -> None:
+    with (  # noqa: PT012 - the search follows the block
+        pytest.raises(AssertionError, match="diverges at step 3"),
+        regression(replace(MODEL, faults=Faults()), "below three", max_states=1) as run,
+    ):
+        run.fire("n1", "ask")
+        run.fire("n2", "coin", alternative=1)
+        run.deliver("n1", "n2", Add(1))
 
 
 def test_a_node_crashes_in_the_middle_of_a_step_and_restarts_from_its_disk() -> None:
