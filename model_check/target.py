@@ -30,7 +30,15 @@ from paxiom.model_check.model.options import (
     type_hints,
     without_defaults,
 )
-from paxiom.model_check.model.ranges import NODES, REFINEMENT, ModelFunction, Point, Setting, Space
+from paxiom.model_check.model.ranges import (
+    NODES,
+    REFINEMENT,
+    ModelFunction,
+    Point,
+    Setting,
+    Space,
+    options_off,
+)
 from paxiom.model_check.model.source import layers, overrides
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.protocols.mutant import MUTANTS, Mutant, all_mutants
@@ -183,6 +191,8 @@ class Target:
         if not isinstance(model, Model):
             raise UserError(f"{self.label} returned {load.describe_value(model)}, not a Model")
         self._require_mutant_in(model)
+        if model is not self.source and (off := options_off(self.function(), values)):
+            model = replace(model, _off=off)
         return self._with_origin(model, values)
 
     def _require_mutant_in(self, model: Model | None) -> None:

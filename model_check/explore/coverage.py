@@ -5,7 +5,6 @@ These diagnostics only observe the calls that a search makes, so they cannot cha
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from copy import copy
 from dataclasses import replace
 from functools import wraps
 from typing import Any, Concatenate, ParamSpec, get_args, get_origin
@@ -17,19 +16,13 @@ from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.confirmation import vetted
 from paxiom.model_check.explore.gaps import Gap
 from paxiom.model_check.explore.growth import growth_warnings
+from paxiom.model_check.explore.overrides import HANDLERS, Overrides
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import FAULTS, Status
 from paxiom.model_check.model.events import Received
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import INTERFACES, Model, kind_name
 from paxiom.model_check.model.options import spelling
-from paxiom.model_check.model.source import (
-    FUNCTION_ATTRIBUTES,
-    Override,
-    layers,
-    map_layers,
-    overrides,
-)
 from paxiom.model_check.semantics.adapter import TIME_PASSES, Adapter
 from paxiom.model_check.semantics.purity.calls import Invocation, differ, offered
 from paxiom.model_check.semantics.purity.dependencies import identity
@@ -37,7 +30,6 @@ from paxiom.model_check.semantics.purity.hidden_state import (
     reject_empty_observations,
     requiring_purity,
 )
-from paxiom.model_check.semantics.purity.user_code import is_user_defined
 from paxiom.spec.property import Kind, Subject
 
 Limits = ParamSpec("Limits")
@@ -47,20 +39,7 @@ NO_EFFECT = {
     "request": "request {} never changes anything; does request() return a Step?",
 }
 ENABLED_BY = {"request": "requests=", "tick": "skew=", "disconnected": "--resets"}
-HANDLERS = (
-    *NO_EFFECT,
-    "start",
-    "timers",
-    "fairness",
-    "is_heartbeat",
-    "tick",
-    "recover",
-    "disconnected",
-    "byzantine_messages",
-    "byzantine_receive",
-)
 RECENT_STATES = 1000  # how many recent local states are examined for unbounded growth
-RECENT_CALLS = 1000  # how many calls of an incomplete search are replayed to compare the rules
 
 
 def with_coverage(
@@ -94,7 +73,7 @@ def with_coverage(
                 growth_warnings(model, result, coverage.latest) if is_partial else _open(others)
             )
         result = replace(result, gaps={gap.text: gap.is_open for gap in gaps})
-        result = replace(result, warnings=tuple(warnings))
+        result = replace(result, warnings=tuple(warnings), overrides=coverage.overrides.differed)
         return vetted(model, result, coverage.handled)
 
     return wrapper
@@ -120,13 +99,7 @@ class _Coverage:
         self.model = model
         # Maps (handler, kind of event) to whether such an event ever had an effect.
         self.events: dict[tuple[str, str], bool] = {}
-        # Whether each override ever differed from the original; None if it was never called.
-        self.rules: dict[Override, bool | None] = dict.fromkeys(
-            rule
-            for layer in layers(model.protocol)
-            if not isinstance(layer, Adapter)
-            for rule in overrides(type(layer))
-        )
+        self.overrides = Overrides(model)
         after = model.after_gst or model
         rules = filter(None, map(after.heartbeat_rule, after.nodes))
         self.heartbeat_rules = {*map(identity, rules)}
@@ -135,12 +108,11 @@ class _Coverage:
         self.latest = deque[Any](maxlen=RECENT_STATES)
         self.called = set[tuple[int, int]]()  # the identities of the functions that were called
         self.handlers = {
-            identity(getattr(protocol, name)): (role, name)
-            for role, protocol in enumerate(model.protocols)
+            identity(getattr(protocol, name)): name
+            for protocol in model.protocols
             for name in HANDLERS
             if hasattr(protocol, name)
         }
-        self.calls: list[tuple[int, str, Invocation]] = []  # kept only if a rule is overridden
         # For each role's observe, the values of "observe(...) is None" seen so far.
         self.observed_none = {identity(each): set[bool]() for each in model.observers}
 
@@ -151,9 +123,8 @@ class _Coverage:
             self.observed_none[key].add(result is None)
         if key in self.heartbeat_rules and result:  # the message has an effect on timers
             self.has_heartbeat = self.events["receive", kind_name(call.arguments[-1])] = True
-        role, name = self.handlers.get(key, (0, ""))
-        if name and self.rules:
-            self.calls.append((role, name, call))
+        self.overrides.record(call, result)
+        name = self.handlers.get(key, "")
         for timer in result if name == "timers" and isinstance(result, Iterable) else ():
             if timer == TIME_PASSES or self.model.timer_budgets.get(kind_name(timer)) == 0:
                 self.events["fire", kind_name(timer)] = True  # it is not expected to have an effect
@@ -175,46 +146,6 @@ class _Coverage:
         return name == "receive" and any(
             self.model.monitor.watches(Received(node, *inputs)) for node in self.model.nodes
         )
-
-    def _compare_rules(self, calls: list[tuple[int, str, Invocation]]) -> None:
-        """Replay the handler calls until each override has differed from the rule it overrides."""
-        protocols = [
-            map_layers(each, self._with_comparisons) for each in self.model.protocols if self.rules
-        ]
-        for role, name, call in calls:
-            if all(self.rules.values()):
-                return
-            call._replace(function=getattr(protocols[role], name))()
-
-    def _with_comparisons(self, layer: Any) -> Any:
-        rules = {rule.name: self._with_comparison(rule) for rule in overrides(type(layer))}
-        return _with_methods(layer, rules) if rules and not isinstance(layer, Adapter) else layer
-
-    def _with_comparison(self, rule: Override) -> Any:
-        """Wrap a rule to record whether it ever differs from the rule that it overrides.
-
-        Only paxiom's own rules are known to be safe to call. An overridden method that the user
-        wrote is therefore not called, and the override is assumed to differ from it.
-        """
-        override, original = (vars(kind)[rule.name] for kind in (rule.owner, rule.original))
-        attribute = FUNCTION_ATTRIBUTES.get(type(override), "")
-        overriding, inherited = (getattr(each, attribute, each) for each in (override, original))
-
-        @wraps(overriding)
-        def compare(*arguments: Any, **keywords: Any) -> Any:
-            result = overriding(*arguments, **keywords)
-            if is_user_defined(rule.original):
-                self.rules[rule] = True
-            elif not self.rules[rule]:
-                try:
-                    self.rules[rule] = bool(inherited(*arguments, **keywords) != result)
-                except KeyboardInterrupt:
-                    raise
-                except BaseException:  # noqa: BLE001 - an exception counts as a difference
-                    self.rules[rule] = True
-            return result
-
-        return type(override)(compare) if attribute else compare
 
     def unknown_timers(self) -> Iterator[Gap]:
         """Yield a gap for each timer budget, which is open if its timer was never set."""
@@ -267,17 +198,7 @@ class _Coverage:
             if kind in sent or not (unused_handlers or self.model.expected_actions):
                 text = f"never sent: {kind}, which {protocol.__name__} declares as a message"
                 yield Gap(text, kind not in sent)
-        is_partial = result.stopped and result.liveness is None
-        self._compare_rules(self.calls[-RECENT_CALLS:] if is_partial else self.calls)
-        advice = _advice(self.model, result)
-        for rule, differed in self.rules.items():
-            name, original = f"{rule.owner.__name__}.{rule.name}", rule.original.__name__
-            if differed is not None:
-                yield Gap(
-                    f"{name} never differed from {original}.{rule.name}", not differed, advice
-                )
-            if rule.name not in (*unused_handlers, "fairness", "is_heartbeat"):
-                yield Gap(f"{name} was never called", differed is None, advice)
+        yield from self.overrides.gaps(unused_handlers, _advice(self.model, result))
 
 
 def _advice(model: Model, result: Result) -> str:
@@ -289,10 +210,10 @@ def _advice(model: Model, result: Result) -> str:
     }
     faults = (at for at in FAULTS if at not in model.faults.limits and is_possible[at.status])
     flags = ", ".join(f"--{spelling(each.plural)}" for each in faults)
-    off = [ENABLED_BY[each] for each in _unused_handlers(model) if each in ENABLED_BY]
+    off = [*model._off, *(ENABLED_BY[x] for x in _unused_handlers(model) if x in ENABLED_BY)]
     ways = [f"raise the bounds ({', '.join(result.pruned)})"] if result.pruned else []
     ways += [f"allow more faults (in faults=, or with {flags})"] if flags else []
-    ways += [f"turn on what is off ({', '.join(off)})"] if off else []
+    ways += [f"set what is zero, off or unset ({', '.join(off)})"] if off else []
     return f": {', or '.join([*ways, 'try --sweep'])}"
 
 
@@ -312,19 +233,6 @@ def _defines(model: Model, handler: str) -> bool:
     default = getattr(Protocol, handler)
     protocols = (each for each in model.protocols if not isinstance(each, Adapter))
     return any(getattr(type(each), handler) is not default for each in protocols)
-
-
-def _with_methods(protocol: Any, methods: dict[str, Any]) -> Any:
-    """Copy a protocol, or a layer of one, and override ``methods`` in the copy.
-
-    The copy's class is a subclass that has the same name as the original class.
-    """
-    kind: Any = type(protocol)
-    clone = copy(protocol)
-    metadata = {name: getattr(kind, name) for name in ("__module__", "__qualname__", "__doc__")}
-    subclass = type(kind)(kind.__name__, (kind,), {"__slots__": (), **metadata, **methods})
-    object.__setattr__(clone, "__class__", subclass)
-    return clone
 
 
 def declared(protocol: type) -> list[str]:

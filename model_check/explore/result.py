@@ -138,6 +138,7 @@ class Result:
             It is None unless the model has an adapter and every state was visited.
         inexact: For a search of existing code, why the verdict is PASSED in place of HOLDS.
         gaps: For each coverage warning that could apply, whether it does. A sweep combines these.
+        overrides: For each override that is meant to differ from its base, whether it did.
     """
 
     model: str
@@ -179,6 +180,7 @@ class Result:
     audit_checks: int | None = None
     inexact: str = ""
     gaps: dict[str, bool] = field(default_factory=dict, compare=False)
+    overrides: dict[str, bool] = field(default_factory=dict, compare=False)
 
     def __repr__(self) -> str:
         violated = f" ({self.violation.name})" if self.violation else ""

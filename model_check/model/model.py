@@ -132,6 +132,7 @@ class Model:
     _refines: Scope | None = None  # the spec instance that refined() checks against
     _unrefined: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
     _warnings: tuple[str, ...] = ()  # about the spec that the model was made from
+    _off: tuple[str, ...] = field(default=(), repr=False, compare=False)  # see options_off()
     _shows_discards: bool = False  # overrides discards_ignored, so that a trace keeps its steps
     # The nodes whose limit on requests was lifted. A request there rules out no deadlock.
     _unlimited: frozenset[NodeId] = field(default=frozenset(), repr=False, compare=False)

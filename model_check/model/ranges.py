@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, fields
-from functools import partial
+from functools import cached_property, partial
 from itertools import product
 from math import inf, prod
 from typing import Any
@@ -31,6 +31,7 @@ from paxiom.model_check.model.options import (
 
 ModelFunction = Callable[..., Model]
 Point = tuple[int, ...]  # a configuration: for each axis, the index of its value
+UNSET = -1  # in place of an index: the default, which is not in the range
 Setting = Mapping[Option, object]
 REFINEMENT = "refinement"  # name of the parameter that turns on a model's refinement check
 LIVENESS = "liveness"  # name of the parameter that turns on its liveness check
@@ -57,8 +58,8 @@ class Vary:
     change its default. The protocol should be safe for every combination of values from the ranges,
     since a violation in any combination is reported.
 
-    Earlier values are tried more often. Ascending integers are treated as a bound: a higher value
-    is expected to include the behaviours of a lower one.
+    Ascending integers are treated as a bound: a higher value is expected to include the behaviours
+    of a lower one. Of other values, the first is tried most often.
 
     Args:
         *values: The values of the parameter, or one ``range``, list or tuple of them.
@@ -102,7 +103,7 @@ def _as_tuple(values: object) -> tuple[object, ...]:
     return tuple(values) if isinstance(values, range | list | tuple) else (values,)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Axis:
     """A parameter or field that varies. Each value is a setting of command-line options."""
 
@@ -110,7 +111,7 @@ class Axis:
     settings: tuple[Setting, ...]
     where: Callable[[Model], bool] | None = None
 
-    @property
+    @cached_property
     def is_ordered(self) -> bool:
         """Whether the values are ascending integers, like those of a bound."""
         return bool(self.numbers) and self.numbers == sorted(self.numbers)
@@ -132,7 +133,7 @@ class Axis:
 
         These are the lower values on an axis of integers, and the earlier values on any other axis.
         """
-        if numbers := self.numbers:
+        if index != UNSET and (numbers := self.numbers):
             lower = (each for each, number in enumerate(numbers) if number < numbers[index])
             return sorted(lower, key=numbers.__getitem__)
         return list(range(index))
@@ -147,7 +148,7 @@ class Axis:
         """The lowest value to shrink to: fewer nodes than the default make a degenerate cluster."""
         return self.default if self.name == NODES and isinstance(self.default, int) else -inf
 
-    @property
+    @cached_property
     def numbers(self) -> list[int]:
         """The values if they are all integers, and otherwise an empty list."""
         values: list[Any] = [value for setting in self.settings for value in setting.values()]
@@ -207,7 +208,7 @@ class Space:
         """The number of configurations, including the invalid ones."""
         return prod(self.shape)
 
-    @property
+    @cached_property
     def values(self) -> list[tuple[int, int]]:
         """Every value of every range, as the position of its axis and its index."""
         return [(at, index) for at, size in enumerate(self.shape) for index in range(size)]
@@ -217,14 +218,55 @@ class Space:
         """The configuration with the first value of each range."""
         return (0,) * len(self.axes)
 
+    @cached_property
+    def default(self) -> Point:
+        """The configuration with only the fixed options. It may lie outside the ranges."""
+        required = {x: v for x, v in self.setting(self.origin).items() if x.default is REQUIRED}
+        given = {**required, **self.fixed}
+        values = (defaults(self.function, given) | given).items()
+        return tuple(
+            next((index for index, x in enumerate(axis.settings) if x.items() <= values), UNSET)
+            for axis in self.axes
+        )
+
+    @cached_property
+    def samples(self) -> list[list[int]]:
+        """For each axis, the indexes from which a random run draws one, smallest value first.
+
+        They repeat. The higher values of a bound are far more likely, since a run need not reach
+        the bound. Most draws have the first value on all other axes, since few bugs need another,
+        and some values hide bugs. Half of them check refinement.
+        """
+        others = sum(len(axis.settings) - 1 for axis in self.axes if not axis.is_ordered)
+
+        def weight(axis: Axis, index: int) -> int:
+            if axis.is_ordered:
+                return int(4 ** min(index, 3))
+            return 1 if index or axis.name == REFINEMENT else 2 * others
+
+        return [
+            [
+                index
+                for index in sorted(range(len(axis.settings)), key=lambda at: len(axis.smaller(at)))
+                for _ in range(weight(axis, index))
+            ]
+            for axis in self.axes
+        ]
+
     def setting(self, point: Point) -> dict[Option, object]:
         """Return the options of a configuration, including the fixed ones."""
-        settings = (axis.settings[index] for axis, index in zip(self.axes, point, strict=True))
+        pairs = zip(self.axes, point, strict=True)
+        settings = (axis.settings[index] for axis, index in pairs if index != UNSET)
         return {option: value for each in (self.fixed, *settings) for option, value in each.items()}
 
     def flags(self, point: Point) -> str:
         """Return the command-line options that select a configuration, omitting defaults."""
         return flags(option_values(without_defaults(self.function, self.setting(point))))
+
+    def label(self, point: Point) -> str:
+        """Return only those options of a configuration that vary, and differ from the default."""
+        changed = without_defaults(self.function, self.setting(point)).items()
+        return flags(option_values({x: value for x, value in changed if x not in self.fixed}))
 
     def describe(self, point: Point) -> str:
         """Return a phrase that identifies a configuration in an error message."""
@@ -251,7 +293,7 @@ class Space:
                 [index for index, setting in enumerate(axis.settings) if setting.items() <= values]
                 for axis in self.axes
             ]
-            for point in product(*matching):
+            for point in (*product(*matching), self.default):
                 if self.flags(point) == text and self.model(point):
                     return point
         raise UserError(
@@ -306,7 +348,7 @@ class Space:
     def includes(self, larger: Point, smaller: Point) -> bool:
         """Whether ``larger`` equals ``smaller``, except for higher values on ordered axes."""
         return all(
-            high == low or (high > low and axis.is_ordered)
+            high == low or (high > low > UNSET and axis.is_ordered)
             for axis, high, low in zip(self.axes, larger, smaller, strict=True)
         )
 
@@ -314,6 +356,23 @@ class Space:
 def with_index(point: Point, position: int, index: int) -> Point:
     """Return ``point`` with the value number ``index`` on the axis at ``position``."""
     return (*point[:position], index, *point[position + 1 :])
+
+
+def options_off(function: ModelFunction, setting: Setting) -> tuple[str, ...]:
+    """Return the options that are zero or off, or are None and may stand for that.
+
+    The fields of a dataclass are left out, and so is ``refinement``, which changes no step.
+    """
+    hints = type_hints(function, include_extras=True)
+
+    def is_off(option: Option) -> bool:
+        value = setting.get(option, option.default)
+        if value is None:
+            return any(0 in vary.values for vary in metadata(hints.get(option.parameter), Vary))
+        return option.kind in (int, bool) and value == 0
+
+    plain = (x for x in options_of(function) if x.field is None and x.name != REFINEMENT)
+    return tuple(str(option) for option in plain if is_off(option))
 
 
 def _unchanged(model: Model) -> Model:

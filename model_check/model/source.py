@@ -9,7 +9,7 @@ from copy import copy
 from dataclasses import fields, is_dataclass
 from pathlib import Path
 from types import FunctionType
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from paxiom.impl.protocol import Protocol
 from paxiom.impl.roles import Roles
@@ -19,6 +19,8 @@ from paxiom.model_check.model.model import INTERFACES
 
 # The attribute that holds the underlying function of each descriptor type.
 FUNCTION_ATTRIBUTES = {property: "fget", staticmethod: "__func__", classmethod: "__func__"}
+
+Method = TypeVar("Method")
 
 
 class SourceLocation(NamedTuple):
@@ -48,6 +50,25 @@ class Override(NamedTuple):
     name: str
     owner: type
     original: type
+
+    @property
+    def is_equivalent(self) -> bool:
+        """Whether it is declared with :func:`equivalent`."""
+        return hasattr(_function(vars(self.owner)[self.name]), "is_equivalent")
+
+
+def equivalent(override: Method) -> Method:
+    """Declare that a method is meant to return what the method that it overrides does.
+
+    A search then warns if the two differ, and not if they never do. Without this, a sweep in which
+    an override never differs is INCOMPLETE, since it may have missed what the override changes.
+    """
+    _function(override).is_equivalent = True
+    return override
+
+
+def _function(method: Any) -> Any:
+    return getattr(method, FUNCTION_ATTRIBUTES.get(type(method), ""), method)
 
 
 def overrides(kind: type) -> Iterator[Override]:

@@ -40,4 +40,4 @@ def _searched(label: str, searched: Sequence[Searched]) -> Iterator[Row]:
     largest = f"; the largest{some}:"
     yield label, count(len(searched), "configuration") + (largest if maximal else "")
     for each in maximal[:MAX_ROWS]:
-        yield "", f"{each.options or DEFAULTS}: {count(each.states, 'state')}"
+        yield "", f"{each.label or DEFAULTS}: {count(each.states, 'state')}"

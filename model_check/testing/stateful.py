@@ -11,11 +11,11 @@ import inspect
 import os
 import shlex
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, suppress
+from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial
-from math import ceil
 from pathlib import Path
 from random import Random
 from typing import Any, ClassVar
@@ -36,7 +36,7 @@ from paxiom.model_check.load import recorded_name
 from paxiom.model_check.model.errors import ModelCheckWarning, ModelError, UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import omitted, option_values
-from paxiom.model_check.model.ranges import Axis, NothingToVaryError, Space
+from paxiom.model_check.model.ranges import NothingToVaryError, Point, Space
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
@@ -45,16 +45,17 @@ from paxiom.model_check.report.trace.recording import behaviour_document, trace_
 from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.run import EnabledStep, Run, Violated
 from paxiom.model_check.semantics.cursor import Cursor
-from paxiom.model_check.semantics.environment import all_boots
-from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
+from paxiom.model_check.semantics.environment import Deliver, all_boots
+from paxiom.model_check.semantics.global_state import Transition, satisfied
 from paxiom.model_check.target import Target, find
+from paxiom.model_check.testing.pool import Kept, Pool
+from paxiom.spec.property import Kind
 
 __tracebackhide__ = True  # pytest shows no frame of this module
 
-BRANCHES = 10  # for each call of the rule
-MAX_BRANCHINGS = 3  # calls of that rule in one example; they share a model and its handler cache
+BRANCHES = 20  # for each call of the rule
+MAX_BRANCHINGS = 3  # calls of that rule in one example
 MAX_BURST = 30
-MAX_UNDECIDED = 10  # the examples after which it warns if the fair runs have shown too little
 SEEDS = st.binary(min_size=3, max_size=3).map(int.from_bytes)  # integers() favours small values
 
 
@@ -71,8 +72,25 @@ class _Test:
     blamed: set[int] | None = None  # None until an example fails
     is_violated: bool = False  # the first failure was that of one of the model's properties
     evidence: Evidence = field(default_factory=Evidence)
-    examples: int = 0  # that have passed with a fair run
-    failing: dict[str, Model] = field(default_factory=dict)  # by configuration, with warm caches
+    examples: int = 0  # that have passed
+    pool: Pool = field(default_factory=Pool)
+    goals: dict[str, bool] = field(default_factory=dict)  # whether each has been reached
+    impurity: ModelError | None = None
+    warnings: list[str] = field(default_factory=list)
+
+    def doubts(self, model: Model) -> Iterator[str]:
+        """Yield what the examples have failed to show."""
+        for name, is_reached in self.goals.items():
+            if not is_reached:
+                yield f"no example reached {name!r}: run more or longer ones, or raise the bounds"
+        if doubt := self.evidence.runs and self.evidence.doubt(model)[0]:
+            yield doubt
+
+    def reach(self, names: Iterable[str]) -> None:
+        """Record ``reachable`` properties that a state has satisfied."""
+        for name in sorted(names):
+            self.goals[name] = True
+            event(f"reached: {name}")
 
     def may_burst(self, seed: int, start: int, length: int) -> bool:
         """After a failure, allow no new seed; and no new burst, if paxiom shrinks the trace."""
@@ -107,6 +125,11 @@ class _WatchedRun(Run):
         if self.watch:
             self.watch(self)
 
+    def _exceed(self, step: Transition) -> None:
+        if not isinstance(step.event, Deliver):
+            super()._exceed(step)
+        event(f"a delivery was left out, since it exceeds the bound {step.pruned_by!r}")
+
 
 class ProtocolMachine(RuleBasedStateMachine):
     """A Hypothesis state machine that tests a model on random behaviours. Passing is no proof.
@@ -118,16 +141,16 @@ class ProtocolMachine(RuleBasedStateMachine):
     With temporal properties or GST, each example ends with a fair run, as in
     :func:`~paxiom.simulate`. Your rules and invariants do not see its steps.
 
-    A failure shows the trace, and a command that replays it.
+    A failure shows the trace, and a command that replays it. After the last example, there is a
+    warning for each ``reachable`` property that none has satisfied.
 
     Attributes:
         model: A model, or a function that returns one. Each example draws a configuration from the
             function's ranges (see :class:`~paxiom.Vary`), or calls it with its defaults if it has
             none.
         max_steps: The built-in rules extend no behaviour beyond this many steps.
-        bounded: Whether to keep the model's bounds, as for :class:`~paxiom.Run`. By default, only
-            a configuration drawn from ranges, or with temporal properties, keeps them. A
-            refinement check always does.
+        bounded: If false, lift the model's bounds and limits, as for :class:`~paxiom.Run`. A
+            refinement check keeps them even then, since they size its spec.
         directory: Where to save the trace of a failure; None to save nothing.
         configuration: The options that this example drew, as on the command line.
 
@@ -145,7 +168,7 @@ class ProtocolMachine(RuleBasedStateMachine):
 
     model: ClassVar[Any] = None
     max_steps: ClassVar[int] = 100
-    bounded: ClassVar[bool | None] = None
+    bounded: ClassVar[bool] = True
     directory: ClassVar[Path | str | None] = ".paxiom"
 
     def __init__(self) -> None:
@@ -160,13 +183,18 @@ class ProtocolMachine(RuleBasedStateMachine):
         self.__culprits: set[int] = set()
         self.configuration, self.__phases = "", settings().phases
         self.__examples = settings().max_examples
-        self.__model = model = self.__draw_model(context.data.draw)
+        kept = self.__draw_model(context.data.draw)
+        self.__model = model = kept.model
         require_sampled(model)
+        for prop in model.all_properties:
+            if prop.kind is Kind.REACHABLE:
+                self.__test.goals.setdefault(prop.name, False)
+        seed = context.data.draw(SEEDS)  # always, so that Hypothesis never runs out of examples
         if model.has_liveness:  # a subclass's teardown need not call the base method
-            seed, teardown = context.data.draw(SEEDS), self.teardown
+            teardown = self.teardown
             vars(self)["teardown"] = partial(self.__end_fairly, seed, teardown, sys.exception())
         purity = ExitStack()
-        purity.enter_context(requiring_purity(model))
+        purity.enter_context(kept.requiring_purity())
         cleanup(partial(self.__finish, purity, sys.exception(), is_final=context.is_final))
         start: dict[str, int] = {}
         for node in model.nodes:
@@ -174,6 +202,7 @@ class ProtocolMachine(RuleBasedStateMachine):
                 start[node] = context.data.draw(st.sampled_from(numbers))
         self.__run = _WatchedRun(model, start=start)
         self.__run.watch = self.__check
+        self.__look_for_goals(self.__run)
 
     @property
     def run(self) -> Run:
@@ -203,11 +232,11 @@ class ProtocolMachine(RuleBasedStateMachine):
             run._cursor = cursor  # the schedule checks the properties, faster than the run would
             run._fail(schedule.violation if cursor is schedule.cursor else None)  # noqa: SLF001
             self.__check(run)
-        _count_reached(schedule)
+        self.__test.reach(schedule.reached)
 
     @rule(seed=SEEDS)
     def branch(self, seed: int) -> None:
-        """Try ten other behaviours, each of which shares some of its first steps with :attr:`run`.
+        """Try 20 other behaviours, each of which shares some of its first steps with :attr:`run`.
 
         They check only the model's properties. Your rules and invariants never see them, because
         any state that those keep could not be rewound. Only the first three calls in an example do
@@ -223,9 +252,9 @@ class ProtocolMachine(RuleBasedStateMachine):
             shared = int(max(0, rng.uniform(-1, 1)) * (len(self.run) + 1))  # none in half of them
             start = self.run.fork(shared)._cursor if shared else self.__model
             schedule = Schedule(start, rng, max(0, self.max_steps - shared))
-            cursors = [schedule.cursor, *schedule]
-            _count_reached(schedule)
             self.__culprits = {seed}
+            cursors = [schedule.cursor, *schedule]
+            self.__test.reach(schedule.reached)
             self.run._fail(schedule.violation)  # noqa: SLF001
             self.__continue_fairly(rng.choice(cursors), rng)
             self.__culprits = set()
@@ -235,11 +264,13 @@ class ProtocolMachine(RuleBasedStateMachine):
         model, test = self.__model, self.__test
         if not model.has_liveness or cursor.has_raised:
             return
-        for run in FairRuns(model).continuing(cursor, rng):
+        fair = FairRuns(model)
+        for run in fair.continuing(cursor, rng):
             if run.violation:
                 raise Violated(model, run.violation)
             event(f"fair run: {'decided' if run.is_decided else 'undecided'}")
             test.evidence.add(run)
+        test.reach(fair.reached)
 
     def check_invariants(self, *args: Any, **kwargs: Any) -> None:
         """Hypothesis calls this between rules.
@@ -251,68 +282,74 @@ class ProtocolMachine(RuleBasedStateMachine):
 
     def __check(self, run: Run) -> None:
         """Check the invariants after a step, unless a fork took it."""
-        for each in self.invariants if run is self.run else ():
+        self.__look_for_goals(run)
+        if run is not self.run:
+            return
+        for each in self.invariants:
             is_due = self.__is_initialized or each.check_during_init
             if is_due and all(condition(self) for condition in each.preconditions):
                 each.function(self)
 
-    def __draw_model(self, draw: Callable[[st.SearchStrategy[int]], int]) -> Model:
-        """Return a model. Until one fails, its caches start empty, which bounds memory."""
-        models, origin = self.__test.models, dict[str, Any]()
+    def __look_for_goals(self, run: Run) -> None:
+        phase, goals = run._cursor.synchronous or run._cursor, self.__test.goals
+        sought = (x for x in phase.model.properties if not goals.get(x.name, True))
+        self.__test.reach(x.name for x in sought if satisfied(phase.model, phase.state, x))
+
+    def __draw_model(self, draw: Callable[[st.SearchStrategy[int]], int]) -> Kept:
+        models, point = self.__test.models, tuple[int, ...]()
         if isinstance(models, Space):
-            point = tuple(draw(_indexes(axis)) for axis in models.axes)
-            model, self.configuration = models.model(point) or reject(), models.flags(point)
-            setting = models.setting(point)
+            point = tuple(draw(st.sampled_from(indexes)) for indexes in models.samples)
+            self.configuration = models.flags(point)
+        return self.__test.pool.get(self.configuration, partial(self.__build_model, point))
+
+    def __build_model(self, point: Point) -> Model:
+        model, origin = self.__test.models, dict[str, Any]()
+        if isinstance(space := model, Space):
+            model, setting = space.model(point) or reject(), space.setting(point)
             origin["options"] = option_values(setting)
-            origin["defaults"] = omitted(models.function, setting)
-        else:
-            model = models
-        if self.configuration in self.__test.failing:
-            return self.__test.failing[self.configuration]
+            origin["defaults"] = omitted(space.function, setting)
+        assert isinstance(model, Model)
         name = _name_of_model(type(self))
         model = replace(model, _origin={"target": name and recorded_name(name), **origin})
-        is_bounded = self.bounded
-        if is_bounded is None:
-            is_bounded = isinstance(models, Space) or model.has_liveness
         is_refined = model.unrefined() is not model  # its bounds fix the spec's finite domains
-        return model if is_bounded or is_refined else unbounded(model, self.max_steps)
+        return model if self.bounded or is_refined else unbounded(model, self.max_steps)
 
     def __finish(self, purity: ExitStack, outer: BaseException | None, *, is_final: bool) -> None:
         """End an example. ``outer`` is any exception that was being handled when it began."""
         error, test = None if sys.exception() is outer else sys.exception(), self.__test
-        if isinstance(error, StopTest | UnsatisfiedAssumption):
-            with suppress(ModelError):  # Hypothesis has discarded the example
-                purity.close()
-            return
+        is_discarded = isinstance(error, StopTest | UnsatisfiedAssumption)
+        test.examples += error is None
+        is_last = error is None and test.examples == self.__examples
         try:
-            purity.__exit__(*(sys.exc_info() if error else (None, None, None)))
-            if isinstance(error, Violated):
-                confirm(error.model, error.violation)
-        except ModelError as impure:
-            error = impure
-            raise
-        finally:
-            if isinstance(error, ModelError):  # any branch may have revealed it
-                test.blamed = self.__tried | (test.blamed or set())
-            elif error:
-                test.failing = {self.configuration: self.__model}
-                if test.blamed is None:
-                    test.blamed, test.is_violated = self.__culprits, isinstance(error, Violated)
+            if error and not is_discarded:
+                purity.__exit__(*sys.exc_info())
+            else:
+                purity.close()
+                test.pool.trim(is_final=is_last)
+        except ModelError as impurity:  # with warm caches, a repetition would not meet it again
+            test.impurity = test.impurity or impurity
+        if is_discarded:
+            return
+        if (error or test.impurity) and test.blamed is None:
+            test.blamed, test.is_violated = self.__culprits, isinstance(error, Violated)
+        if test.impurity:
+            raise copy(test.impurity)
+        if isinstance(error, Violated):
+            confirm(error.model, error.violation)
         if error and is_final:
             self.__explain(error)
+        if is_last and test.blamed is None:
+            test.warnings += test.doubts(self.__model)
+        for text in test.warnings:  # in repetitions too, in case warnings are errors
+            warn(f"{self.__model.name}: {text}", ModelCheckWarning, stacklevel=1)
 
     def __end_fairly(
         self, seed: int, teardown: Callable[[], None], outer: BaseException | None
     ) -> None:
         """Continue an example that has passed by a fair run, and then tear it down."""
-        test = self.__test
         try:
             if sys.exception() is outer:
                 self.__continue_fairly(self.run._cursor, Random(seed))  # noqa: S311
-                test.examples += 1
-                doubt, _ = test.evidence.doubt(self.__model)
-                if doubt and test.examples == min(self.__examples, MAX_UNDECIDED):
-                    warn(f"{self.__model.name}: {doubt}", ModelCheckWarning, stacklevel=1)
         finally:
             teardown()
 
@@ -349,11 +386,6 @@ class ProtocolMachine(RuleBasedStateMachine):
         error.add_note("\n".join(["", *lines, ""]))
 
 
-def _count_reached(schedule: Schedule) -> None:
-    for name in sorted(schedule.reached):
-        event(f"reached: {name}")
-
-
 def _models(machine: type[ProtocolMachine]) -> Model | Space:
     """Return the configurations of a machine's model, or its only one."""
     if machine.model is None:
@@ -365,20 +397,6 @@ def _models(machine: type[ProtocolMachine]) -> Model | Space:
     with suppress(NothingToVaryError):
         return target.source if isinstance(target.source, Model) else Space(target.source)
     return target.model()
-
-
-def _indexes(axis: Axis) -> st.SearchStrategy[int]:
-    """Draw the index of a value of ``axis``.
-
-    Favour large values if the axis is ordered, and the values listed first if it is not.
-    """
-    count = len(axis.settings)
-    choices = [
-        index
-        for index in sorted(range(count), key=lambda index: len(axis.smaller(index)))
-        for _ in range(index + 1 if axis.is_ordered else ceil(16 / 2**index))
-    ]
-    return st.sampled_from(choices)
 
 
 def _name_of_model(machine: type[ProtocolMachine]) -> str | None:

@@ -1,47 +1,14 @@
-"""A stateful test of each protocol, against the properties that the explorer checks."""
-
-# ruff: noqa: D101
+"""The stateful test that the guide shows."""
 
 import re
-from functools import partial
 from typing import Any
 
 import pytest
 from hypothesis import settings
 
-from paxiom import protocols
-from paxiom.testing import ProtocolMachine
 from support.checkout import SOURCE
 
 pytestmark = pytest.mark.thorough
-# An example has up to 31 behaviours, so take a tenth of the profile's examples.
-few = partial(settings, max_examples=settings().max_examples // 10 + 1, stateful_step_count=8)
-
-
-@few()
-class PaxosMachine(ProtocolMachine):
-    model = protocols.paxos
-
-
-@few()
-class MultiPaxosMachine(ProtocolMachine):
-    model = protocols.multi_paxos
-
-
-@few()
-class ZabMachine(ProtocolMachine):
-    model = protocols.zab
-
-
-@few()
-class VrMachine(ProtocolMachine):
-    model = protocols.vr
-
-
-@few()
-class PbftMachine(ProtocolMachine):
-    model = protocols.pbft
-    max_steps = 25
 
 
 def documented_machine() -> Any:
@@ -53,9 +20,4 @@ def documented_machine() -> Any:
     return machine
 
 
-TestPaxos = PaxosMachine.TestCase
-TestMultiPaxos = MultiPaxosMachine.TestCase
-TestRaft = few(stateful_step_count=20)(documented_machine()).TestCase
-TestZab = ZabMachine.TestCase
-TestVr = VrMachine.TestCase
-TestPbft = PbftMachine.TestCase
+TestRaft = settings(stateful_step_count=20)(documented_machine()).TestCase

@@ -3,7 +3,6 @@
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
 from pathlib import Path
-from random import Random
 from typing import Annotated, Any
 
 import pytest
@@ -39,7 +38,6 @@ from paxiom import (
 )
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.recording import trace_document
@@ -50,6 +48,7 @@ from support.partitions import explore_partitioned
 from support.random.protocols import models_that_read_messages
 from support.reduction import preserved
 from support.resuming import explore_in_stages
+from support.sampling import finished
 from support.scripted import N1, N2, NODES, invariant, model_of
 from support.traces import as_json, read
 
@@ -258,7 +257,7 @@ def test_sending_a_dead_message_is_visible(
 
 @pytest.mark.parametrize("prop", [only_zeros, no_ones], ids=lambda prop: prop.name)
 def test_the_schedules_of_hypothesis_and_partitions_find_the_violation(prop: Property) -> None:
-    schedule = Schedule(chatter(prop, a_one), Random(0), 10).finish()  # noqa: S311
+    schedule = finished(chatter(prop, a_one), 0, 10)
     results = explore_partitioned(chatter(prop), 2)
 
     assert schedule.violation

@@ -29,11 +29,19 @@ class Tally:
         return self.reached[name] / self.runs
 
 
+def finished(model: Model, seed: int, steps: int) -> Schedule:
+    """Return a random schedule that has taken all its steps."""
+    schedule = Schedule(model, Random(seed), steps)  # noqa: S311 - no secrets
+    for _ in schedule:
+        pass
+    return schedule
+
+
 def sample(model: Model, *, runs: int, steps: int = 100, bounded: bool = False) -> Tally:
     """Count what happens in random schedules, or raise Violated."""
     model, tally = model if bounded else unbounded(model, steps), Tally(runs)
     for seed in range(runs):
-        schedule = Schedule(model, Random(seed), steps).finish()  # noqa: S311 - no secrets
+        schedule = finished(model, seed, steps)
         if schedule.violation:
             raise Violated(model, schedule.violation)
         tally.steps += len(schedule.cursor.trace)
@@ -59,3 +67,19 @@ def run_machine(machine: type[ProtocolMachine], examples: int = 20, **options: A
     options = {"derandomize": True, "database": None, "stateful_step_count": 10} | options
     chosen = hypothesis.settings(machine.TestCase.settings, max_examples=examples, **options)
     run_state_machine_as_test(machine, settings=chosen)
+
+
+def fails(machine: type[ProtocolMachine], other: Model) -> bool:
+    """Whether a machine fails on another model, with its own settings but without shrinking."""
+
+    class Machine(machine):  # type: ignore[valid-type,misc]
+        model, directory = other, None
+
+    chosen = hypothesis.settings(machine.TestCase.settings, phases=[hypothesis.Phase.generate])
+    try:
+        run_state_machine_as_test(
+            Machine, settings=hypothesis.settings(chosen, report_multiple_bugs=False)
+        )
+    except AssertionError:
+        return True
+    return False

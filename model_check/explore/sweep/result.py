@@ -22,6 +22,7 @@ class Searched(Struct, frozen=True):
         reached: The names of the ``reachable`` properties that the trial satisfied.
         maximal: Whether no other configuration in its list has the same or higher bounds.
         states_after_gst: The number of distinct states of the search after GST, if there was one.
+        label: Those of ``options`` that vary in the sweep, and differ from the model's defaults.
     """
 
     options: str
@@ -32,6 +33,7 @@ class Searched(Struct, frozen=True):
     reached: list[str]
     maximal: bool
     states_after_gst: int = 0
+    label: str = ""
 
 
 class SweepSummary(Struct, frozen=True, kw_only=True):

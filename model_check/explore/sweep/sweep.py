@@ -13,8 +13,8 @@ from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Future, wait
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
-from itertools import islice
-from math import ceil, inf
+from itertools import chain
+from math import inf
 
 from paxiom.model_check.explore.clock import counting_cpu, now
 from paxiom.model_check.explore.confirmation import confirm
@@ -42,18 +42,17 @@ from paxiom.model_check.explore.sweep.trials import (
     ray_workers,
     worker_count,
 )
-from paxiom.model_check.model.ranges import Point, Space, with_index
+from paxiom.model_check.model.ranges import UNSET, Point, Space, with_index
 
 DEFAULT_SECONDS = 60.0
 SERIAL_SECONDS = 1.0  # a sweep that ends within this time starts no processes
-FIRST_PASS_SHARE = 0.5  # the largest fraction of the time that is spent on trying each value once
-MIN_PASS_SHARE = 0.05  # what its remaining trials may share, if the earlier ones have overrun
-MAX_CANDIDATES = 100  # how many small configurations the first pass examines for one value
+DEFAULT_SHARE = 0.2  # the fraction of the time that the default configuration may take
+SEARCH_SHARE = 0.1  # the same for any other search
 WALK_SHARE = 0.35  # the fraction of the time that is spent on random walks
 FAIR_RUN_SHARE = 0.6  # the same, with temporal properties
-FAIR_TRIAL_SHARE = 0.5  # how long a trial of fair runs is, beside one of walks
-SIMULATION_EVERY = 5  # every fifth random-walk trial is a uniform simulation
-MIN_SECONDS = 1.0  # the shortest time limit of a trial; limits grow with the time already spent
+WALK_SECONDS = 0.6  # the first limit of a trial of walks; it grows with the time already spent
+SIMULATION_EVERY = 8  # every eighth random-walk trial is a uniform simulation
+MIN_SECONDS = 1.0  # the shortest time limit of a search
 SHRINK_SHARE = 0.25  # additional time for shrinking, as a fraction of the time budget
 
 
@@ -108,9 +107,6 @@ class Sweep:
         self._spent = Counter[bool]()  # milliseconds spent on walks (True) and searches (False)
         self._seed = 0
         self._started: dict[Hashable, Point] = {}  # the configurations with a trial, by Twins.key
-        self._first_values = sorted(  # the values that the first pass has yet to try
-            space.values, key=lambda value: self.planner.seconds(with_index(space.origin, *value))
-        )
 
     @property
     def seconds(self) -> float:
@@ -200,48 +196,31 @@ class Sweep:
             return next(filter(None, trials), None)
         kinds = [self._searches(max_memory), self._walks(max_memory)]
         share = FAIR_RUN_SHARE if self._has_liveness else WALK_SHARE
-        trial = None
         are_walks_behind = self._spent[True] < share * self._spent.total()
         if are_walks_behind and self.seconds > 1.5 * MIN_SECONDS:  # tiny spaces need no walks
             kinds.reverse()
-            if self._has_liveness:  # few searches end, so fair runs do not wait for the first pass
-                trial = next(kinds[0], None)
-        trial = trial or self._first_pass(max_memory)
-        trial = trial or next(kinds[0], None) or next(kinds[1], None)
+        is_default_due = self.seconds >= min(SERIAL_SECONDS, DEFAULT_SHARE * self.budget)
+        kinds.insert(0 if is_default_due else len(kinds), self._default(max_memory))
+        trial = next(chain(*kinds), None)
         if trial:
             self._started[self.tally.twins.key(trial.point)] = trial.point
-            self.planner.started(trial.point, is_walk=trial.method is not Method.SEARCH)
         return trial
 
     @property
     def _has_liveness(self) -> bool:
         return any(model.has_liveness for model in self.tally.models.values())
 
-    @property
-    def _longest(self) -> float:
-        """The highest time limit of a search."""
-        return 3 * MIN_SECONDS + self.seconds / 8
-
-    def _first_pass(self, max_memory: int | None) -> Trial | None:
-        """Return a short search of the smallest configuration with a value that no trial had."""
-        has_value = self.tally.twins.has_value
-        while self._first_values:
-            # The cheap values come first, and leave their unused time to the others.
-            rounds = ceil(len(self._first_values) / self.workers)
-            left = max(FIRST_PASS_SHARE * self.budget - self.seconds, MIN_PASS_SHARE * self.budget)
-            value = self._first_values.pop(0)
-            if has_value(self._started.values(), *value):
-                continue
-            smallest = islice(self.space.by_size(), MAX_CANDIDATES)
-            for point in self._valid(with_index(each, *value) for each in smallest):
-                if has_value([point], *value):
-                    return self._search(point, min(left / rounds, self._longest), max_memory)
-        return None
+    def _default(self, max_memory: int | None) -> Iterator[Trial]:
+        """Yield the search that ``check`` makes without a sweep, unless it has had its time."""
+        point, seconds = self.space.default, DEFAULT_SHARE * self.budget
+        if self._limits.get(point, 0) < seconds and point in self._valid([point]):
+            self._limits[point] = seconds
+            yield Trial(point, self._within_budget(seconds), max_memory)
 
     def _searches(self, max_memory: int | None) -> Iterator[Trial]:
-        longest = self._longest
-        for point in self._valid(self.planner.searches(longest)):
-            seconds = min(max(6 * self.planner.seconds(point), longest / 2), longest)
+        longest = max(3 * MIN_SECONDS, SEARCH_SHARE * self.budget)
+        for point in self._valid(self.planner.searches()):
+            seconds = min(6 * self.planner.seconds(point) + MIN_SECONDS, longest)
             if trial := self._search(point, seconds, max_memory):
                 yield trial
 
@@ -253,12 +232,10 @@ class Sweep:
         return Trial(point, self._within_budget(seconds), max_memory)
 
     def _walks(self, max_memory: int | None) -> Iterator[Trial]:
-        method, seconds = Method.SWARM, MIN_SECONDS + self.seconds / 60
-        if self._seed % SIMULATION_EVERY == SIMULATION_EVERY - 1:
-            method, seconds = Method.SIMULATION, 2.5 * seconds
-        if self._has_liveness:  # fair runs start at once, so many configurations get a few each
-            method, seconds = Method.SWARM, FAIR_TRIAL_SHARE * (MIN_SECONDS + self.seconds / 60)
-        for point in self._valid(self.planner.walks(is_cached=method is Method.SIMULATION)):
+        method, seconds = Method.SWARM, WALK_SECONDS * (1 + self.seconds / 60)
+        if self._seed % SIMULATION_EVERY == SIMULATION_EVERY - 1 and not self._has_liveness:
+            method, seconds = Method.SIMULATION, 2 * seconds
+        for point in self._valid(self.planner.walks()):
             model = self.space.valid_model(point)
             if model.has_liveness or not model.rounds:  # uniform walks do not bound their gap
                 self._seed += 1
@@ -304,7 +281,12 @@ class Sweep:
             raise KeyboardInterrupt
         self._spent[is_walk] += round(1000 * outcome.seconds)
         if not is_walk:
-            self.planner.searched(trial.point, outcome.seconds, is_exhausted=not result.stopped)
+            self.planner.searched(
+                trial.point,
+                outcome.seconds,
+                is_exhausted=not result.stopped,
+                is_active=all(result.overrides.values()),
+            )
 
     def _shrink(self) -> None:
         """Shrink the configuration, first by replay and then by search. Then shrink the trace."""
@@ -332,7 +314,7 @@ class Sweep:
         """If ``point`` has fewer nodes than the default, look for a violation with the default."""
         for position, axis in enumerate(self.space.axes):
             enough = [number for number in axis.numbers if number >= axis.floor]
-            if enough and axis.numbers[point[position]] < axis.floor:
+            if enough and point[position] != UNSET and axis.numbers[point[position]] < axis.floor:
                 larger = with_index(point, position, axis.numbers.index(min(enough)))
                 if larger not in self.tally.complete and self.space.model(larger):
                     return self._replays(larger) or self._finds(larger, seconds)

@@ -16,7 +16,7 @@ from paxiom.model_check.explore.walks.fair import NO_DECIDED_RUN
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.ranges import Point, Space, with_index
+from paxiom.model_check.model.ranges import UNSET, Point, Space, options_off, with_index
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.spec.property import Kind, Property
 
@@ -40,12 +40,15 @@ class Tally:
         self.met: set[str] = set()  # the temporal properties that some fair run decided
         self.fair_runs, self.undecided_runs = Counter[Point](), Counter[Point]()
         self.gaps: dict[str, bool] = {}  # open if a complete search had it, and no trial closed it
+        self.overrides: dict[str, bool] = {}  # whether each has differed from its base in a trial
 
     def record(self, point: Point, model: Model, result: Result) -> None:
         """Add the result of a trial."""
         self.models[point] = model
         self.reached.update(name for name, is_reached in result.examples.items() if is_reached)
         self.met |= result.met
+        for name, differed in result.overrides.items():
+            self.overrides[name] = differed or self.overrides.get(name, False)
         self.fair_runs[point] += result.fair_runs
         self.undecided_runs[point] += result.undecided_runs
         is_complete = bool(result) or result.verdict is Verdict.VACUOUS or result.is_undecided
@@ -91,6 +94,9 @@ class Tally:
         is_finished = not (summary.not_reached or self.sampled or self.undecided)
         if not (stopped or is_finished or is_repeat):
             stopped = next(self._omissions(examples), None)
+        inert = [name for name, differed in self.overrides.items() if not differed]
+        if inert and (is_finished or not is_repeat):
+            stopped = stopped or f"in no trial did {', '.join(inert)} differ from the base class"
         verdict = Verdict.VACUOUS if is_finished and not all(examples.values()) else Verdict.PASSED
         gaps = [text for text, is_open in self.gaps.items() if is_open]
         if is_repeat and not is_finished:  # the original's sampling may have closed the others
@@ -109,7 +115,7 @@ class Tally:
             undecided_runs=self.undecided_runs.total(),
             audit_checks=sum(audits) if audits else None,
             inexact=max((each.inexact for each in self._results), default=""),
-            warnings=(*self._warnings(), *gaps),
+            warnings=(*self._warnings(), *gaps, *self._advice(inert)),
             sweep=summary,
             instance=model,
             checked=tuple(self.properties.values()),
@@ -171,6 +177,18 @@ class Tally:
             if prop.kind.is_temporal and name not in decided:
                 yield f"no trial decided the temporal property {name!r}"
 
+    def _advice(self, inert: list[str]) -> Iterator[str]:
+        """Say what may make the overrides differ that never have."""
+        if inert:
+            function, settings = self.space.function, map(self.space.setting, self.models)
+            first, *others = (options_off(function, setting) for setting in settings)
+            off = ", ".join(name for name in first if all(name in other for other in others))
+            ways = f"set what was always zero, off or unset ({off}), or " if off else ""
+            yield (
+                f"to test {inert[0]}, {ways}allow more faults, higher bounds or more time. If it "
+                "is meant to change nothing, declare it with @paxiom.equivalent"
+            )
+
     def _warnings(self) -> Iterator[str]:
         """Warn about values that are never valid, false axioms and undecided searches."""
         space, tried = self.space, [*self.models, *self.skipped]
@@ -203,17 +221,20 @@ class Tally:
             undecided=self._searched(self.undecided),
             sampled=self._searched(self.sampled),
             untried=untried,
-            not_reached=space.size - len(tried | space.rejected.keys()),
+            not_reached=self._not_reached(tried),
             smallest_not_reached=[*map(space.flags, smallest)],
             invalid=self._invalid(),
             violating=space.flags(violating) if violating else None,
             is_reproduced=is_reproduced,
         )
 
+    def _not_reached(self, tried: set[Point]) -> int:
+        return self.space.size - sum(UNSET not in at for at in tried | self.space.rejected.keys())
+
     def _untried(self, tried: set[Point]) -> dict[str, list[str]]:
         """Return the values that had no trial, or had no effect there but might elsewhere."""
         space, untried = self.space, dict[str, list[str]]()
-        is_finished = len(tried | space.rejected.keys()) == space.size
+        is_finished = not self._not_reached(tried)
         for position, index in space.values:
             points = sorted(at for at in tried if at[position] == index)
             if not (points and (is_finished or self.twins.has_value(points, position, index))):
@@ -241,6 +262,7 @@ class Tally:
                 [name for name, is_reached in result.examples.items() if is_reached],
                 maximal=not any(other != point and includes(other, point) for other in results),
                 states_after_gst=result.states_after_gst,
+                label=self.space.label(point),
             )
             for point, result in sorted(results.items(), key=lambda at: (-at[1].states, at[0]))
         ]

@@ -9,7 +9,8 @@ among them by weight. The weight of an event is the product of two factors:
 - A random priority, which the event keeps until it occurs, much as in PCT (Burckhardt et al.,
   ASPLOS 2010). Priorities span orders of magnitude, so a message can be overtaken by many others.
 
-A network partition only lowers the weights of messages, so every run is a behaviour of the model.
+Most timeouts and requests come with a new partition, so that each round has a quorum of its own. A
+partition only lowers the weights of messages, so every run is a behaviour of the model.
 """
 
 import math
@@ -18,7 +19,6 @@ from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 from random import Random
-from typing import Self
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.result import Violation
@@ -41,9 +41,11 @@ from paxiom.model_check.semantics.environment import (
     Reset,
     all_boots,
     cached_outcomes,
+    canonical,
     local_events,
     memoized,
     outcomes,
+    violated_bound,
 )
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -86,19 +88,20 @@ MOVES: dict[type[Event], str] = {
 # A run draws the weight of each kind of event from these. A delivery has weight 1.
 WEIGHTS: dict[str, tuple[float, ...]] = {
     Move.DELIVER: (1,),
-    Move.DUPLICATE: (0.001, 0.01, 0.1),
+    Move.DUPLICATE: (0.0001, 0.003, 0.1),
     Move.DROP: (0.001, 0.01, 0.1),
-    Move.TIMER: (0.003, 0.03, 0.3, 3),
-    Move.REQUEST: (0.03, 0.3, 1),
+    Move.TIMER: (0.003, 0.01, 0.1, 1),
+    Move.REQUEST: (0.01, 0.1, 1),
     Move.RECOVER: (0.1, 1, 10),
     Move.RESET: (0.003, 0.03, 0.3),
     Move.NOTICE: (0.1, 1, 10),
-    Move.PARTITION: (0, 0.03, 0.1),  # the probability before each step
+    Move.PARTITION: (0.01, 0.05, 0.15),  # the probability before each step
 }
 FAULT_WEIGHTS = (0, 0, 0.01, 0.03, 0.1)  # the probability that the fault strikes in or after a step
 INTERRUPTING = 0.5  # the fraction of faults that strike between two effects of a step
-SPREADS = (3, 6)  # how many orders of magnitude a run's priorities span; each run picks one
-CUT = 0.003  # multiplies the weight of a message that crosses the partition
+SPREADS = (2, 5)  # how many orders of magnitude a run's priorities span; each run picks one
+CUT = 1e-6  # multiplies the weight of a message that crosses a partition, also once that has healed
+NEW_PARTITION = 0.75  # the probability that a timeout, request or restart comes with a new one
 REFUSED = 0.3  # multiplies the weight of a message each time its delivery fails
 BACKOFF = 0.8  # each timeout, request or fault multiplies the weight of later ones by this
 NEEDLESS = 1e-5  # multiplies the weight of a loss that is indistinguishable from a long delay
@@ -113,8 +116,8 @@ class Candidate:
     event: Event
     move: str
     weight: float
-    link: frozenset[NodeId] = frozenset()  # the two ends of a delivery
-    ignored_in: LocalState | None = None  # the last state in which the node ignored the event
+    link: frozenset[NodeId] = frozenset()  # the ends of a delivery that no partition has delayed
+    is_idle: bool = False  # it gives no step until the state of its node changes
 
 
 class Schedule:
@@ -140,7 +143,8 @@ class Schedule:
         self.weights: dict[Hashable, float] = {}  # by kind of event
         self.spread = rng.choice(SPREADS)
         self.isolated: frozenset[NodeId] = frozenset()  # one side of the partition
-        self.checked: set[tuple[int, ...]] = set()  # ids of the (history, observations) checked
+        # The observations and the history on which the invariants were last evaluated.
+        self.checked: tuple[list[Hashable], Hashable] = [object()] * len(model.nodes), object()
         self.known: list[dict[Event, Candidate]] = [{} for _ in model.nodes]
         self._check(self._violated_invariants())
         count = 0 if start.trace.steps else min(model.faults.byzantine, len(model.fallible), length)
@@ -152,12 +156,6 @@ class Schedule:
         while self.taken or (self._is_open() and self._advance()):
             yield self.taken.pop(0)
 
-    def finish(self) -> Self:
-        """Take all remaining steps."""
-        for _ in self:
-            pass
-        return self
-
     def _is_open(self) -> bool:
         return len(self.cursor.trace) < self.end and not (self.violation or self.cursor.has_raised)
 
@@ -166,33 +164,34 @@ class Schedule:
     def _advance(self) -> bool:
         """Take one step, if possible. Handlers are slow, so call them only for drawn events."""
         if self.rng.random() < self._weight(Move.PARTITION):
-            self.isolated = frozenset(node for node in self.model.nodes if self.rng.getrandbits(1))
-            self.moves[Move.PARTITION] += 1
-        candidates = [
-            each
-            for at_node, local in zip(self.candidates, self.cursor.state.locals, strict=True)
-            for each in at_node
-            if each.ignored_in is not local
-        ]
-        weights = [each.weight * (CUT if self._is_cut(each) else 1) for each in candidates]
-        while candidates:
-            (drawn,) = self.rng.choices(range(len(weights)), weights)
-            candidate, _ = candidates.pop(drawn), weights.pop(drawn)
+            self._isolate([*self.model.nodes])
+        candidates = [each for at_node in self.candidates for each in at_node if not each.is_idle]
+        for candidate in sorted(candidates, key=self._delay):
             if self._try(candidate):
                 return True
             if candidate.move == Move.DELIVER:
                 candidate.weight = candidate.weight * REFUSED + MIN_WEIGHT
         return False
 
-    def _is_cut(self, candidate: Candidate) -> bool:
-        return not (candidate.link <= self.isolated or candidate.link.isdisjoint(self.isolated))
+    def _delay(self, candidate: Candidate) -> float:
+        """Draw an exponential delay. To sort by it is to draw by weight, without replacement."""
+        if len(candidate.link & self.isolated) == 1 < len(candidate.link):
+            candidate.weight, candidate.link = candidate.weight * CUT, frozenset()
+        return -math.log(1 - self.rng.random()) / candidate.weight
+
+    def _isolate(self, nodes: list[NodeId]) -> None:
+        """Cut off some of ``nodes`` from the others, usually one; or heal the network."""
+        size = self.rng.choice((0, 1, 1, 1, len(nodes) // 2))
+        self.isolated = frozenset(self.rng.sample(nodes, min(size, len(nodes))))
+        self.moves[Move.PARTITION] += 1
 
     def _try(self, candidate: Candidate) -> bool:
         """Take the step of ``candidate``, perhaps with a fault, unless it would have no effect."""
         index, event, node = candidate.index, candidate.event, self.model.nodes[candidate.index]
-        complete = _complete_outcomes(self.model, node, self.cursor.state.locals[index], event)
+        local = self.cursor.state.locals[index]
+        complete = _complete_outcomes(self.model, node, local, event)
         if not complete:
-            candidate.ignored_in = self.cursor.state.locals[index]
+            candidate.is_idle = True
             return False
         shuffled = self.rng.sample(complete, len(complete)) if complete[1:] else complete
         steps = (self._step(index, event, outcome) for outcome in shuffled)
@@ -205,6 +204,11 @@ class Schedule:
             self._take(step, candidate.move)
             if fault and self._is_open():
                 self._fail(index, Fail(fault.label), fault)
+        if not isinstance(event, Deliver | Lose) and self.rng.random() < NEW_PARTITION:
+            self._isolate([other for other in self.model.nodes if other != node])
+        if self.cursor.state.locals[index] != local:
+            for known in self.known[index].values():
+                known.is_idle = False
         if isinstance(event, Deliver) and self.model.network.delivery is Delivery.DUPLICATING:
             candidate.move = Move.DUPLICATE
             candidate.weight = self._weight(Move.DUPLICATE) * self._priority()
@@ -309,34 +313,44 @@ class Schedule:
             self.violation = Violation.of(first, self.cursor.trace)
 
     def _violated_invariants(self) -> list[Property]:
-        """Return the invariants that the state violates, and update ``reached``."""
-        observed = [observation(self.model, local) for local in self.cursor.state.locals]
-        key = id(self.cursor.state.history), *map(id, observed)
-        if key in self.checked and not self.model.message_properties:
+        """Return the invariants that the state violates, and update ``reached``.
+
+        A predicate is evaluated only on what has changed since the last call.
+        """
+        state, (observed_before, history_before) = self.cursor.state, self.checked
+        observed = [observation(self.model, local) for local in state.locals]
+        changed = {at for at, old in enumerate(observed_before) if old is not observed[at]}
+        is_history_new = state.history is not history_before
+        self.checked = observed, state.history
+        if not (changed or is_history_new or self.model.message_properties):
             return []
-        self.checked.add(key)
         violated = []
         for prop in self.model.properties:
-            if prop.kind is Kind.ALWAYS and not all(self._results(prop, observed)):
+            is_new = is_history_new and prop.subject.reads_history
+            results = self._results(prop, observed, None if is_new else changed)
+            if prop.kind is Kind.ALWAYS and not all(results):
                 violated.append(prop)
-            is_sought = prop.kind is Kind.REACHABLE and prop.name not in self.reached
-            if is_sought and any(self._results(prop, observed)):
+            if prop.kind is Kind.REACHABLE and prop.name not in self.reached and any(results):
                 self.reached.add(prop.name)
         return violated
 
-    def _results(self, prop: Property, observed: list[Hashable]) -> Iterator[bool]:
+    def _results(
+        self, prop: Property, observed: list[Hashable], nodes: set[int] | None
+    ) -> Iterator[bool]:
+        """Evaluate a property on each group with one of ``nodes``; for None, on every group."""
         if prop.subject.reads_messages:
             yield satisfied(self.model, self.cursor.state, prop)
             return
         cache = self.model._cache["property results"]
         history = self.cursor.state.history if prop.subject.reads_history else None
         for group in self.model.groups(prop):
-            nodes = tuple(map(observed.__getitem__, group))
-            key = prop.name, id(history), *map(id, nodes)
-            if key not in cache:
-                arguments = prop.arguments(nodes, history)
-                cache[key] = [evaluate_property(self.model, prop, *each) for each in arguments]
-            yield from cache[key]
+            if nodes is None or not nodes.isdisjoint(group):
+                members = tuple(map(observed.__getitem__, group))
+                key = prop.name, id(history), *map(id, members)
+                if key not in cache:
+                    arguments = prop.arguments(members, history)
+                    cache[key] = [evaluate_property(self.model, prop, *each) for each in arguments]
+                yield from cache[key]
 
     def _violated_by_step(
         self, before: GlobalState, step: Transition, index: int
@@ -359,13 +373,16 @@ class Schedule:
 def _complete_outcomes(
     model: Model, node: NodeId, local: LocalState, event: Event
 ) -> Iterator[Outcome]:
-    """Yield the outcome of each alternative of ``event`` that no fault interrupts."""
+    """Yield the outcome of each alternative of ``event`` that no fault interrupts.
+
+    Those that exceed a bound of the node are left out.
+    """
     for outcome in outcomes(model, node, local, event):
+        is_complete = outcome.alternative is None or outcome.fault is None
+        if is_complete and not violated_bound(model, outcome.local):
+            yield outcome._replace(local=canonical(model, outcome.local))
         if outcome.alternative is None:
-            yield outcome
             return
-        if outcome.fault is None:
-            yield outcome
 
 
 def _is_delay_finite(model: Model) -> bool:

@@ -19,6 +19,7 @@ from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.engine.tables.native import TablesFullError
+from paxiom.model_check.explore.overrides import Overrides
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
@@ -83,13 +84,14 @@ def simulate(
     start_time = now()
     prepare(lambda: on_progress(Progress("compiling")) if on_progress else None, features=[WALKS])
     compile_seconds = now() - start_time
-    with requiring_purity(model):
+    overrides = Overrides(model)
+    with requiring_purity(model, overrides.record):
         simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, on_progress)
         with interruptible(simulator), simulator.pool:
             simulator.run()
     result = simulator.result(compile_seconds)
     confirm(model, result.violation)
-    return result
+    return replace(result, overrides=overrides.differed, gaps=overrides.closed_gaps)
 
 
 class Simulator:

@@ -10,6 +10,7 @@ import psutil
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.coverage import NO_EFFECT
 from paxiom.model_check.explore.gaps import never_pending
+from paxiom.model_check.explore.overrides import Overrides
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
 from paxiom.model_check.explore.simulation import RandomWalkResult, WalkLimits
@@ -32,7 +33,7 @@ def weighted_walks(
     """
     require_sampled(model)
     walker = _Walker(model, limits, on_progress)
-    with requiring_purity(model):
+    with requiring_purity(model, walker.overrides.record):
         try:
             walker.run()
         except KeyboardInterrupt:
@@ -50,7 +51,7 @@ class _Walker:
         self.stopped: str | None = None
         self.evidence, self.walks, self.longest = Evidence(), 0, 0
         self.fingerprints, self.reached, self.closed_gaps = set[int](), set[str](), set[str]()
-        self.actions = Counter[str]()
+        self.actions, self.overrides = Counter[str](), Overrides(model)
 
     def run(self) -> None:
         rng = Random(self.limits.seed)  # noqa: S311 - not for cryptography
@@ -136,7 +137,8 @@ class _Walker:
             seed=self.limits.seed,
             examples=examples,
             actions=dict(self.actions),
-            gaps=dict.fromkeys(self.closed_gaps, False) | vacuous,
+            gaps=dict.fromkeys(self.closed_gaps, False) | vacuous | self.overrides.closed_gaps,
+            overrides=self.overrides.differed,
             warnings=() if stopped or self.violation else tuple(x for x in vacuous if vacuous[x]),
             seconds=now() - self.start_time,
         )

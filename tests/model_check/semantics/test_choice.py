@@ -4,7 +4,6 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
-from random import Random
 from types import SimpleNamespace
 from typing import Annotated, Any
 
@@ -40,7 +39,6 @@ from paxiom.model_check.explore.engine import search as engine_search
 from paxiom.model_check.explore.engine.tables import steps
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.sweep.sweep import Sweep
-from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.ranges import Space
@@ -59,6 +57,7 @@ from support.agreement import summary
 from support.explorers import Explore, both_explorers
 from support.partitions import explore_partitioned
 from support.resuming import explore_in_stages
+from support.sampling import finished
 from support.traces import as_json, read
 
 N1, N2 = node_ids(2)
@@ -332,7 +331,7 @@ def test_a_replay_reports_an_alternative_that_is_gone() -> None:
 def test_random_runs_draw_initial_states_and_alternatives(bad: int, length: int) -> None:
     model = replace(digits(6, 7), properties=(never(bad),))
     walked = simulate(model, walks=200, workers=1).violation
-    scheduled = (Schedule(model, Random(seed), 5).finish().violation for seed in range(200))  # noqa: S311
+    scheduled = (finished(model, seed, 5).violation for seed in range(200))
 
     assert walked
     assert len(walked.trace) == length

@@ -4,7 +4,6 @@ from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
 from itertools import product
 from pathlib import Path
-from random import Random
 from typing import Annotated, Any, NamedTuple
 
 import pytest
@@ -36,7 +35,7 @@ from paxiom import (
 from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.rerun import shrink_violation
-from paxiom.model_check.explore.walks.schedule import Move, Schedule
+from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace.causes import causes_of
 from paxiom.model_check.report.trace.messages import messages_of
@@ -48,6 +47,7 @@ from support.explorers import Explore, both_explorers
 from support.random.protocols import models_with_cycles, random_models
 from support.reduction import coverage, preserved
 from support.resuming import explore_in_stages
+from support.sampling import finished
 from support.scripted import invariant
 from support.stream import N1, N2, Stream
 from support.symmetric import canonical_orbit_count, reachable_states
@@ -420,7 +420,7 @@ def test_a_trace_shows_both_ends_and_what_is_lost() -> None:
 @pytest.mark.thorough
 def test_random_schedules_break_connections_and_shrink() -> None:
     model = replace(RESENDING, faults=Faults(crashes=1))
-    schedules = [Schedule(model, Random(seed), 30).finish() for seed in range(40)]  # noqa: S311
+    schedules = [finished(model, seed, 30) for seed in range(40)]
     violations = [each.violation for each in schedules if each.violation]
 
     assert any(each.moves[Move.RESET] and each.moves[Move.NOTICE] for each in schedules)

@@ -104,9 +104,9 @@ def test_unbounded_runs_find_a_bug_that_the_bounds_hide() -> None:
     hidden = paxos(protocol=IgnoresReportedVotes, ballots=1, proposers=2)
 
     assert sample(hidden, runs=30, bounded=True).share("some decision") > 0.9
-    run_machine(machine_of(hidden, bounded=True), 5)
+    run_machine(machine_of(hidden), 5)
     with pytest.raises(Violated, match="No two decisions have different values"):
-        run_machine(machine_of(hidden), **NO_SHRINK)
+        run_machine(machine_of(hidden, bounded=False), **NO_SHRINK)
 
 
 @pytest.mark.thorough
@@ -165,6 +165,7 @@ def test_a_mutant_is_found_and_its_trace_shrunk(name: str, tmp_path: Path) -> No
 
 
 @pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore:.*no example reached")
 def test_a_correct_protocol_passes_as_a_test_case(tmp_path: Path) -> None:
     """The settings of the test case count, and nothing is saved."""
     lengths = list[int]()
@@ -395,9 +396,9 @@ def test_two_tests_of_one_model_keep_their_own_traces(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("bounded", "is_limited"), [(None, True), (False, False)])
+@pytest.mark.parametrize(("bounded", "is_limited"), [(True, True), (False, False)])
 def test_a_partial_fixes_a_parameter_and_the_ranges_limit_the_faults(
-    *, bounded: bool | None, is_limited: bool
+    *, bounded: bool, is_limited: bool
 ) -> None:
     crashes = list[int]()
 
@@ -443,7 +444,9 @@ def test_the_example_database_and_a_blob_replay_a_failure() -> None:
 @pytest.mark.thorough
 def test_a_refinement_check_keeps_the_bounds_that_size_its_spec() -> None:
     model, bounds = paxos(nodes=2, ballots=1, refinement=True), list[object]()
-    machine = machine_of(model, teardown=lambda self: bounds.append(self.run.model.workloads))
+    machine = machine_of(
+        model, bounded=False, teardown=lambda self: bounds.append(self.run.model.workloads)
+    )
     run_machine(machine, 1)
 
     assert bounds == [model.workloads]

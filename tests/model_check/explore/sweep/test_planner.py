@@ -1,5 +1,6 @@
 """The planner of a sweep, with made-up costs. No model is searched."""
 
+from collections.abc import Callable
 from itertools import product
 from typing import Annotated
 
@@ -7,47 +8,68 @@ import pytest
 
 from paxiom import Model, Vary
 from paxiom.model_check.explore.sweep.planner import Planner
-from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.model.ranges import Point, Space
+from paxiom.protocols import raft
 
-Bound = Annotated[int, Vary(range(4))]
+Count = Annotated[int, Vary(range(4))]
 ALL = set(product(range(4), range(4), range(2)))
 
 
-def model(*, cheap: Bound = 1, dear: Bound = 1, flag: Annotated[bool, Vary(False, True)]) -> Model:
+def model(*, one: Count = 1, other: Count = 1, flag: Annotated[bool, Vary(False, True)]) -> Model:
     raise NotImplementedError
 
 
-@pytest.fixture
-def planner() -> Planner:
-    return Planner(Space(model))
+def order(
+    seconds: Callable[[Point], float], is_active: Callable[[Point], bool] = lambda _: True
+) -> list[Point]:
+    """Return the configurations in the order in which they are searched."""
+    planner, points = Planner(Space(model)), list[Point]()
+    for _ in ALL:
+        points.append(point := next(planner.searches()))
+        planner.searched(point, seconds(point), is_exhausted=True, is_active=is_active(point))
+    return points
 
 
-def test_every_configuration_is_eventually_proposed(planner: Planner) -> None:
-    planner.searched((3, 3, 0), 1.0, is_exhausted=True)
+def test_every_configuration_is_searched_once_and_single_changes_come_first() -> None:
+    points = order(lambda _: 0.1)
 
-    assert set(planner.searches(max_seconds=10)) == set(planner.walks(is_cached=False)) == ALL
-
-
-def test_the_cost_model_learns_which_bound_is_expensive(planner: Planner) -> None:
-    """Each step of one bound costs ten times as much; the other bound is free."""
-    unseen = {(3, 1, 0): 10, (1, 3, 0): 1000}
-    for point in sorted(ALL - unseen.keys()):
-        planner.searched(point, 10.0 ** point[1], is_exhausted=True)
-
-    for point, seconds in unseen.items():
-        assert seconds / 2 < planner.seconds(point) < seconds * 2
+    assert sorted(points) == sorted(ALL)
+    assert set(points[:4]) == {(0, 0, 0), (1, 0, 0), (0, 1, 0), (0, 0, 1)}
 
 
-def test_an_incomplete_search_is_predicted_to_need_more_than_it_had(planner: Planner) -> None:
-    planner.searched((0, 0, 0), 5.0, is_exhausted=False)
+def test_every_configuration_is_proposed_even_if_none_can_be_searched() -> None:
+    planner = Planner(Space(model))
 
-    assert planner.seconds((0, 0, 0)) > 5
+    assert set(planner.searches()) == set(planner.walks()) == ALL
 
 
-@pytest.mark.parametrize("flag", [0, 1])
-def test_covered_interactions_are_not_proposed_first_again(planner: Planner, flag: int) -> None:
-    for cheap, dear in product(range(4), repeat=2):
-        planner.searched((cheap, dear, flag), 1.0, is_exhausted=True)
+@pytest.mark.parametrize("dear", [0, 1])
+def test_the_bound_that_proves_cheap_is_raised_first(dear: int) -> None:
+    points = order(lambda point: 10.0 ** point[dear])
 
-    assert next(planner.searches(max_seconds=10))[2] != flag
-    assert next(planner.walks(is_cached=False))[2] != flag
+    assert next(point for point in points if 3 in point)[dear] == 0
+
+
+@pytest.mark.parametrize("needed", [0, 1])
+def test_a_configuration_in_which_the_overrides_differ_is_extended_first(needed: int) -> None:
+    points = order(lambda _: 0.1, lambda point: point[needed] > 0)
+
+    assert next(point for point in points if 2 in point)[needed] == 2
+
+
+def test_an_incomplete_search_is_predicted_to_need_more_than_it_had() -> None:
+    planner = Planner(Space(model))
+    planner.searched((0, 0, 0), 5.0, is_exhausted=False, is_active=True)
+
+    assert 5 < planner.seconds((0, 0, 0)) < planner.seconds((3, 3, 0))
+
+
+def test_five_nodes_come_before_the_expensive_configurations() -> None:
+    space = Space(raft)
+    planner, spent = Planner(space), 0.0
+    while "--nodes 5" not in space.label(point := next(planner.searches())):
+        ranks = (len(axis.smaller(at)) for axis, at in zip(space.axes, point, strict=True))
+        spent += (seconds := 0.02 * 2 ** sum(ranks))
+        planner.searched(point, seconds, is_exhausted=True, is_active=True)
+
+    assert spent < 20

@@ -1,4 +1,4 @@
-"""What a sweep spends its time on: the first pass, CPU time, twins, and shrinking."""
+"""What a sweep spends its time on: the order of trials, CPU time, twins, and shrinking."""
 
 import json
 import subprocess
@@ -65,18 +65,52 @@ def trials_of(function: Callable[..., Model], workers: int, budget: float) -> li
     return trials
 
 
-# --- the first pass ----------------------------------------------------------------------------
+# --- the order of trials ------------------------------------------------------------------------
 
 
 @pytest.mark.thorough
 @pytest.mark.usefixtures("time")
-def test_each_value_is_searched_first_in_its_smallest_valid_configuration() -> None:
-    first = trials_of(functions(WIDE)["model"], 1, 8)[:8]
+@pytest.mark.parametrize("workers", [1, 3])
+def test_the_defaults_get_an_early_and_long_search(workers: int) -> None:
+    function = functions(WIDE.replace("a: Wide = 0", "a: Wide = 3"))["model"]
 
-    alone = {(0, 0, 0), (1, 0, 0), (2, 0, 0), (3, 0, 0), (0, 1, 0), (0, 0, 2), (0, 0, 3)}
-    assert {each.point for each in first} == {*alone, (0, 2, 1)}  # that one has c = 1 too
-    assert {each.method for each in first} == {Method.SEARCH}
-    assert sum(each.max_seconds or 0 for each in first) <= 4
+    trials = trials_of(function, workers, 60)
+
+    (default,) = (each for each in trials[: 2 * workers] if each.point == (3, 0, 0))
+    assert default.method is Method.SEARCH
+    assert default.max_seconds == max(each.max_seconds or 0 for each in trials)
+
+
+@pytest.mark.parametrize(
+    "parameters",
+    [
+        "top: Top = 5, spare: Annotated[bool, Vary(False, True)] = False",
+        "top: Annotated[int | None, Vary(1, 2)] = None",
+        "spare: Top, top: Top = 5",
+    ],
+    ids=["above the range", "computed", "beside a required parameter"],
+)
+def test_a_default_outside_the_ranges_is_searched(parameters: str) -> None:
+    result = sweep(f"def model({parameters}): return counter(top or 5, below(5))")
+
+    assert result.violation
+    assert "--top" not in str(result.sweep.violating)
+
+
+def test_a_default_outside_the_ranges_is_counted_apart_and_can_be_repeated() -> None:
+    model = functions("def model(top: Top = 5): return counter(top)")["model"]
+
+    summary = check(model, sweep=True, workers=1).sweep
+    again = check(model, sweep=True, workers=1, configurations=[""]).sweep
+
+    assert summary
+    assert again
+    assert (len(summary.exhausted), summary.not_reached) == (4, 0)
+    assert [(each.options, each.states) for each in again.exhausted] == [("", 6)]
+
+
+def test_a_value_that_is_valid_only_with_another_is_reached() -> None:
+    assert "--b 9 --c 1" in {each.options for each in sweep(WIDE).sweep.exhausted}
 
 
 class FiveNeedTwo(Raft):
@@ -88,14 +122,12 @@ class FiveNeedTwo(Raft):
 
 
 @pytest.mark.thorough
-@pytest.mark.usefixtures("time")
-def test_a_wrong_quorum_size_is_found_in_the_first_trials() -> None:
-    sweep = Sweep(Space(partial(raft, protocol=FiveNeedTwo)), search, max_seconds=600)
+def test_a_wrong_quorum_size_is_found() -> None:
+    sweep = Sweep(Space(partial(raft, protocol=FiveNeedTwo, terms=1)), search, max_seconds=600)
 
     sweep.find(workers=1)
 
     assert sweep.violating
-    assert len(sweep.tally.models) < 5
 
 
 def test_the_result_names_the_values_that_no_trial_had(

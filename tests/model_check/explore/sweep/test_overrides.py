@@ -1,0 +1,177 @@
+"""A sweep says nothing about an override that never differs from its base, and so does not pass."""
+
+from dataclasses import replace
+from functools import partial
+from typing import Annotated, Any
+
+import pytest
+
+from paxiom import Faults, Model, Vary, Verdict, check, equivalent
+from paxiom.impl.paxos import Paxos
+from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
+from paxiom.model_check.model.ranges import Space
+from paxiom.protocols import paxos, raft_membership
+from support.command import Run, write
+
+
+def small(
+    protocol: type[Paxos] = Paxos,
+    nodes: Annotated[int, Vary(1, 2)] = 1,
+    *,
+    learners: int = 0,
+    crash: bool = False,
+) -> Model:
+    faults = Faults(crashes=int(crash))
+    return paxos(protocol=protocol, nodes=nodes, ballots=1, learners=learners, faults=faults)
+
+
+class SameRule(Paxos):
+    """It is called, and returns the same."""
+
+    def may_vote(self, *arguments: Any) -> bool:
+        return super().may_vote(*arguments)
+
+
+class OtherRecovery(Paxos):
+    """It is not called without a crash."""
+
+    def recover(self, node: Any, record: Any) -> Any:
+        step = super().recover(node, record)
+        return replace(step, state=replace(step.state, used=None))
+
+
+class OnlyInPairs(Paxos):
+    """It differs in one configuration of two."""
+
+    def timers(self, state: Any) -> Any:
+        return [*super().timers(state)] if len(self.nodes) == 2 else super().timers(state)
+
+    @equivalent
+    def fire(self, state: Any, timer: Any) -> Any:
+        return super().fire(state, timer)
+
+
+class OneOfTwo(SameRule):
+    """One override differs, and the inherited one does not."""
+
+    def timers(self, state: Any) -> Any:
+        return [*super().timers(state)]
+
+
+class Declared(Paxos):
+    """The same, and meant to be."""
+
+    @equivalent
+    def may_vote(self, *arguments: Any) -> bool:
+        return super().may_vote(*arguments)
+
+    @equivalent
+    def recover(self, node: Any, record: Any) -> Any:
+        return super().recover(node, record)
+
+
+class WronglyDeclared(Paxos):
+    """It returns a list in place of a tuple."""
+
+    @equivalent
+    def timers(self, state: Any) -> Any:
+        return [*super().timers(state)]
+
+
+def swept(protocol: type[Paxos], **arguments: Any) -> Any:
+    return check(partial(small, protocol, **arguments), sweep=True, workers=1, max_seconds=600)
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize(
+    ("protocol", "rule"),
+    [
+        (SameRule, "SameRule.may_vote"),
+        (OtherRecovery, "OtherRecovery.recover"),
+        (OneOfTwo, "SameRule.may_vote"),
+    ],
+)
+def test_an_override_that_never_differs_is_incomplete(protocol: type[Paxos], rule: str) -> None:
+    report = swept(protocol)
+
+    assert report.verdict is Verdict.INCOMPLETE
+    assert report.stopped == f"in no trial did {rule} differ from the base class"
+    assert any("(--learners, --crash)" in each and "@" in each for each in report.warnings)
+
+
+@pytest.mark.thorough
+def test_it_is_enough_to_differ_in_one_configuration() -> None:
+    assert swept(OnlyInPairs).verdict is Verdict.PASSED
+    assert swept(OtherRecovery, crash=True).verdict is Verdict.PASSED
+
+
+@pytest.mark.thorough
+def test_an_override_may_be_declared_equivalent() -> None:
+    report = swept(Declared)
+
+    assert (report.verdict, report.warnings) == (Verdict.PASSED, ())
+    assert check(small(Declared)).warnings == ()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("sweep", [False, True])
+def test_a_false_declaration_is_a_warning(*, sweep: bool) -> None:
+    report = check(partial(small, WronglyDeclared), sweep=sweep, workers=1)
+
+    assert report.warnings == (
+        "WronglyDeclared.timers is @equivalent, but differed from Paxos.timers",
+    )
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("method", Method)
+def test_every_kind_of_trial_compares_the_overrides(method: Method) -> None:
+    runner = Runner(Space(partial(small, OneOfTwo)), search)
+
+    result = runner.result(Trial((0,), 0.1 if method is not Method.SEARCH else None, None, method))
+
+    assert result.overrides == {"OneOfTwo.timers": True, "SameRule.may_vote": False}
+
+
+def test_a_single_check_names_the_parameters_that_are_off() -> None:
+    (warning,) = check(partial(small, SameRule, crash=True)).warnings
+
+    assert "zero, off or unset (--learners)" in warning
+
+
+@pytest.mark.thorough
+def test_a_parameter_whose_default_is_computed_is_named_too() -> None:
+    base: Any = raft_membership().protocol.__class__
+
+    class Same(base):  # type: ignore[misc]
+        def may_campaign(self, server: Any) -> Any:
+            return super().may_campaign(server)
+
+    model = partial(raft_membership, protocol=Same, nodes=1, terms=1, faults=Faults())
+
+    (warning,) = (each for each in check(model).warnings if "Same" in each)
+    assert "--remove" in warning
+    assert "--liveness" in warning
+
+
+@pytest.mark.thorough
+def test_the_rows_name_only_what_varies(paxiom: Run) -> None:
+    write("mine.py", "from paxiom.impl.paxos import Paxos\nclass Mine(Paxos): ...")
+    fixed = "--nodes 1 --ballots 1 --requests 1 --learners 0 --acceptors 1 --crashes 0"
+
+    ran = paxiom(
+        "check",
+        "paxos",
+        "--mutant",
+        "mine.py:Mine",
+        "--sweep",
+        "--workers=1",
+        *fixed.split(),
+        "--no-refinement",
+    )
+
+    rows = ran.out.partition("exhausted")[2]
+    assert "--disk-losses 2" in rows
+    assert "--mutant" not in rows
+    assert "--nodes" not in rows

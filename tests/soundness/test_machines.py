@@ -1,0 +1,250 @@
+"""A stateful test is no greener, and no redder, than the check of the same model."""
+
+import warnings
+from collections.abc import Hashable
+from dataclasses import dataclass, replace
+from typing import Annotated, Any
+
+import pytest
+from hypothesis import strategies as st
+from hypothesis.stateful import initialize, precondition, rule
+
+from paxiom import (
+    Bound,
+    Delivery,
+    Faults,
+    Model,
+    ModelError,
+    Network,
+    NodeId,
+    Persist,
+    Protocol,
+    Requests,
+    Send,
+    Step,
+    Subject,
+    Vary,
+    Verdict,
+    Violated,
+    always,
+    check,
+    node_ids,
+    reachable,
+)
+from paxiom.model_check.model.errors import ModelCheckWarning
+from paxiom.model_check.testing import pool
+from paxiom.testing import ProtocolMachine
+from support.sampling import machine_of, run_machine
+
+N1, N2 = NODES = node_ids(2)
+
+
+@dataclass(frozen=True)
+class Counter(Protocol[int, str]):
+    """Counts its requests, timeouts, restarts and messages. The first node greets the second."""
+
+    nodes: tuple[NodeId, ...] = NODES
+    has_timer: bool = False
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(0, [Send(N2, "hello"), Send(N2, "noise")] if node == N1 else [])
+
+    def timers(self, state: int) -> tuple[str, ...]:
+        return ("tick",) if self.has_timer else ()
+
+    def fire(self, state: int, timer: Hashable) -> Step[int]:
+        return Step(state + 1)
+
+    def request(self, state: int, command: Hashable) -> Step[int]:
+        return Step(state + 1)
+
+    def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
+        return Step(1) if (state, message) == (0, "hello") else None
+
+    def recover(self, node: NodeId, record: Any) -> Step[int]:
+        return Step((record or 0) + 1, [Persist((record or 0) + 1)])
+
+
+@always(Subject.NODE)
+def below_three(count: int) -> bool:
+    """One message and one other event make two."""
+    return count < 3
+
+
+def counting(**changes: Any) -> Model:
+    return replace(Model(protocol=Counter(), properties=(below_three,)), **changes)
+
+
+def reaching(goal: int) -> Any:
+    return replace(reachable(Subject.NODE)(lambda count: count == goal), name=f"at {goal}")
+
+
+LIMITED = {
+    "requests": counting(requests=Requests(nodes=NODES, commands=("x",), per_node=1)),
+    "timers": counting(protocol=Counter(has_timer=True), timer_budgets={"tick": 1}),
+    "bounds": counting(protocol=Counter(has_timer=True), bounds=(Bound("few", lambda n: n < 3),)),
+}
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize("limit", LIMITED)
+def test_a_limit_is_kept_unless_it_is_lifted(limit: str) -> None:
+    assert check(LIMITED[limit])
+    run_machine(machine_of(LIMITED[limit]), 3)
+    with pytest.raises(Violated):
+        run_machine(machine_of(LIMITED[limit], bounded=False), phases=["generate"])
+
+
+@pytest.mark.thorough
+def test_the_limit_on_crashes_is_kept() -> None:
+    model = counting(faults=Faults(crashes=1))
+
+    assert check(model)
+    run_machine(machine_of(model))
+
+
+# --- reachable properties ----------------------------------------------------------------------
+
+
+def ranging(goal: Annotated[int, Vary(1, 7)] = 1) -> Model:
+    return counting(properties=(below_three, reaching(goal)))
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize(
+    ("model", "attributes"),
+    [
+        (ranging(7), {}),
+        (ranging, {}),
+        (ranging(7), {"burst": None, "branch": None, "idle": rule()(lambda _: None)}),
+        (ranging(7), {"teardown": lambda _: None}),
+    ],
+    ids=["model", "one configuration", "few distinct examples", "own teardown"],
+)
+def test_a_goal_that_no_example_reaches_is_a_warning(model: Any, attributes: Any) -> None:
+    assert check(ranging(7)).verdict is Verdict.VACUOUS
+    with pytest.warns(ModelCheckWarning) as caught:
+        run_machine(machine_of(model, **attributes), stateful_step_count=2)
+
+    assert ["no example reached 'at 7'" in str(each.message) for each in caught] == [True]
+
+
+@pytest.mark.thorough
+def test_that_warning_fails_the_test_plainly_if_warnings_are_errors() -> None:
+    with warnings.catch_warnings(), pytest.raises(ModelCheckWarning, match="'at 7'"):  # noqa: PT012
+        warnings.simplefilter("error")
+        run_machine(machine_of(ranging(7)), 3)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("only", ["step", "burst", "branch"])
+@pytest.mark.parametrize("goal", [0, 1])
+def test_every_rule_can_reach_a_goal(only: str, goal: int) -> None:
+    off = dict.fromkeys({"step", "burst", "branch"} - {only})
+
+    run_machine(machine_of(ranging(goal), idle=rule()(lambda _: None), **off))
+
+
+# --- delivering any message --------------------------------------------------------------------
+
+
+class Delivering(ProtocolMachine):
+    """The rule that a user writes first."""
+
+    directory = None
+
+    @precondition(lambda self: self.run.in_flight)
+    @rule(data=st.data())
+    def deliver(self, data: st.DataObject) -> None:
+        envelope = data.draw(st.sampled_from(self.run.in_flight))
+        self.run.deliver(envelope.source, envelope.to, envelope.message)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {},
+        {"network": Network(delivery=Delivery.DUPLICATING)},
+        {"faults": Faults(crashes=1)},
+        {"bounds": (Bound("zero", lambda count: count == 0),)},
+    ],
+    ids=["ignored", "duplicate", "receiver down", "beyond a bound"],
+)
+def test_a_rule_may_deliver_whatever_is_in_flight(changes: dict[str, Any]) -> None:
+    run_machine(type("Machine", (Delivering,), {"model": counting(**changes)}))
+
+
+# --- results that are kept between examples ----------------------------------------------------
+
+
+def models_built(examples: int) -> int:
+    """Return how many models a test builds."""
+    models = list[Model]()
+    run_machine(machine_of(ranging(1), teardown=lambda x: models.append(x.run.model)), examples)
+    return len({*map(id, models)})
+
+
+@pytest.mark.thorough
+def test_examples_share_a_model_within_a_bound_on_memory(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert models_built(5) == 1
+    monkeypatch.setattr(pool, "MAX_ENTRIES", 1)
+    assert models_built(5) == 5
+
+
+FLAGS: dict[str, bool] = {}
+
+
+class Leaky(Counter):
+    """A timer sets a global flag, which changes what a message does."""
+
+    def start(self, node: NodeId) -> Step[int]:
+        return Step(2, [Send(N2, "hello")]) if node == N1 else Step(0)
+
+    def timers(self, state: int) -> tuple[str, ...]:
+        return ("tick",) if state == 2 else ()
+
+    def fire(self, state: int, timer: Hashable) -> Step[int]:
+        self.set_flag()
+        return Step(state)
+
+    def receive(self, state: int, source: NodeId, message: str) -> Step[int] | None:
+        return Step(9 if self.has_flag() else 1)
+
+    def set_flag(self) -> None:
+        FLAGS["fired"] = True
+
+    def has_flag(self) -> bool:
+        return bool(FLAGS)
+
+
+class LeakyOutOfSight(Leaky):
+    """The flag is in a module that no check of variables looks at."""
+
+    def set_flag(self) -> None:
+        vars(st)["flag_of_a_test"] = True
+
+    def has_flag(self) -> bool:
+        return "flag_of_a_test" in vars(st)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("protocol", [Leaky, LeakyOutOfSight])
+def test_hidden_state_is_found_if_its_reader_ran_in_an_earlier_example(protocol: Any) -> None:
+    def act(self: ProtocolMachine, *, fires: bool) -> None:
+        if fires:
+            self.run.fire(N1, "tick")
+        else:  # Hypothesis begins with the simplest example
+            self.run.deliver(N1, N2, "hello")
+
+    machine = machine_of(
+        counting(protocol=protocol()),
+        act=initialize(fires=st.booleans())(act),
+        idle=rule()(lambda _: None),
+        **dict.fromkeys(("step", "burst", "branch")),
+    )
+    try:
+        with pytest.raises(ModelError):
+            run_machine(machine)
+    finally:
+        vars(st).pop("flag_of_a_test", None)
