@@ -4,6 +4,7 @@ Many are the per-slot counterparts of the Paxos mutants.
 """
 
 from collections.abc import Hashable
+from dataclasses import replace
 
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos import (
@@ -11,8 +12,11 @@ from paxiom.impl.multi_paxos import (
     Accept,
     Acceptor,
     Candidate,
+    Decided,
     Leader,
+    Message,
     MultiPaxos,
+    Prepare,
     Promise,
     Server,
     Stable,
@@ -20,7 +24,7 @@ from paxiom.impl.multi_paxos import (
 )
 from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Persist
+from paxiom.impl.protocol import Persist, Step
 from paxiom.impl.quorum import minimal_quorums
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
@@ -290,6 +294,26 @@ class CountsNonAcceptors(MultiPaxos):
     def is_chosen(self, received: frozenset[tuple[NodeId, Vote]], vote: Vote) -> bool:
         quorum_size = min(map(len, minimal_quorums(self.phase2)))
         return len({node for node, cast in received if cast == vote}) >= quorum_size
+
+
+@mutant(multi_paxos, "state machine safety", faults=Faults(), slots=1, value_count=2)
+class LearnsOwnVote(MultiPaxos):
+    """A node told that a slot is decided takes its own vote there, even from an earlier ballot."""
+
+    def dispatch(self, server: Server, source: NodeId, message: Message) -> Step[Server] | None:
+        if isinstance(message, Decided):
+            own = (vote for vote in server.acceptor.votes if vote.slot == message.vote.slot)
+            return self.learn(server, next(own, message.vote))
+        return super().dispatch(server, source, message)
+
+
+@mutant(multi_paxos, "state machine safety", faults=Faults(), slots=1, value_count=2)
+class ReportsOnlyUndecided(MultiPaxos):
+    """An acceptor reports votes from its own first undecided slot on, not from the candidate's."""
+
+    def on_prepare(self, server: Server, source: NodeId, prepare: Prepare) -> Step[Server] | None:
+        first = max(prepare.first, server.first_undecided)
+        return super().on_prepare(server, source, replace(prepare, first=first))
 
 
 @mutant(multi_paxos, None, window=2, faults=Faults(), slots=1)

@@ -1,8 +1,11 @@
 """Mutants of Paxos."""
 
+from dataclasses import replace
+
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.names import NodeId, Value
 from paxiom.impl.paxos import Acceptor, Paxos, Promise, Proposer, Server, Stable, Vote
+from paxiom.impl.protocol import Step
 from paxiom.impl.quorum import minimal_quorums
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.mutant import mutant
@@ -120,6 +123,21 @@ class DisjointQuorums(Paxos):
 
     (Whittaker et al. 2021, reporting a bug in DPaxos)
     """
+
+
+@mutant(paxos, "agreement", faults=Faults(), learners=2)
+class ProposesOnEveryPromise(Paxos):
+    """A proposer runs phase 2a again on a late promise, which may report another value."""
+
+    def on_promise(self, server: Server, source: NodeId, promise: Promise) -> Step[Server] | None:
+        if server.proposer is None:
+            return None
+        step = super().on_promise(server, source, promise)
+        if step is None:
+            return None
+        promises = server.proposer.promises | {(source, promise.accepted)}
+        collecting = replace(server.proposer, promises=promises)
+        return Step(replace(server, proposer=collecting), step.effects)
 
 
 # --- liveness -------------------------------------------------------------------------------------

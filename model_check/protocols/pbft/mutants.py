@@ -171,6 +171,14 @@ class TrustsOneAnswer(Pbft):
         return True
 
 
+@mutant(pbft, "state machine safety")
+class ExecutesOncePrepared(Pbft):
+    """A replica executes a prepared request tentatively, but never rolls it back (PBFT 5.1)."""
+
+    def may_execute(self, replica: Replica, entry: Entry) -> bool:
+        return entry.phase is not Phase.ACCEPTED and entry.slot == replica.executed + 1
+
+
 @mutant(pbft, "termination", liveness=True, faults=Faults(), nodes=2)
 class PrimaryNeverTimesOut(Pbft):
     """Only backups have a timer, so a primary that is left behind never catches up.

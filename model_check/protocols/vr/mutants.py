@@ -11,7 +11,9 @@ from paxiom.impl.protocol import Persist, Step
 from paxiom.impl.requests import Request
 from paxiom.impl.vr import (
     Commit,
+    DoViewChange,
     Log,
+    Message,
     Normal,
     Prepare,
     PrepareOk,
@@ -19,6 +21,7 @@ from paxiom.impl.vr import (
     RecoveryResponse,
     Replica,
     Stable,
+    StartViewChange,
     Timer,
     ViewChange,
     ViewstampedReplication,
@@ -225,6 +228,42 @@ class PreparesInOldViews(ViewstampedReplication):
 
     def may_prepare(self, replica: Replica, prepare: Prepare) -> bool:
         return True
+
+
+@mutant(vr, "durability", faults=CRASH)
+class ChangesViewWhileRecovering(ViewstampedReplication):
+    """A recovering replica joins a view change, with its empty log (UWSysLab/tapir#15)."""
+
+    def dispatch(self, replica: Replica, source: NodeId, message: Message) -> Step[Replica] | None:
+        match replica.status, message:
+            case Recovering(), StartViewChange(view) | DoViewChange(view) if view > replica.view:
+                replica = replace(replica, status=ViewChange())
+        return super().dispatch(replica, source, message)
+
+
+@mutant(vr, "durability", faults=Faults(), nodes=4, views=1, operations=2, requests=2)
+class PoolsAcksOfAllRequests(ViewstampedReplication):
+    """A primary keeps one set of backups that have sent PrepareOk, not one for each request."""
+
+    def is_committed(self, replica: Replica, status: Normal, op: int) -> bool:
+        backups = {node for node, _ in status.prepared}
+        is_acknowledged = not backups or any(up_to >= op for _, up_to in status.prepared)
+        return is_acknowledged and self.quorum.is_quorum({replica.id, *backups})
+
+
+@mutant(vr, "leader completeness", faults=Faults(), nodes=5)
+class ComparesLastLogWithOwn(ViewstampedReplication):
+    """A new primary compares its own log only with the one that completes the quorum."""
+
+    def collect_log(self, replica: Replica, source: NodeId, change: DoViewChange) -> Step[Replica]:
+        status = replica.status
+        assert isinstance(status, ViewChange)
+        logs = status.logs | {(source, change)}
+        if source == replica.id or not self.may_start_view(logs):
+            return super().collect_log(replica, source, change)
+        own = DoViewChange(replica.view, replica.log, replica.normal, replica.commit)
+        compared = frozenset({(replica.id, own), (source, change)})
+        return self.start_view(replica, replace(status, logs=compared))
 
 
 @mutant(vr, "termination", liveness=True, faults=Faults(), views=1)

@@ -6,10 +6,11 @@ Those with a source reproduce bugs in ZooKeeper and omissions in the Zab paper.
 from dataclasses import replace
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Effect, Persist
+from paxiom.impl.protocol import Effect, Persist, Step
 from paxiom.impl.zab import (
     ZERO_ZXID,
     AckEpoch,
+    AckLeader,
     Follower,
     History,
     Leader,
@@ -24,6 +25,7 @@ from paxiom.impl.zab import (
     Zab,
     Zxid,
 )
+from paxiom.impl.zab.core import last_zxid
 from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.zab.model import zab
@@ -268,6 +270,24 @@ class IgnoresCurrentEpoch(Zab):
 
     def recency(self, report: Report) -> tuple[int, Zxid]:
         return 0, super().recency(report)[1]
+
+
+@mutant(zab, "durability", elections=1, faults=Faults(), leaders=1, epochs=1)
+class CreditsLaterProposals(Zab):
+    """A leader takes a follower's ACK-LD to cover what it has proposed since NEWLEADER, too."""
+
+    def on_ack_leader(self, server: Server, source: NodeId, ack: AckLeader) -> Step[Server] | None:
+        return super().on_ack_leader(server, source, replace(ack, last=last_zxid(server.history)))
+
+
+@mutant(zab, "durability", elections=2, faults=CRASH, leaders=1, nodes=2)
+class ErasesHistoryBeforeWriting(Zab):
+    """A node that joins an epoch erases its history on disk, then writes the new one."""
+
+    def persist(self, before: Stable, after: Stable) -> tuple[Persist, ...]:
+        if after.current > before.current and before.history:
+            return Persist(replace(before, history=())), Persist(after)
+        return super().persist(before, after)
 
 
 @mutant(zab, None, elections=1, faults=CRASH)

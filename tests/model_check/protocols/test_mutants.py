@@ -15,7 +15,7 @@ from paxiom.model_check.report.trace.replay import compare_with_recorded, rerun_
 from support.agreement import no_violation
 from support.causal_cone import replay_causal_cone
 from support.kill_table import RAFT
-from support.mutants import KILLED, SURVIVORS, KnownMutant, each, explore
+from support.mutants import KILLED, SURVIVORS, KnownMutant, each, explore, mutant_named
 from support.traces import read
 from support.zoo_runs import counterexample, schedules, zoo_run
 
@@ -129,3 +129,18 @@ def test_a_surviving_mutant_holds_with_another_state_graph(mutant: KnownMutant) 
     assert_holds_nonvacuously(mutant, broken)
     assert broken.verdict is correct.verdict
     assert (broken.states, broken.transitions) != (correct.states, correct.transitions)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("name", "nodes"),
+    [
+        ("raft.KeepsVotesOfLostElection", 3),
+        ("raft-membership.CommitsWithLearners", 2),  # and a spare
+        ("vr.PoolsAcksOfAllRequests", 3),
+        ("vr.ComparesLastLogWithOwn", 3),
+        ("vr.ComparesLastLogWithOwn", 4),
+    ],
+)
+def test_a_mutant_holds_in_a_smaller_cluster(name: str, nodes: int) -> None:
+    assert no_violation(explore(mutant_named(name).mutant_model(nodes=nodes)))

@@ -100,6 +100,7 @@ BREAKS = {
         ("votes(", "\N{NOT SIGN}vote("),
     ),  # of no one ballot
     "CountsNonAcceptors": ("decide", "vote(n, ", ("votes(", "\N{NOT SIGN}vote(")),  # of no acceptor
+    "ProposesOnEveryPromise": ("propose", "\N{NOT SIGN}proposal(2, w)", ("proposal(2, ",)),
 }
 SLOW = {
     "AdoptsLowestVote",

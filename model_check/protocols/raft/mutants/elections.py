@@ -241,3 +241,14 @@ class WinsWithHalfTheVotes(Raft):
 
     def wins(self, server: Server, candidate: Candidate) -> bool:
         return 2 * len(candidate.votes) >= len(self.nodes)
+
+
+@mutant(raft, "election safety", max_log=0, requests=0, faults=Faults(), nodes=4, noop=False)
+class KeepsVotesOfLostElection(Raft):
+    """A candidate that starts another election does not clear the votes that it has collected."""
+
+    def time_out(self, server: Server) -> Step[Server]:
+        step = super().time_out(server)
+        if isinstance(server.role, Candidate):
+            return Step(replace(step.state, role=server.role), step.effects)
+        return step

@@ -310,3 +310,11 @@ class AppliesBeforePersisting(Raft):
 
     def order_effects(self, durable: Effects, others: Effects) -> Effects:
         return (*sorted((*durable, *others), key=lambda each: not isinstance(each, Apply)),)
+
+
+@mutant(raft, "log matching", max_log=2, requests=0, faults=Faults(), terms=3)
+class IgnoresPreviousTerm(Raft):
+    """A follower checks that it has an entry at the previous index, but not that entry's term."""
+
+    def has_previous_entry(self, log: Log, append: AppendEntries) -> bool:
+        return append.prev_index <= len(log)

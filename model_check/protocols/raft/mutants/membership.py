@@ -2,7 +2,7 @@
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import QuorumSystem, majority
-from paxiom.impl.raft import Candidate, RequestVote, Server
+from paxiom.impl.raft import Candidate, Peer, RequestVote, Server
 from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import Nodes
@@ -262,3 +262,20 @@ class ForcesNewClusterDespiteQuorum(RecoveringRaft):
 
     def may_force_new_cluster(self, server: Server) -> bool:
         return True
+
+
+@mutant(raft_membership, "electable nodes are complete", learners=True, remove=0, terms=1)
+class CommitsWithLearners(Membership):
+    """A leader counts the acknowledgements of learners as if they were those of voters.
+
+    (similar to rabbitmq/ra#427)
+    """
+
+    def is_stored(self, server: Server, peers: frozenset[Peer], index: int) -> bool:
+        members = self.members_of(server)
+        stored = {server.id, *(peer.node for peer in peers if peer.match >= index)}
+        return all(
+            2 * len(stored & (voters | members.learners)) > len(voters)
+            for voters in (members.voters, members.outgoing)
+            if voters
+        )

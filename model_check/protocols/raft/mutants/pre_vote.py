@@ -2,7 +2,14 @@
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
-from paxiom.impl.raft import AppendEntriesResponse, Candidate, Leader, RequestVote, Server
+from paxiom.impl.raft import (
+    AppendEntriesResponse,
+    Candidate,
+    Leader,
+    RequestVote,
+    RequestVoteResponse,
+    Server,
+)
 from paxiom.impl.raft.pre_vote import Message, PreVote, PreVoteRaft, RequestPreVote
 from paxiom.impl.raft.transfer import TransferRaft
 from paxiom.model_check.model.environment import Faults, Network
@@ -182,3 +189,16 @@ class WithoutPreVote(TransferRaft):
 
     def time_out(self, server: Server) -> Step[Server]:
         return self.take_over(server)
+
+
+@mutant(raft_pre_vote, "election safety", max_log=0, noop=False, terms=1, faults=Faults())
+class CountsPreVotesAsVotes(PreVoteRaft):
+    """A candidate takes a late pre-vote for its term as a vote.
+
+    (discussed in canonical/raft#196)
+    """
+
+    def on_pre_vote(self, server: Server, source: NodeId, vote: PreVote) -> Step[Server] | None:
+        if isinstance(server.role, Candidate):
+            return self.on_vote(server, source, RequestVoteResponse(vote.term + 1, vote.granted))
+        return super().on_pre_vote(server, source, vote)

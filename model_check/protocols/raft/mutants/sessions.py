@@ -88,3 +88,11 @@ class CachesNoResponses(Sessions):
 
     def cached_response(self, session: Session, request: Request) -> Response:
         return Response(request.client, request.number, None)
+
+
+@mutant(raft_sessions, "at most once", nodes=1, terms=1, max_log=3, requests=3, calls=2)
+class DetectsOnlyLastDuplicate(Sessions):
+    """A session recognises a retry of its last request, but not a late copy of an earlier one."""
+
+    def is_duplicate(self, session: Session, request: Request) -> bool:
+        return request.number == session.last.number

@@ -1,6 +1,7 @@
 """Mutants of snapshots in Raft."""
 
 from dataclasses import replace
+from typing import Any
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Persist, Restore, Send, Step
@@ -244,3 +245,11 @@ class RestartsWithCommitIndexZero(SnapshotRaft):
     def after_restart(self, node: NodeId, stable: Stable) -> Server:
         assert isinstance(stable, CompactedStable)
         return SnapshotServer(node, stable)
+
+
+@mutant(raft_snapshots, "sound commit index", network=CAPACITY_ONE)
+class LabelsSnapshotWithCurrentTerm(SnapshotRaft):
+    """A leader sends its current term as the last included term of its snapshot."""
+
+    def offer(self, server: Server, **chunk: Any) -> InstallSnapshot:
+        return replace(super().offer(server, **chunk), last_term=server.term)

@@ -74,6 +74,8 @@ FALLS = {
     "RejoinsEmpty": "No action of ViewChange changes these tuples: normal(",
     "ReorderingChannels": "append(",
     "IgnoresCurrentEpoch": "start_view(",
+    "CreditsLaterProposals": "commit(",
+    "ErasesHistoryBeforeWriting": "No action of ViewChange changes these tuples: started(",
 }
 # The spec lets a primary append before a quorum has joined, and its values have no zxids.
 UNSEEN = {"BroadcastsBeforeQuorum", "CounterOverflows"}
