@@ -49,15 +49,33 @@ MISCONFIGURED = {
 }
 CORE_MODELS = (protocols.paxos, protocols.multi_paxos, protocols.raft, protocols.zab, protocols.vr)
 MUTANTS = {f"{x.model_name}.{x.protocol.__name__}": x for x in all_mutants() if x.violates}
-NEW = [name for name, each in MUTANTS.items() if each in HELD_OUT]
+# Written without reading or running the sweep, and first swept once its design was final.
+NEW = [
+    "paxos.ProposesOnEveryPromise",
+    "multi-paxos.LearnsOwnVote",
+    "multi-paxos.ReportsOnlyUndecided",
+    "raft.KeepsVotesOfLostElection",
+    "raft.IgnoresPreviousTerm",
+    "raft-membership.CommitsWithLearners",
+    "raft-pre-vote.CountsPreVotesAsVotes",
+    "raft-sessions.DetectsOnlyLastDuplicate",
+    "raft-snapshots.LabelsSnapshotWithCurrentTerm",
+    "zab.CreditsLaterProposals",
+    "zab.ErasesHistoryBeforeWriting",
+    "vr.ChangesViewWhileRecovering",
+    "vr.PoolsAcksOfAllRequests",
+    "vr.ComparesLastLogWithOwn",
+    "pbft.ExecutesOncePrepared",
+]
+EARLIER = [name for name, each in MUTANTS.items() if each in HELD_OUT]  # and an older design
 LIVENESS = [name for name, each in MUTANTS.items() if each.arguments.get("liveness")]
 CORE = [
     name
     for name, each in MUTANTS.items()
-    if each.model in CORE_MODELS and name not in (*MISCONFIGURED, *NEW, *LIVENESS)
+    if each.model in CORE_MODELS and name not in (*MISCONFIGURED, *NEW, *EARLIER, *LIVENESS)
 ]
-REST = [name for name in MUTANTS if name not in (*CORE, *NEW, *LIVENESS)]
-GROUPS = {"core": CORE, "liveness": LIVENESS, "rest": REST, "new": NEW}
+REST = [name for name in MUTANTS if name not in (*CORE, *NEW, *EARLIER, *LIVENESS)]
+GROUPS = {"core": CORE, "liveness": LIVENESS, "rest": REST, "new": NEW, "earlier": EARLIER}
 
 Function = partial[Model]
 
