@@ -1,6 +1,6 @@
 """Ten held-out mutants: two each of Paxos, Multi-Paxos, Raft, Zab and Viewstamped Replication.
 
-They were written after an earlier design of the sweep was final, without reading or running the sweep, and
+They were written after an earlier design of the sweep was final, without reading or running it, and
 are not built in. Their bounds were derived by reasoning and confirmed with a plain search. They
 need not be the smallest.
 """

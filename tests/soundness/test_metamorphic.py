@@ -307,6 +307,7 @@ UNVARIED = {
     "_unrefined": "set only by refined()",
     "_warnings": "set only by spec_model(), and changes no search",
     "_origin": "only records how the command built the model",
+    "_off": "only words a warning",
     "_shows_discards": "set only by a search",
     "_bounded": "set only by a replay",
     "_unlimited": "set only by a replay",
