@@ -6,6 +6,7 @@ If one never does, a search has said nothing about it.
 from collections.abc import Iterable, Iterator
 from copy import copy
 from functools import wraps
+from itertools import chain, islice
 from typing import Any
 
 from paxiom.impl.transition_system import TransitionSystem
@@ -23,6 +24,7 @@ from paxiom.model_check.semantics.purity.calls import Invocation
 from paxiom.model_check.semantics.purity.dependencies import identity
 from paxiom.model_check.semantics.purity.user_code import is_user_defined
 
+MAX_ITEMS = 10_000  # that are compared of a generator, which may be endless
 FOR_LIVENESS = "fairness", "is_heartbeat"
 HANDLERS = (
     *FOR_LIVENESS,
@@ -104,12 +106,14 @@ class Overrides:
 
         @wraps(overriding)
         def compare(*arguments: Any, **keywords: Any) -> Any:
-            result = overriding(*arguments, **keywords)
+            result, value = _with_value(overriding(*arguments, **keywords))
             if is_user_defined(rule.original):
                 self._rules[rule] = True
             elif not self._rules[rule]:
                 try:
-                    self._rules[rule] = bool(inherited(*arguments, **keywords) != result)
+                    self._rules[rule] = bool(
+                        _with_value(inherited(*arguments, **keywords))[1] != value
+                    )
                 except KeyboardInterrupt:
                     raise
                 except BaseException:  # noqa: BLE001 - an exception counts as a difference
@@ -117,6 +121,14 @@ class Overrides:
             return result
 
         return type(override)(compare) if attribute else compare
+
+
+def _with_value(result: Any) -> tuple[Any, Any]:
+    """Return a rule's result, and what to compare: the items of an iterator or a list."""
+    if isinstance(result, Iterator):
+        items = tuple(islice(result, MAX_ITEMS))
+        return chain(items, result), items
+    return result, tuple(result) if isinstance(result, list) else result
 
 
 def _name(rule: Override) -> str:

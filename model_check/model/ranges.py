@@ -242,7 +242,7 @@ class Space:
         def weight(axis: Axis, index: int) -> int:
             if axis.is_ordered:
                 return int(4 ** min(index, 3))
-            return 1 if index or axis.name == REFINEMENT else 2 * others
+            return 1 if index or axis.name == REFINEMENT else max(2 * others, 1)
 
         return [
             [

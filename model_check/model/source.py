@@ -15,6 +15,7 @@ from paxiom.impl.protocol import Protocol
 from paxiom.impl.roles import Roles
 from paxiom.impl.service import Service
 from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import INTERFACES
 
 # The attribute that holds the underlying function of each descriptor type.
@@ -60,9 +61,14 @@ class Override(NamedTuple):
 def equivalent(override: Method) -> Method:
     """Declare that a method is meant to return what the method that it overrides does.
 
-    A search then warns if the two differ, and not if they never do. Without this, a sweep in which
-    an override never differs is INCOMPLETE, since it may have missed what the override changes.
+    Without this, a search warns if an override never differs from paxiom's rule, and a sweep is
+    INCOMPLETE. With it, they warn if it does differ. Methods that you wrote are not compared.
+
+    Raises:
+        UserError: If ``override`` is a class.
     """
+    if isinstance(override, type):
+        raise UserError(f"@equivalent decorates a method, not the class {override.__name__}")
     _function(override).is_equivalent = True
     return override
 
@@ -74,21 +80,34 @@ def _function(method: Any) -> Any:
 def overrides(kind: type) -> Iterator[Override]:
     """Yield the inherited protocol methods that ``kind`` or its base classes override.
 
-    Overrides within :mod:`paxiom.impl` are omitted.
+    Overrides within :mod:`paxiom.impl` are omitted. To implement a method of an interface counts
+    only in a user's subclass of a built-in protocol. The original is the first of paxiom's
+    classes that has the method, if there is one.
     """
-    classes = [
-        each for each in kind.__mro__ if each not in {*INTERFACES, *TransitionSystem.__mro__}
-    ]
+    interfaces = {*INTERFACES, *TransitionSystem.__mro__}
+    classes = [each for each in kind.__mro__ if each not in interfaces]
     external = [each for each in classes if not each.__module__.startswith("paxiom.impl.")]
     for name in dict.fromkeys(name for each in external for name in vars(each)):
-        owners = [each for each in classes if name in vars(each)]
-        attribute_types = {type(vars(each)[name]) for each in owners}
+        owner, *others = (each for each in kind.__mro__ if name in vars(each))
+        if _is_ours(owner) or external == classes:
+            others = [each for each in others if each in classes]
+        attribute_types = {_type_of(vars(each)[name]) for each in (owner, *others)}
         is_method = len(attribute_types) == 1 and attribute_types <= {
             FunctionType,
             *FUNCTION_ATTRIBUTES,
         }
-        if len(owners) > 1 and is_method and not name.startswith("__"):
-            yield Override(name, *owners[:2])
+        if others and is_method and not name.startswith("__"):
+            yield Override(name, owner, next(filter(_is_ours, others), others[0]))
+
+
+def _is_ours(kind: type) -> bool:
+    return kind.__module__.startswith("paxiom.")
+
+
+def _type_of(attribute: Any) -> type:
+    """Return the type of an attribute, or of the function that a cache wraps."""
+    is_wrapper = type(attribute) not in FUNCTION_ATTRIBUTES and callable(attribute)
+    return type(inspect.unwrap(attribute) if is_wrapper else attribute)
 
 
 def overridden(kind: type) -> list[str]:

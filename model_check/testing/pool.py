@@ -2,34 +2,44 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.purity.hidden_state import Calls, requiring_purity
+from paxiom.model_check.semantics.purity.hidden_state import (
+    Calls,
+    dependencies_of,
+    requiring_purity,
+)
 
-MAX_ENTRIES = 400_000  # in the caches of all models together; each takes about 500 bytes
+MAX_ENTRIES = 400_000  # in the caches of all models together
 MODEL_ENTRIES = 2_000  # what a model counts by itself
 
 
-@dataclass
 class Kept:
     """A model, and the calls of the user's code whose results are in its caches."""
 
-    model: Model
-    calls: Calls = field(default_factory=list)
+    def __init__(self, model: Model) -> None:
+        # It may be the user's object, so cache in copies.
+        self.model = replace(model, after_gst=model.after_gst and replace(model.after_gst))
+        self._calls, self._variables = Calls(), dependencies_of(model).variables
 
     @contextmanager
     def requiring_purity(self) -> Iterator[None]:
         """Check the purity of the calls that one example makes."""
-        with requiring_purity(self.model, cached=self.calls) as log:
+        with requiring_purity(self.model) as log:
             yield
-        self.calls += log.calls.values()
+        self._calls += log.calls.values()
 
     def repeat_calls(self) -> None:
-        """Raise ModelError if a later example has changed the result of an earlier one's call."""
-        if self.calls:
+        """Raise ModelError if the call of an earlier example now has another result."""
+        if self._calls:
             with requiring_purity(self.model) as log:
-                log.calls.update(enumerate(self.calls))
+                log.calls.update(enumerate(self._calls))
+
+    @property
+    def is_stale(self) -> bool:
+        """Whether a variable that the model's code reads has changed since it was built."""
+        return any(variable.change() for variable in self._variables)
 
     @property
     def entries(self) -> int:
@@ -39,26 +49,36 @@ class Kept:
 
 
 class Pool:
-    """The models that were used most recently, by their configuration."""
+    """The models that were used most recently, by their configuration.
+
+    Once a variable of a model has changed, no model is kept any more.
+    """
 
     def __init__(self) -> None:
         self._kept: dict[str, Kept] = {}
+        self._is_off = False
 
     def get(self, configuration: str, build: Callable[[], Model]) -> Kept:
         """Return the model of a configuration, which is built only if it was not kept."""
-        kept = self._kept.pop(configuration, None)
-        if kept is None:
-            model = build()  # it may be the user's object, so cache in copies
-            kept = Kept(replace(model, after_gst=model.after_gst and replace(model.after_gst)))
-        self._kept[configuration] = kept
-        return kept
+        kept = self._kept.get(configuration)
+        if self._is_off or (kept and kept.is_stale):
+            self._kept, self._is_off = {}, True
+            return Kept(build())
+        self._kept[configuration] = self._kept.pop(configuration, None) or Kept(build())
+        return self._kept[configuration]
 
-    def trim(self, *, is_final: bool) -> None:
+    def watch(self, kept: Kept) -> None:
+        """Raise ModelError if a variable has changed, and with it a result that ``kept`` has."""
+        if not self._is_off and kept.is_stale:
+            kept.repeat_calls()
+            self._is_off = True
+
+    def trim(self, *, is_final: bool = False) -> None:
         """Drop the oldest models, or finally all. Each is checked for hidden state a last time."""
-        excess = sum(kept.entries for kept in self._kept.values()) - (
-            0 if is_final else MAX_ENTRIES
-        )
+        allowed = 0 if is_final else MAX_ENTRIES
+        excess = sum(kept.entries for kept in self._kept.values()) - allowed
         for configuration, kept in [*self._kept.items()]:
-            if excess > 0:
+            if excess > 0 and not kept.is_stale:
                 kept.repeat_calls()  # if that raises, the model stays, so that examples repeat
+            if excess > 0:
                 excess -= self._kept.pop(configuration).entries

@@ -4,7 +4,8 @@ Most steps come from a :mod:`~paxiom.model_check.explore.walks.schedule`, for wh
 only a seed. Drawing a step costs more than taking it, and single steps find few bugs.
 
 Hypothesis lets no rule run before all others or after all others, so a machine uses the context of
-its example (``hypothesis.control``) to draw its configuration and to report a failure.
+its example (``hypothesis.control``) to draw its configuration and to report a failure, and the
+collector of statistics to learn that the test is over.
 """
 
 import inspect
@@ -12,8 +13,7 @@ import os
 import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack, suppress
-from copy import copy
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -27,6 +27,7 @@ from hypothesis import strategies as st
 from hypothesis.control import cleanup, current_build_context
 from hypothesis.errors import DeadlineExceeded, StopTest, UnsatisfiedAssumption
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
+from hypothesis.statistics import collector
 
 from paxiom.model_check.explore.confirmation import confirm
 from paxiom.model_check.explore.rerun import shrink_violation
@@ -72,19 +73,32 @@ class _Test:
     blamed: set[int] | None = None  # None until an example fails
     is_violated: bool = False  # the first failure was that of one of the model's properties
     evidence: Evidence = field(default_factory=Evidence)
-    examples: int = 0  # that have passed
     pool: Pool = field(default_factory=Pool)
     goals: dict[str, bool] = field(default_factory=dict)  # whether each has been reached
     impurity: ModelError | None = None
-    warnings: list[str] = field(default_factory=list)
+    model: Model | None = None  # of the last example
 
-    def doubts(self, model: Model) -> Iterator[str]:
-        """Yield what the examples have failed to show."""
-        for name, is_reached in self.goals.items():
-            if not is_reached:
-                yield f"no example reached {name!r}: run more or longer ones, or raise the bounds"
-        if doubt := self.evidence.runs and self.evidence.doubt(model)[0]:
-            yield doubt
+    @contextmanager
+    def noting_impurity(self) -> Iterator[None]:
+        """Keep a ModelError for the end of the test, since its example would not repeat it."""
+        try:
+            yield
+        except ModelError as error:
+            self.impurity = self.impurity or error
+
+    def conclude(self) -> None:
+        """After the last example, repeat the calls of all, and say what they have not shown."""
+        if self.impurity:
+            raise self.impurity
+        if self.blamed is not None or self.model is None:
+            return
+        self.pool.trim(is_final=True)
+        advice = "run more or longer ones, or raise the bounds"
+        doubts = [f"no example reached {x!r}: {advice}" for x in self.goals if not self.goals[x]]
+        if doubt := self.evidence.runs and self.evidence.doubt(self.model)[0]:
+            doubts.append(doubt)
+        for doubt in doubts:
+            warn(f"{self.model.name}: {doubt}", ModelCheckWarning, stacklevel=1)
 
     def reach(self, names: Iterable[str]) -> None:
         """Record ``reachable`` properties that a state has satisfied."""
@@ -119,6 +133,7 @@ class _WatchedRun(Run):
     """A run that calls ``watch`` with itself after each step."""
 
     watch: Callable[[Run], None] | None = None
+    skipped = ""  # about the last delivery that a bound has prevented
 
     def _move(self, cursor: Cursor) -> None:
         super()._move(cursor)
@@ -128,7 +143,8 @@ class _WatchedRun(Run):
     def _exceed(self, step: Transition) -> None:
         if not isinstance(step.event, Deliver):
             super()._exceed(step)
-        event(f"a delivery was left out, since it exceeds the bound {step.pruned_by!r}")
+        self.skipped = f"a delivery was left out, since it exceeds the bound {step.pruned_by!r}"
+        event(self.skipped)
 
 
 class ProtocolMachine(RuleBasedStateMachine):
@@ -177,21 +193,20 @@ class ProtocolMachine(RuleBasedStateMachine):
         key = getattr(context, "wrapped_test", context)  # an older Hypothesis is merely slower
         if key not in _tests:
             _tests[key] = _Test(_models(type(self)))
+            _after_last_example(_tests[key].conclude)
         self.__test, self.__is_initialized = _tests[key], False
         self.__branchings = 0
         self.__tried: set[int] = set()  # the seeds of those that were not skipped
         self.__culprits: set[int] = set()
         self.configuration, self.__phases = "", settings().phases
-        self.__examples = settings().max_examples
-        kept = self.__draw_model(context.data.draw)
-        self.__model = model = kept.model
+        self.__kept = kept = self.__draw_model(context.data.draw)
+        self.__model = self.__test.model = model = kept.model
         require_sampled(model)
         for prop in model.all_properties:
             if prop.kind is Kind.REACHABLE:
                 self.__test.goals.setdefault(prop.name, False)
-        seed = context.data.draw(SEEDS)  # always, so that Hypothesis never runs out of examples
         if model.has_liveness:  # a subclass's teardown need not call the base method
-            teardown = self.teardown
+            seed, teardown = context.data.draw(SEEDS), self.teardown
             vars(self)["teardown"] = partial(self.__end_fairly, seed, teardown, sys.exception())
         purity = ExitStack()
         purity.enter_context(kept.requiring_purity())
@@ -278,10 +293,16 @@ class ProtocolMachine(RuleBasedStateMachine):
         :meta private:
         """
         self.__is_initialized = not self._initialize_rules_to_run
+        self.__watch_variables()
         super().check_invariants(*args, **kwargs)
+
+    def __watch_variables(self) -> None:
+        with self.__test.noting_impurity():
+            self.__test.pool.watch(self.__kept)
 
     def __check(self, run: Run) -> None:
         """Check the invariants after a step, unless a fork took it."""
+        self.__watch_variables()
         self.__look_for_goals(run)
         if run is not self.run:
             return
@@ -318,30 +339,23 @@ class ProtocolMachine(RuleBasedStateMachine):
         """End an example. ``outer`` is any exception that was being handled when it began."""
         error, test = None if sys.exception() is outer else sys.exception(), self.__test
         is_discarded = isinstance(error, StopTest | UnsatisfiedAssumption)
-        test.examples += error is None
-        is_last = error is None and test.examples == self.__examples
-        try:
+        with test.noting_impurity():
             if error and not is_discarded:
                 purity.__exit__(*sys.exc_info())
             else:
-                purity.close()
-                test.pool.trim(is_final=is_last)
-        except ModelError as impurity:  # with warm caches, a repetition would not meet it again
-            test.impurity = test.impurity or impurity
+                with purity:
+                    test.pool.watch(self.__kept)
+                test.pool.trim()
         if is_discarded:
             return
-        if (error or test.impurity) and test.blamed is None:
+        if error and test.blamed is None:
             test.blamed, test.is_violated = self.__culprits, isinstance(error, Violated)
-        if test.impurity:
-            raise copy(test.impurity)
+        if test.impurity and is_final:
+            raise test.impurity
         if isinstance(error, Violated):
             confirm(error.model, error.violation)
         if error and is_final:
             self.__explain(error)
-        if is_last and test.blamed is None:
-            test.warnings += test.doubts(self.__model)
-        for text in test.warnings:  # in repetitions too, in case warnings are errors
-            warn(f"{self.__model.name}: {text}", ModelCheckWarning, stacklevel=1)
 
     def __end_fairly(
         self, seed: int, teardown: Callable[[], None], outer: BaseException | None
@@ -371,6 +385,8 @@ class ProtocolMachine(RuleBasedStateMachine):
             document = behaviour_document(model, self.run._cursor.trace)
             lines.insert(0, as_text(trace_lines(document, WIDTH_PIPED)))
             replay = "Replay, without this test's own checks"
+            if self.__run.skipped:
+                lines.append(f"Note: {self.__run.skipped}.")
         if document and self.directory is not None:
             path = Path(
                 self.directory, f"{files.file_stem(model.name, files.dumps(document))}.json"
@@ -384,6 +400,19 @@ class ProtocolMachine(RuleBasedStateMachine):
             else:
                 lines.append("For a replay command, define the machine at the top level of a file.")
         error.add_note("\n".join(["", *lines, ""]))
+
+
+def _after_last_example(function: Callable[[], None]) -> None:
+    """Call a function when Hypothesis reports the statistics of the running test."""
+    report = collector.value
+
+    def conclude(statistics: Any) -> None:
+        collector.value = report
+        if report:
+            report(statistics)
+        function()
+
+    collector.value = conclude
 
 
 def _models(machine: type[ProtocolMachine]) -> Model | Space:

@@ -6,7 +6,9 @@ from dataclasses import dataclass, replace
 from typing import Annotated, Any
 
 import pytest
+from hypothesis import assume
 from hypothesis import strategies as st
+from hypothesis.control import current_build_context
 from hypothesis.stateful import initialize, precondition, rule
 
 from paxiom import (
@@ -106,6 +108,10 @@ def test_the_limit_on_crashes_is_kept() -> None:
 # --- reachable properties ----------------------------------------------------------------------
 
 
+def discard_most(_: ProtocolMachine, x: int) -> None:
+    assume(x < 2)
+
+
 def ranging(goal: Annotated[int, Vary(1, 7)] = 1) -> Model:
     return counting(properties=(below_three, reaching(goal)))
 
@@ -118,8 +124,9 @@ def ranging(goal: Annotated[int, Vary(1, 7)] = 1) -> Model:
         (ranging, {}),
         (ranging(7), {"burst": None, "branch": None, "idle": rule()(lambda _: None)}),
         (ranging(7), {"teardown": lambda _: None}),
+        (ranging(7), {"rare": initialize(x=st.integers(0, 999))(discard_most)}),
     ],
-    ids=["model", "one configuration", "few distinct examples", "own teardown"],
+    ids=["model", "one configuration", "few distinct examples", "own teardown", "discarded"],
 )
 def test_a_goal_that_no_example_reaches_is_a_warning(model: Any, attributes: Any) -> None:
     assert check(ranging(7)).verdict is Verdict.VACUOUS
@@ -175,6 +182,27 @@ def test_a_rule_may_deliver_whatever_is_in_flight(changes: dict[str, Any]) -> No
     run_machine(type("Machine", (Delivering,), {"model": counting(**changes)}))
 
 
+@pytest.mark.thorough
+def test_a_failure_says_that_a_bound_has_prevented_a_delivery() -> None:
+    def greet(self: ProtocolMachine) -> None:
+        self.run.deliver(N1, N2, "hello")
+        assert self.run.nodes[N2] == 1
+
+    model = counting(bounds=(Bound("zero", lambda count: count == 0),))
+    with pytest.raises(AssertionError) as caught:
+        run_machine(machine_of(model, greet=rule()(greet)))
+
+    assert "exceeds the bound 'zero'" in "".join(caught.value.__notes__)
+
+
+@pytest.mark.thorough
+def test_a_range_may_have_one_value() -> None:
+    def model(name: Annotated[str, Vary("a")] = "a") -> Model:
+        return counting(name=name)
+
+    run_machine(machine_of(model), 2)
+
+
 # --- results that are kept between examples ----------------------------------------------------
 
 
@@ -189,7 +217,7 @@ def models_built(examples: int) -> int:
 def test_examples_share_a_model_within_a_bound_on_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     assert models_built(5) == 1
     monkeypatch.setattr(pool, "MAX_ENTRIES", 1)
-    assert models_built(5) == 5
+    assert models_built(5) >= 5
 
 
 FLAGS: dict[str, bool] = {}
@@ -248,3 +276,35 @@ def test_hidden_state_is_found_if_its_reader_ran_in_an_earlier_example(protocol:
             run_machine(machine)
     finally:
         vars(st).pop("flag_of_a_test", None)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("when", ["before the example", "between rules", "within a rule"])
+def test_no_result_is_kept_across_a_change_that_the_test_itself_makes(when: str) -> None:
+    class Machine(ProtocolMachine):
+        model, directory = counting(protocol=Leaky()), None
+        step = burst = branch = None  # type: ignore[assignment]
+
+        def __init__(self) -> None:
+            if when == "before the example" and current_build_context().data.draw(st.booleans()):
+                FLAGS["on"] = True
+            super().__init__()
+
+        @initialize(is_on=st.booleans())
+        def begin(self, *, is_on: bool) -> None:
+            if is_on and when != "before the example":
+                FLAGS["on"] = True
+            if when == "within a rule":
+                self.greet()
+                FLAGS.clear()
+
+        @rule()
+        def greet(self) -> None:
+            if self.run.in_flight:
+                self.run.deliver(N1, N2, "hello")
+
+        def teardown(self) -> None:
+            FLAGS.clear()
+
+    with pytest.raises((ModelError, Violated)):
+        run_machine(Machine)

@@ -197,7 +197,8 @@ class Sweep:
         kinds = [self._searches(max_memory), self._walks(max_memory)]
         share = FAIR_RUN_SHARE if self._has_liveness else WALK_SHARE
         are_walks_behind = self._spent[True] < share * self._spent.total()
-        if are_walks_behind and self.seconds > 1.5 * MIN_SECONDS:  # tiny spaces need no walks
+        is_tiny = not self.tally.sampled and self.seconds < 1.5 * MIN_SECONDS
+        if are_walks_behind and not is_tiny:
             kinds.reverse()
         is_default_due = self.seconds >= min(SERIAL_SECONDS, DEFAULT_SHARE * self.budget)
         kinds.insert(0 if is_default_due else len(kinds), self._default(max_memory))

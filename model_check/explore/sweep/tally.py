@@ -95,7 +95,9 @@ class Tally:
         if not (stopped or is_finished or is_repeat):
             stopped = next(self._omissions(examples), None)
         inert = [name for name, differed in self.overrides.items() if not differed]
-        if inert and (is_finished or not is_repeat):
+        if is_repeat and not is_finished:  # the original's sampling may have shown a difference
+            inert = []
+        if inert:
             stopped = stopped or f"in no trial did {', '.join(inert)} differ from the base class"
         verdict = Verdict.VACUOUS if is_finished and not all(examples.values()) else Verdict.PASSED
         gaps = [text for text, is_open in self.gaps.items() if is_open]

@@ -54,6 +54,11 @@ def reject_empty_observations(model: Model, observe: Observe) -> None:
         )
 
 
+def dependencies_of(model: Model) -> Dependencies:
+    """Return what the model's code reads, with the present values of its variables."""
+    return Dependencies(_roots(model))
+
+
 def _roots(model: Model) -> Iterator[object]:
     yield from (
         model.protocol,
@@ -71,18 +76,15 @@ def _roots(model: Model) -> Iterator[object]:
 
 
 @contextmanager
-def requiring_purity(
-    model: Model, listener: Listener | None = None, cached: Calls | None = None
-) -> Iterator[CallLog]:
+def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator[CallLog]:
     """Check that ``model`` is pure, both before and after the search that the block runs.
 
     An impure model causes a ModelError.
 
     ``listener`` is notified of each call that the search makes to the model's code. At the end of
-    the block, the calls in the yielded log are repeated and their results compared. If a variable
-    has changed, so are the ``cached`` calls of earlier blocks, whose results the search has used.
+    the block, the calls in the yielded log are repeated and their results compared.
     """
-    before, log = Dependencies(_roots(model)), CallLog(listener)
+    before, log = dependencies_of(model), CallLog(listener)
     if before.sources:
         raise ModelError(before.sources[0])
     if isinstance(system := model.protocol, TransitionSystem):
@@ -104,19 +106,19 @@ def requiring_purity(
             yield log
     except Exception as error:  # hidden state may have caused the error, so check for it
         if not isinstance(error, ModelError) or any(each.change() for each in before.variables):
-            _require_stateless(model, before, log, cached or [])
+            _require_stateless(model, before, log)
         raise
-    _require_stateless(model, before, log, cached or [])
+    _require_stateless(model, before, log)
 
 
-def _require_stateless(model: Model, before: Dependencies, log: CallLog, cached: Calls) -> None:
+def _require_stateless(model: Model, before: Dependencies, log: CallLog) -> None:
     """Repeat the calls of a search, and raise ModelError if they reveal hidden state.
 
     The search may have changed a variable, provided that the variable acts only as a cache.
     """
+    calls = [*log.calls.values()]
     changed = {each: change for each in before.variables if (change := each.change())}
-    calls = [*cached, *log.calls.values()] if changed else [*log.calls.values()]
-    after_search = Dependencies(_roots(model)).variables if changed else []
+    after_search = dependencies_of(model).variables if changed else []
     try:
         generator, differing = random.getstate(), _first_differing(calls[::-1])
         for call, _ in calls if random.getstate() != generator else ():

@@ -1,12 +1,12 @@
 """A sweep says nothing about an override that never differs from its base, and so does not pass."""
 
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from typing import Annotated, Any
 
 import pytest
 
-from paxiom import Faults, Model, Vary, Verdict, check, equivalent
+from paxiom import Faults, Model, Step, UserError, Vary, Verdict, check, equivalent
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
@@ -45,7 +45,7 @@ class OnlyInPairs(Paxos):
     """It differs in one configuration of two."""
 
     def timers(self, state: Any) -> Any:
-        return [*super().timers(state)] if len(self.nodes) == 2 else super().timers(state)
+        return super().timers(state) * len(self.nodes)
 
     @equivalent
     def fire(self, state: Any, timer: Any) -> Any:
@@ -56,7 +56,36 @@ class OneOfTwo(SameRule):
     """One override differs, and the inherited one does not."""
 
     def timers(self, state: Any) -> Any:
-        return [*super().timers(state)]
+        return super().timers(state) * 2
+
+
+class Generator(Paxos):
+    """Two generators are never equal."""
+
+    def timers(self, state: Any) -> Any:
+        yield from super().timers(state)
+
+
+class Wrapped(SameRule):
+    """It overrides an override that changes nothing."""
+
+    def may_vote(self, *arguments: Any) -> bool:
+        return super().may_vote(*arguments)
+
+
+class Cached(Paxos):
+    """The attribute is no function."""
+
+    @cache  # noqa: B019 - as paxiom advises
+    def may_vote(self, *arguments: Any) -> bool:
+        return super().may_vote(*arguments)
+
+
+class OfInterface(Paxos):
+    """Paxos itself only inherits the method."""
+
+    def disconnected(self, state: Any, _peer: Any) -> Any:
+        return Step(replace(state, decided=None))
 
 
 class Declared(Paxos):
@@ -72,11 +101,11 @@ class Declared(Paxos):
 
 
 class WronglyDeclared(Paxos):
-    """It returns a list in place of a tuple."""
+    """It sets each timer twice."""
 
     @equivalent
     def timers(self, state: Any) -> Any:
-        return [*super().timers(state)]
+        return super().timers(state) * 2
 
 
 def swept(protocol: type[Paxos], **arguments: Any) -> Any:
@@ -90,6 +119,10 @@ def swept(protocol: type[Paxos], **arguments: Any) -> Any:
         (SameRule, "SameRule.may_vote"),
         (OtherRecovery, "OtherRecovery.recover"),
         (OneOfTwo, "SameRule.may_vote"),
+        (Generator, "Generator.timers"),
+        (Wrapped, "Wrapped.may_vote"),
+        (Cached, "Cached.may_vote"),
+        (OfInterface, "OfInterface.disconnected"),
     ],
 )
 def test_an_override_that_never_differs_is_incomplete(protocol: type[Paxos], rule: str) -> None:
@@ -132,6 +165,18 @@ def test_every_kind_of_trial_compares_the_overrides(method: Method) -> None:
     result = runner.result(Trial((0,), 0.1 if method is not Method.SEARCH else None, None, method))
 
     assert result.overrides == {"OneOfTwo.timers": True, "SameRule.may_vote": False}
+
+
+def test_a_class_cannot_be_declared_equivalent() -> None:
+    with pytest.raises(UserError, match="a method, not the class SameRule"):
+        equivalent(SameRule)
+
+
+@pytest.mark.thorough
+def test_a_repetition_of_some_configurations_need_not_see_a_difference() -> None:
+    report = check(partial(small, OnlyInPairs), sweep=True, workers=1, configurations=[""])
+
+    assert (report.verdict, report.warnings) == (Verdict.PASSED, ())
 
 
 def test_a_single_check_names_the_parameters_that_are_off() -> None:
