@@ -11,7 +11,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore
-from paxiom.model_check.testing.cluster.cluster import Simulation
+from paxiom.model_check.simulator.cluster import Simulation
 
 SEEDS = 200
 P99 = 0.020  # seconds: the 99th percentile of the message delay

@@ -19,8 +19,8 @@ from rich.console import Console
 from rich.table import Table
 from spin import CHANNELS, FASTEST, PACKED, PLAIN, REDUCED, Build, SpinError, run
 
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.environment import Delivery, Faults, Network

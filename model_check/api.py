@@ -17,9 +17,9 @@ from msgspec import structs
 
 from paxiom.model_check import load
 from paxiom.model_check.adapters import frames
-from paxiom.model_check.explore import reference as reference_explorer
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.reference import explorer as reference_explorer
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.explore.sweep.result import SweepResult
@@ -304,14 +304,14 @@ def prove(
         >>> prove("paxos").verdict.name
         'PROVED'
     """
-    from paxiom.model_check.refinement import proofs
+    from paxiom.model_check.verification import proofs
 
     _require_positive(max_seconds=max_seconds)
     options = proofs.proof_options(cross_check=cross_check, seeds=seeds, workers=workers)
     selected = [each for at, each in enumerate(specs) if each not in specs[:at]] or [*SPECS, QUORUM]
     found = [load.named_spec(each, other_names=(QUORUM,)) for each in selected if each != QUORUM]
     if infer:
-        from paxiom.model_check.refinement.inference import inference_report
+        from paxiom.model_check.verification.inference import inference_report
 
         if len(selected) != 1 or not found:
             raise UserError("--infer takes one spec, as in: paxiom prove my_spec.py:MySpec --infer")
@@ -370,8 +370,8 @@ def verify(  # noqa: D417 - the other arguments are those of check
     Raises:
         UserError: If the model refines no spec.
     """
-    from paxiom.model_check.refinement.chain import chain_report
-    from paxiom.model_check.refinement.proofs import proof_options
+    from paxiom.model_check.verification.chain import chain_report
+    from paxiom.model_check.verification.proofs import proof_options
 
     target = Target.of(model)
     options = proof_options(cross_check=cross_check, workers=workers)

@@ -27,12 +27,12 @@ from paxiom.model_check.report.trace.calls import CRASH, OPTIONS, call_of
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import behaviour_document, record
 from paxiom.model_check.report.trace.replay import as_recorded, rerun_exactly
-from paxiom.model_check.semantics import environment as events
+from paxiom.model_check.semantics import outcomes as events
 from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.cursor import Cursor
-from paxiom.model_check.semantics.environment import Envelope, OptionalEnvelope, Outcome
 from paxiom.model_check.semantics.global_state import Transition, events_at, released_messages
 from paxiom.model_check.semantics.in_flight import observed_messages
+from paxiom.model_check.semantics.outcomes import Envelope, OptionalEnvelope, Outcome
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.target import Target, recorded_target
 

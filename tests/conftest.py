@@ -18,7 +18,7 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis.internal.conjecture import providers
 
 from paxiom.model_check.cli.main import main
-from paxiom.model_check.explore import plain
+from paxiom.model_check.explore.reference import plain
 from support.command import CommandResult, Run
 
 # An example may be an entire search, so there are no deadlines (the first call of a kernel compiles

@@ -25,7 +25,7 @@ from paxiom.model_check.adapters.supervision import supervised
 from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import AdapterError, LiveEffect, LiveNode
-from paxiom.model_check.semantics.environment import checked_timers
+from paxiom.model_check.semantics.outcomes import checked_timers
 from paxiom.model_check.semantics.purity.calls import without_gc
 
 Option = TypeVar("Option")

@@ -33,7 +33,7 @@ from paxiom.model_check.adapters.supervision import supervised, unsupervised
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import TIME_PASSES, AdapterError
-from paxiom.model_check.semantics.environment import sort_concurrent
+from paxiom.model_check.semantics.outcomes import sort_concurrent
 from paxiom.model_check.semantics.purity.calls import Invocation, Raised, describe_error
 from paxiom.model_check.semantics.purity.user_code import raised_at
 

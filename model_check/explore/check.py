@@ -4,12 +4,12 @@ from pathlib import Path
 from typing import Any
 
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.explore import direct, plain
-from paxiom.model_check.explore import reference as reference_explorer
-from paxiom.model_check.explore.breadth_first import default_max_memory
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.distributed.loading import require_ray
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.reference import direct, plain
+from paxiom.model_check.explore.reference import explorer as reference_explorer
+from paxiom.model_check.explore.reference.breadth_first import default_max_memory
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model

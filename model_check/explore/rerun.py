@@ -14,14 +14,13 @@ from typing import NamedTuple
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check.explore.liveness.lasso import judge_lasso
+from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, message_class, to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.cursor import Cursor
-from paxiom.model_check.semantics.environment import Alternative, Fail, Outcome, all_boots, outcomes
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -29,6 +28,7 @@ from paxiom.model_check.semantics.global_state import (
     boots_of,
     network_events,
 )
+from paxiom.model_check.semantics.outcomes import Alternative, Fail, Outcome, all_boots, outcomes
 from paxiom.model_check.semantics.trace import Trace, gst_suffix, same_step
 from paxiom.spec.property import Kind
 

@@ -39,8 +39,8 @@ from paxiom.model_check.refinement.facts import (
     covered,
 )
 from paxiom.model_check.refinement.instance import require_enumerable
-from paxiom.model_check.semantics.environment import all_boots
 from paxiom.model_check.semantics.global_state import booted
+from paxiom.model_check.semantics.outcomes import all_boots
 from paxiom.spec.logic.formulas import (
     LE,
     AnySymbol,

@@ -5,10 +5,10 @@ from collections.abc import Iterator
 from msgspec import convert, structs
 
 from paxiom.impl.protocol import Protocol
-from paxiom.model_check.explore.gaps import gaps_in
+from paxiom.model_check.explore.diagnostics.gaps import gaps_in
 from paxiom.model_check.explore.result import Phase, Result, Verdict, Violation
-from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.explore.sweep.result import SweepResult
+from paxiom.model_check.explore.walks.result import RandomWalkResult
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report import bounds
 from paxiom.model_check.report.layout import count, duration, rate, size

@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from paxiom.impl.names import NodeId
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import LONG, unbounded
-from paxiom.model_check.semantics.environment import Event, Outcome
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -18,6 +17,7 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_state,
     violated_by_step,
 )
+from paxiom.model_check.semantics.outcomes import Event, Outcome
 from paxiom.model_check.semantics.trace import Trace, same_step
 from paxiom.spec.property import Property
 

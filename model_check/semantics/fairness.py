@@ -24,7 +24,8 @@ from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import SenderGuard, Submission
-from paxiom.model_check.semantics.environment import (
+from paxiom.model_check.semantics.global_state import GlobalState, Transition, events_at
+from paxiom.model_check.semantics.outcomes import (
     ClientRequest,
     Deliver,
     Fire,
@@ -35,7 +36,6 @@ from paxiom.model_check.semantics.environment import (
     local_events,
     timer_fairness,
 )
-from paxiom.model_check.semantics.global_state import GlobalState, Transition, events_at
 
 
 def fairness(model: Model, step: Transition) -> Fairness:

@@ -18,7 +18,12 @@ from paxiom.model_check.model.events import MonitorEvent
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import Viewed, with_views
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
-from paxiom.model_check.semantics.environment import (
+from paxiom.model_check.semantics.in_flight import (
+    envelopes_of,
+    message_arguments,
+    observed_messages,
+)
+from paxiom.model_check.semantics.outcomes import (
     Concurrent,
     Deferred,
     Deliver,
@@ -42,11 +47,6 @@ from paxiom.model_check.semantics.environment import (
     memoized,
     remaining_duplicate,
     violated_bound,
-)
-from paxiom.model_check.semantics.in_flight import (
-    envelopes_of,
-    message_arguments,
-    observed_messages,
 )
 from paxiom.model_check.semantics.partial_synchrony import (
     idle_events,

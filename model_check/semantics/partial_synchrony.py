@@ -23,7 +23,7 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.adapter import Viewed, with_views
 from paxiom.model_check.semantics.budgets import Budgets, TimedOut
-from paxiom.model_check.semantics.environment import (
+from paxiom.model_check.semantics.outcomes import (
     ClientRequest,
     ClockTimer,
     Deliver,

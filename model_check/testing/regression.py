@@ -22,7 +22,7 @@ from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.model.unbounded import LONG, unbounded
 from paxiom.model_check.report.export.pytest_file import MIN_STATES
 from paxiom.model_check.run import ANY, Choice, Filter, Run, Violated, fault_of, matches
-from paxiom.model_check.semantics import environment as events
+from paxiom.model_check.semantics import outcomes as events
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.global_state import Transition
 from paxiom.model_check.target import Target, find, split_mutant

@@ -29,7 +29,7 @@ from hypothesis.errors import DeadlineExceeded, StopTest, UnsatisfiedAssumption
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 from hypothesis.statistics import collector
 
-from paxiom.model_check.explore.confirmation import confirm
+from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.walks.fair import Evidence, FairRuns, require_sampled
 from paxiom.model_check.explore.walks.schedule import Schedule
@@ -46,8 +46,8 @@ from paxiom.model_check.report.trace.recording import behaviour_document, trace_
 from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.run import EnabledStep, Run, Violated
 from paxiom.model_check.semantics.cursor import Cursor
-from paxiom.model_check.semantics.environment import Deliver, all_boots
 from paxiom.model_check.semantics.global_state import Transition, satisfied
+from paxiom.model_check.semantics.outcomes import Deliver, all_boots
 from paxiom.model_check.target import Target, find
 from paxiom.model_check.testing.pool import Kept, Pool
 from paxiom.spec.property import Kind

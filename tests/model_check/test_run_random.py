@@ -6,11 +6,11 @@ import pytest
 from msgspec import structs
 
 from paxiom import Model, Run, UserError, Violated, check
-from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
+from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.report.trace.format import Origin
-from paxiom.model_check.semantics.environment import all_boots
 from paxiom.model_check.semantics.global_state import GlobalState, initial_states
+from paxiom.model_check.semantics.outcomes import all_boots
 from support.random.descriptions import describe
 from support.random.renderings import render
 from support.scripts import execute

@@ -10,7 +10,8 @@ from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Protocol, Restore, Step
 from paxiom.impl.services.kv import KeyValueStore, Put
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.load import built_in
 from paxiom.model_check.model.environment import Faults

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from paxiom import Step, Verdict
-from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.proofs.prove import Proof, ProofOutcome
 from paxiom.spec.properties.histories import LinearizabilityResult
 from support.explorers import Explore

@@ -25,7 +25,8 @@ from paxiom import (
 )
 from paxiom.impl.raft import Raft, Timer
 from paxiom.impl.service import Replicated
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.report.baseline import OTHER_CLAIM, Baseline
 from paxiom.model_check.report.search import search_report

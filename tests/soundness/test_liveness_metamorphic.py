@@ -19,9 +19,10 @@ from paxiom import (
     check,
     simulate,
 )
-from paxiom.model_check.explore import breadth_first, engine
+from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.reduction.unbounded_rounds import States
+from paxiom.model_check.explore.reference import breadth_first
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.property import Kind, Property
 from support.automata import verdict

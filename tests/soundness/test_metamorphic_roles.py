@@ -8,7 +8,7 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from paxiom import Model
-from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.semantics.global_state import initial_states, successors
 from support.agreement import summary
 from support.random.protocols import random_models

@@ -18,8 +18,8 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from paxiom import Delivery, Model, Subject
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.reference import explorer as reference
 from support.agreement import exhausted, summary
 from support.random.protocols import random_models
 from support.reduction import preserved

@@ -15,7 +15,7 @@ from types import MethodType
 import pytest
 
 from paxiom import Model, Subject, Verdict, step
-from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.errors import ModelError

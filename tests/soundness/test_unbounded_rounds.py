@@ -18,7 +18,7 @@ from paxiom import (
     UnboundedRounds,
     check,
 )
-from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.rounds import rounds_in
 from paxiom.spec.property import Kind, Property

@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model
 

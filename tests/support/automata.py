@@ -6,7 +6,8 @@ from typing import Any
 
 from paxiom import Model, NodeId, Send, Step, Subject, node_ids
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace.replay import replay
 from paxiom.spec.property import Kind, Property

@@ -12,7 +12,7 @@ from support.checkout import SOURCE
 
 COMMAND = (sys.executable, "-P", "-c", "from paxiom.model_check.cli.main import main; main()")
 # Code that does for a subprocess what the fixture ``compiled`` does, and the command after it.
-COMPILED = "from paxiom.model_check.explore import plain; plain.MAX_WORK = 0\n"
+COMPILED = "from paxiom.model_check.explore.reference import plain; plain.MAX_WORK = 0\n"
 COMPILED_COMMAND = (*COMMAND[:-1], COMPILED + COMMAND[-1])
 
 SMALL = ("paxos", "--nodes", "2", "--ballots", "2", "--crashes", "0", "--reference")

@@ -8,7 +8,7 @@ from msgspec import structs
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.paxos import Paxos, Proposer
 from paxiom.impl.protocol import Decide, Effect, Persist, Protocol, Send, Step
-from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Bound, Delivery, Network, Requests
 from paxiom.model_check.model.model import Model

@@ -5,7 +5,8 @@ from functools import partial
 
 import pytest
 
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 
 Explore = Callable[..., Result]  # a model, and limits

@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 
 from paxiom import Model, NodeId, Protocol, Step, Subject, always, node_ids
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.reference import explorer as reference
 
 N1, N2, N3 = NODES = node_ids(3)
 

@@ -13,9 +13,8 @@ from typing import Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from paxiom.model_check.explore.breadth_first import default_max_memory
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.coverage import with_coverage
+from paxiom.model_check.explore.diagnostics.coverage import with_coverage
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.compiling import (
@@ -40,10 +39,11 @@ from paxiom.model_check.explore.engine.search import Search, ViolationSite, new_
 from paxiom.model_check.explore.engine.state_graph import graph_size
 from paxiom.model_check.explore.engine.tables.images import is_small
 from paxiom.model_check.explore.engine.tracing import states_at_gst, trace_of
-from paxiom.model_check.explore.gst import search_after_gst
 from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
+from paxiom.model_check.explore.reference.breadth_first import default_max_memory
+from paxiom.model_check.explore.reference.gst import search_after_gst
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation, verdict_of
-from paxiom.model_check.explore.symmetry import Symmetry
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model

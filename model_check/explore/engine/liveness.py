@@ -33,8 +33,8 @@ from paxiom.model_check.explore.liveness.check import (
     worst,
 )
 from paxiom.model_check.explore.liveness.graph import Behaviour, GraphResult
+from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import LivenessResult, Verdict, Violation
-from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.semantics.global_state import GlobalState, observation
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property

@@ -40,7 +40,7 @@ from paxiom.model_check.explore.engine.memory import sparse, zeros
 from paxiom.model_check.explore.engine.store import LINE, Store
 from paxiom.model_check.explore.engine.tables.native import MemoryLimit, TablesFullError
 from paxiom.model_check.explore.engine.tables.steps import INITIAL_BATCH, Tables
-from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 

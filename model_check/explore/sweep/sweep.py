@@ -17,7 +17,7 @@ from itertools import chain
 from math import inf
 
 from paxiom.model_check.explore.clock import counting_cpu, now
-from paxiom.model_check.explore.confirmation import confirm
+from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.engine.compiling import (
     REDUCED,
     SEARCH,

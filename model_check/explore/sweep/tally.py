@@ -7,7 +7,7 @@ from dataclasses import fields, replace
 from hashlib import sha256
 from itertools import islice
 
-from paxiom.model_check.explore.gaps import VACUOUS, gaps_in
+from paxiom.model_check.explore.diagnostics.gaps import VACUOUS, gaps_in
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict, Violation
 from paxiom.model_check.explore.sweep.result import Searched, SweepResult, SweepSummary

@@ -17,16 +17,16 @@ from types import SimpleNamespace
 
 import psutil
 
-from paxiom.model_check.explore.breadth_first import default_max_memory
 from paxiom.model_check.explore.clock import counting_cpu, now
 from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import, require_ray
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.reference.breadth_first import default_max_memory
 from paxiom.model_check.explore.rerun import Counterexample
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.explore.simulation import WalkLimits
 from paxiom.model_check.explore.walks.fair import why_not_sampled
+from paxiom.model_check.explore.walks.result import WalkLimits
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.explore.walks.weighted import weighted_walks
 from paxiom.model_check.model.ranges import Point, Space

@@ -12,17 +12,16 @@ from dataclasses import dataclass, replace
 from random import Random
 
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.explore.gst import timer_names, unknown_timer
 from paxiom.model_check.explore.liveness.lasso import judge_lasso, result_on
+from paxiom.model_check.explore.reduction.unbounded_rounds import States
+from paxiom.model_check.explore.reference.gst import timer_names, unknown_timer
 from paxiom.model_check.explore.rerun import violation_at
 from paxiom.model_check.explore.result import Verdict, Violation
-from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.cursor import Cursor
-from paxiom.model_check.semantics.environment import Deliver, Event, Fail, Recover
 from paxiom.model_check.semantics.fairness import fairness
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -35,6 +34,7 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_state,
     violated_by_step,
 )
+from paxiom.model_check.semantics.outcomes import Deliver, Event, Fail, Recover
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.trace import Trace, across_gst, gst_suffix
 from paxiom.spec.property import Kind, Property

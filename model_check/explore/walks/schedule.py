@@ -21,12 +21,24 @@ from enum import StrEnum
 from random import Random
 
 from paxiom.impl.names import NodeId
+from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import Violation
-from paxiom.model_check.explore.unbounded_rounds import States
 from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Delivery, Fault, Status
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.cursor import Cursor
-from paxiom.model_check.semantics.environment import (
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    boot_combinations,
+    evaluate_property,
+    events_at,
+    has_several_starts,
+    observation,
+    satisfied,
+    transition,
+    violated_by_step,
+)
+from paxiom.model_check.semantics.outcomes import (
     ClientRequest,
     Deliver,
     Event,
@@ -46,18 +58,6 @@ from paxiom.model_check.semantics.environment import (
     memoized,
     outcomes,
     violated_bound,
-)
-from paxiom.model_check.semantics.global_state import (
-    GlobalState,
-    Transition,
-    boot_combinations,
-    evaluate_property,
-    events_at,
-    has_several_starts,
-    observation,
-    satisfied,
-    transition,
-    violated_by_step,
 )
 from paxiom.spec.property import Kind, Property
 

@@ -13,17 +13,17 @@ import numpy as np
 import psutil
 
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.confirmation import confirm
+from paxiom.model_check.explore.diagnostics.confirmation import confirm
+from paxiom.model_check.explore.diagnostics.overrides import Overrides
 from paxiom.model_check.explore.engine.compiling import WALKS, prepare
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.engine.tables.native import TablesFullError
-from paxiom.model_check.explore.overrides import Overrides
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
-from paxiom.model_check.explore.simulation import RandomWalkResult, WalkLimits
+from paxiom.model_check.explore.walks.result import RandomWalkResult, WalkLimits
 from paxiom.model_check.explore.walks.walkers import (
     ViolatingWalk,
     WalkBatch,

@@ -8,13 +8,13 @@ from random import Random
 import psutil
 
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.coverage import NO_EFFECT
-from paxiom.model_check.explore.gaps import never_pending
-from paxiom.model_check.explore.overrides import Overrides
+from paxiom.model_check.explore.diagnostics.coverage import NO_EFFECT
+from paxiom.model_check.explore.diagnostics.gaps import never_pending
+from paxiom.model_check.explore.diagnostics.overrides import Overrides
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
-from paxiom.model_check.explore.simulation import RandomWalkResult, WalkLimits
 from paxiom.model_check.explore.walks.fair import Evidence, FairRun, FairRuns, require_sampled
+from paxiom.model_check.explore.walks.result import RandomWalkResult, WalkLimits
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.hidden_state import requiring_purity

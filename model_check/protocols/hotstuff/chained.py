@@ -29,7 +29,7 @@ from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import ByzantineNodeCount, ProtocolModel, Views
-from paxiom.model_check.semantics.environment import out_of_order
+from paxiom.model_check.semantics.outcomes import out_of_order
 from paxiom.spec.properties.replicated_log import (
     LogHistory,
     applied_in_order,

@@ -19,7 +19,7 @@ from paxiom.impl.protocol import Fairness, Send
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.impl.roles import Roles
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.explore.confirmation import confirm
+from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
 from paxiom.model_check.explore.rerun import is_within_bounds
 from paxiom.model_check.explore.result import Violation
@@ -52,15 +52,6 @@ from paxiom.model_check.report.trace.format import (
 from paxiom.model_check.report.trace.source_lines import Sources, executed_lines, handler_of
 from paxiom.model_check.semantics.adapter import Adapter, adapters, with_views
 from paxiom.model_check.semantics.assumptions import assumptions
-from paxiom.model_check.semantics.environment import (
-    Deliver,
-    Envelope,
-    Forward,
-    LocalState,
-    Lose,
-    Outcome,
-    is_adapted,
-)
 from paxiom.model_check.semantics.global_state import (
     Flight,
     GlobalState,
@@ -84,6 +75,15 @@ from paxiom.model_check.semantics.in_flight import (
     envelopes_of,
     message_arguments,
     observed_messages,
+)
+from paxiom.model_check.semantics.outcomes import (
+    Deliver,
+    Envelope,
+    Forward,
+    LocalState,
+    Lose,
+    Outcome,
+    is_adapted,
 )
 from paxiom.model_check.semantics.purity.calls import call_user_code
 from paxiom.model_check.semantics.rounds import rounds_in, with_rounds

@@ -6,7 +6,7 @@ the correct protocol shows the purpose of the mutated rule.
 
 from dataclasses import dataclass, replace
 
-from paxiom.model_check.explore.confirmation import confirm
+from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import judge_lasso, verdict_on
 from paxiom.model_check.explore.rerun import Rerun, ScheduledStep, TraceMismatchError, rerun
 from paxiom.model_check.explore.result import Verdict, Violation

@@ -28,7 +28,8 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import layers, overrides
 from paxiom.model_check.report.trace.format import LinesRecord, SourceRecord
 from paxiom.model_check.semantics.adapter import Adapter
-from paxiom.model_check.semantics.environment import (
+from paxiom.model_check.semantics.global_state import Transition
+from paxiom.model_check.semantics.outcomes import (
     Deliver,
     Fire,
     LocalState,
@@ -37,7 +38,6 @@ from paxiom.model_check.semantics.environment import (
     in_order,
     sort_concurrent,
 )
-from paxiom.model_check.semantics.global_state import Transition
 from paxiom.model_check.semantics.purity.user_code import definition, is_standard, is_user_module
 from paxiom.model_check.semantics.trace import Trace
 

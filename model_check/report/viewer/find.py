@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import RAISED, Model

@@ -33,9 +33,9 @@ from paxiom import (
     node_ids,
     reachable,
 )
-from paxiom.model_check.explore.confirmation import INEXACT
-from paxiom.model_check.refinement.chain import _link
+from paxiom.model_check.explore.diagnostics.confirmation import INEXACT
 from paxiom.model_check.report.search import search_report
+from paxiom.model_check.verification.chain import _link
 from support.command import Run
 from support.explorers import Explore, both_explorers
 

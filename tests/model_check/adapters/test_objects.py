@@ -30,8 +30,8 @@ from paxiom import (
     simulate,
 )
 from paxiom.model_check.adapters.freezing import Freezer
-from paxiom.model_check.explore import confirmation
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.diagnostics import confirmation
 from paxiom.model_check.model.json_values import changes, to_json
 from paxiom.protocols import paxos
 from support.checkout import SOURCE

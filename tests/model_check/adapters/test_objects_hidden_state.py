@@ -25,7 +25,8 @@ from paxiom import (
     always,
     node_ids,
 )
-from paxiom.model_check.explore import confirmation, reference
+from paxiom.model_check.explore.diagnostics import confirmation
+from paxiom.model_check.explore.reference import explorer as reference
 
 Handler = Callable[[Any, str], object]
 

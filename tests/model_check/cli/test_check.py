@@ -11,7 +11,7 @@ from threading import Thread
 import pytest
 
 from paxiom.model_check import api, load
-from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.paxos.model import paxos
 from support.checkout import SOURCE

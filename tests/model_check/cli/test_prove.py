@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from paxiom import UserError, Verdict, prove
-from paxiom.model_check.refinement import proofs as proving
+from paxiom.model_check.verification import proofs as proving
 from paxiom.proofs.prove import Options, Proof, prove_all
 from paxiom.proofs.solving import SatResult
 from paxiom.spec.abstract import SPECS

@@ -131,7 +131,7 @@ def fix(monkeypatch: pytest.MonkeyPatch) -> Fix:
             received.update(options)
             return search(system)
 
-        monkeypatch.setattr("paxiom.model_check.refinement.inference.infer", infer)
+        monkeypatch.setattr("paxiom.model_check.verification.inference.infer", infer)
         return received
 
     return replace_search

@@ -12,7 +12,7 @@ import pytest
 
 from paxiom import Faults, Model, UserError, Verdict, verify
 from paxiom.model_check import api
-from paxiom.model_check.refinement import proofs as proving
+from paxiom.model_check.verification import proofs as proving
 from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove_all
 from paxiom.protocols import paxos
 from paxiom.spec.abstract.paxos import FlexiblePaxos

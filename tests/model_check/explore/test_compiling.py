@@ -13,9 +13,9 @@ import psutil
 import pytest
 
 from paxiom import Model, Vary, check, simulate
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import compiling, explorer
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.sweep.trials import Runner, Trial, local_workers
 from paxiom.model_check.explore.walks import simulate as simulator

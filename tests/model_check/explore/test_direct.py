@@ -34,10 +34,12 @@ from paxiom import (
     node_ids,
     values,
 )
-from paxiom.model_check.explore import breadth_first, direct, engine, growth
+from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.diagnostics import growth
 from paxiom.model_check.explore.liveness.check import check_labels
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
+from paxiom.model_check.explore.reference import breadth_first, direct
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.explore.walks.simulate import simulate

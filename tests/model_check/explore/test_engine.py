@@ -7,10 +7,10 @@ from contextlib import ExitStack
 import pytest
 
 from paxiom.impl.paxos import Paxos
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine.memory import infrequent_gc
 from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.protocols.paxos.mutants import IgnoresReportedVotes

@@ -5,9 +5,9 @@ from unittest.mock import patch
 import pytest
 from hypothesis import assume, given
 
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine.tables import images
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.model import Model
 from support.agreement import exhausted, summary
 from support.random.protocols import random_models

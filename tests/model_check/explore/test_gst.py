@@ -17,7 +17,8 @@ from paxiom.impl.protocol import Send
 from paxiom.impl.vr import Normal, Replica, ViewstampedReplication
 from paxiom.impl.vr import Timer as ViewTimer
 from paxiom.impl.zab import Nominee, Zab
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model

@@ -15,7 +15,6 @@ from typing import Any
 import pytest
 
 from paxiom import Delivery, Faults, Model, Network, Subject, Verdict
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore, handover, limits
 from paxiom.model_check.explore.engine.covering import search as covering
 from paxiom.model_check.explore.engine.covering import tables
@@ -23,6 +22,7 @@ from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.engine.covering.witness import Witness
 from paxiom.model_check.explore.engine.tables.handler_cache import HANDLER
 from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.result import INTERRUPTED, Result
 from paxiom.model_check.protocols.paxos.model import paxos

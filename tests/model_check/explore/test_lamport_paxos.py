@@ -9,7 +9,8 @@ cc6b616) on the module as of 32a32c7, down to Spec.
 
 import pytest
 
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model

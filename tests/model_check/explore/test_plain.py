@@ -9,9 +9,10 @@ from typing import Annotated, Any
 import pytest
 
 from paxiom import Model, ModelError, Subject, Vary, Verdict, check, eventually
-from paxiom.model_check.explore import breadth_first, plain, reference
 from paxiom.model_check.explore import check as choosing
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.reference import breadth_first, plain
+from paxiom.model_check.explore.reference import explorer as reference
 from support.agreement import by_engine, summary
 from support.asymmetric import ASYMMETRIC_MODELS
 from support.checkout import SOURCE

@@ -13,8 +13,8 @@ from hypothesis import strategies as st
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Decide, Protocol, Send, Step
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import NoMonitor

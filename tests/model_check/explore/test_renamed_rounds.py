@@ -13,8 +13,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from paxiom.model_check.explore import reference
-from paxiom.model_check.explore.unbounded_rounds import States
+from paxiom.model_check.explore.reduction.unbounded_rounds import States
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness

@@ -15,13 +15,13 @@ from paxiom.impl.ballots import Ballot
 from paxiom.impl.names import NodeId, Value, node_ids, values
 from paxiom.impl.paxos import Accepted, Vote
 from paxiom.impl.protocol import Send
-from paxiom.model_check.explore.renaming import Renaming, key
-from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.explore.reduction.renaming import Renaming, key
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Received
 from paxiom.model_check.semantics.budgets import Budgets, Loss, Submission
-from paxiom.model_check.semantics.environment import Deliver, Envelope, LocalState
+from paxiom.model_check.semantics.outcomes import Deliver, Envelope, LocalState
 from paxiom.spec.properties.consensus import ConsensusHistory, Decision
 from support.fault_free import paxos
 from support.gossip import Announce, GossipState, SendTo, gossip

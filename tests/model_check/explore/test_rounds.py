@@ -6,7 +6,7 @@ import pytest
 
 from paxiom.impl.protocol import Step
 from paxiom.impl.raft import Raft, RequestVote, Server
-from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Network
 from paxiom.model_check.model.errors import ModelError

@@ -12,11 +12,11 @@ from hypothesis import given
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
-from paxiom.model_check.explore.simulation import RandomWalkResult
 from paxiom.model_check.explore.walks import simulate as simulator
 from paxiom.model_check.explore.walks import walkers as walking
+from paxiom.model_check.explore.walks.result import RandomWalkResult
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
 from paxiom.model_check.model.errors import UserError

@@ -12,17 +12,22 @@ from paxiom.impl.names import Label, NodeId, node_ids, values
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.engine.tables.steps import Tables
-from paxiom.model_check.explore.symmetry import Symmetry, permute_by_node, rename_state, walk_orbit
+from paxiom.model_check.explore.reduction.symmetry import (
+    Symmetry,
+    permute_by_node,
+    rename_state,
+    walk_orbit,
+)
 from paxiom.model_check.model.environment import Delivery, Faults, Network, Status
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Budgets, Submission
-from paxiom.model_check.semantics.environment import Envelope, LocalState
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     initial_states,
     satisfied,
     successors,
 )
+from paxiom.model_check.semantics.outcomes import Envelope, LocalState
 from paxiom.spec.properties.consensus import ConsensusHistory
 from paxiom.spec.property import Subject, always
 from support.agreement import no_violation

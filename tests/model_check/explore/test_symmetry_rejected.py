@@ -8,12 +8,12 @@ import pytest
 from paxiom.impl.names import Label, NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model
-from paxiom.model_check.semantics.environment import Deliver, Fire, local_events
 from paxiom.model_check.semantics.global_state import network_events
+from paxiom.model_check.semantics.outcomes import Deliver, Fire, local_events
 from paxiom.model_check.semantics.values import difference
 from support.agreement import no_violation
 from support.asymmetric import ASYMMETRIC_MODELS, Broadcasting, SendMonitor

@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from paxiom.model_check import load
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.target import find

@@ -7,8 +7,8 @@ import pytest
 from paxiom.impl.names import NodeId
 from paxiom.impl.register import Querying, QuorumRegister, Stamped
 from paxiom.impl.requests import Read, Write
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults

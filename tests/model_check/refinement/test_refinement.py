@@ -10,7 +10,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.paxos import Paxos, Server, Vote
 from paxiom.impl.protocol import Effect, Reply, Step
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.reference import explore as explore_by_reference
+from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model

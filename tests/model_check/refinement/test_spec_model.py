@@ -6,7 +6,8 @@ from pathlib import Path
 import pytest
 
 from paxiom import check
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model

@@ -11,9 +11,9 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from paxiom import Report, Verdict, check, prove
-from paxiom.model_check.refinement import proofs
 from paxiom.model_check.report.junit import junit
 from paxiom.model_check.report.report import all_of
+from paxiom.model_check.verification import proofs
 from paxiom.proofs import quorum
 from paxiom.proofs.prove import Proof, ProofOutcome, prove_all
 from paxiom.proofs.solving import SatResult

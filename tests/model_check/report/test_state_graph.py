@@ -12,7 +12,7 @@ import pytest
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Protocol, Step
-from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import RAISED, Model

@@ -33,10 +33,11 @@ from paxiom import (
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import ChoiceError, Persist, at_most_one
 from paxiom.impl.service import Replicated
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine import search as engine_search
 from paxiom.model_check.explore.engine.tables import steps
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.walks.simulate import simulate

@@ -8,8 +8,8 @@ import pytest
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Send, Step
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError

@@ -32,8 +32,8 @@ from paxiom import (
     eventually,
     node_ids,
 )
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.report.search import search_report

@@ -13,8 +13,9 @@ from hypothesis import assume, given, settings
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Protocol, Step, broadcast
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import INTERFACES, Model, after_gst

@@ -6,11 +6,11 @@ import pytest
 
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Apply, Effect, Persist, Protocol, Send, Step
-from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.model.environment import Network, Requests
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.environment import partial_effects
+from paxiom.model_check.semantics.outcomes import partial_effects
 from support.agreement import both_hold
 from support.gossip import gossip
 

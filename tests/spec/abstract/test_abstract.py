@@ -10,7 +10,7 @@ from itertools import combinations
 
 import pytest
 
-from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
 from paxiom.spec.abstract import pbft, view_change

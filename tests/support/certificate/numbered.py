@@ -8,9 +8,10 @@ from typing import Any, NamedTuple, TypeVar
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics import environment, global_state
+from paxiom.model_check.semantics import global_state
+from paxiom.model_check.semantics import outcomes as environment
 from paxiom.model_check.semantics.budgets import Cost
-from paxiom.model_check.semantics.environment import Deliver, Envelope, Event, Lose, Outcome
+from paxiom.model_check.semantics.outcomes import Deliver, Envelope, Event, Lose, Outcome
 from paxiom.spec.property import Kind, Property, Subject
 from support.certificate.claim import Rejected, require
 

@@ -21,7 +21,7 @@ from paxiom.impl.runtime.deploy.local import MAIN, Processes
 from paxiom.impl.runtime.disk.data_dir import RefusedError, read_identity
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.testing.cluster.recorder import Recorder
+from paxiom.model_check.simulator.recorder import Recorder
 from paxiom.spec.properties.histories import LinearizabilityResult, overlap
 from support.live.faulty_node import MachineFault
 from support.live.proxies import HOST, Proxies

@@ -17,7 +17,7 @@ from paxiom.impl.runtime import node, upgrade
 from paxiom.impl.runtime.disk.disk import FileDisk
 from paxiom.impl.runtime.node import LoopClock
 from paxiom.impl.runtime.server import Server
-from paxiom.model_check.testing.cluster.short_logs import ShortJournal, with_short_log
+from paxiom.model_check.simulator.short_logs import ShortJournal, with_short_log
 
 
 class MachineFault(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -19,8 +19,8 @@ from hypothesis.internal.conjecture.data import ConjectureData
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send, Step, Steps
-from paxiom.model_check.explore.breadth_first import BreadthFirstSearch
-from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
+from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model, observe_nothing

@@ -22,7 +22,7 @@ from hypothesis import strategies as st
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.names import Label, NodeId, Value, node_ids, values
 from paxiom.impl.protocol import Decide, Effect, Fairness, Persist, Send, Step, Steps
-from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import NoMonitor

@@ -7,7 +7,7 @@ from typing import Any
 from hypothesis import strategies as st
 
 from paxiom import ByzantineProtocol, Model, NodeId, Property, Requests, Roles, Subject
-from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.spec.property import Kind
 from support.agreement import exhausted
 from support.random.properties import OBSERVERS, phase_of

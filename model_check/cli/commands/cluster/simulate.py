@@ -21,8 +21,8 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.report import Report, Row, lines
-from paxiom.model_check.testing.cluster import schedules
-from paxiom.model_check.testing.cluster.history_text import non_linearizable_rows
+from paxiom.model_check.simulator import schedules
+from paxiom.model_check.simulator.history_text import non_linearizable_rows
 
 
 def simulate(

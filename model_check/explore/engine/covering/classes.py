@@ -19,7 +19,7 @@ from paxiom.model_check.explore.engine.covering.steps import LocalSteps, Memo, d
 from paxiom.model_check.explore.engine.tables.outcomes import LOST, has_effect
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.semantics.environment import (
+from paxiom.model_check.semantics.outcomes import (
     Deliver,
     bypasses_handler,
     outcomes,

@@ -28,9 +28,9 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
     VIOLATION,
 )
 from paxiom.model_check.explore.engine.tables.steps import Tables
-from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.json_values import text_or_none
-from paxiom.model_check.semantics.environment import all_boots
+from paxiom.model_check.semantics.outcomes import all_boots
 from paxiom.model_check.semantics.purity.calls import logging_to
 
 MAX_TEXT = 4_000  # characters of a state or message; without budgets, one may grow exponentially

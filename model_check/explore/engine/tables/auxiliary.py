@@ -17,10 +17,10 @@ from paxiom.model_check.explore.engine.kernel.encoding import (
 from paxiom.model_check.explore.engine.tables.evaluations import Evaluations
 from paxiom.model_check.explore.engine.tables.interning import Interner
 from paxiom.model_check.explore.engine.tables.native import NativeTables
-from paxiom.model_check.explore.symmetry import walk_orbit
+from paxiom.model_check.explore.reduction.symmetry import walk_orbit
 from paxiom.model_check.semantics.budgets import Budgets
-from paxiom.model_check.semantics.environment import MonitorEvents
 from paxiom.model_check.semantics.global_state import extend_history
+from paxiom.model_check.semantics.outcomes import MonitorEvents
 
 _NONE = int(maps.NONE)
 

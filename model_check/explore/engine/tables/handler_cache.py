@@ -35,7 +35,7 @@ from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Received
 from paxiom.model_check.model.model import kind_name
-from paxiom.model_check.semantics.environment import (
+from paxiom.model_check.semantics.outcomes import (
     Deliver,
     Event,
     LocalState,

@@ -15,8 +15,8 @@ from paxiom.model_check.explore.engine.kernel.images import number_roles
 from paxiom.model_check.explore.engine.kernel.maps import NONE
 from paxiom.model_check.explore.engine.kernel.symmetry import Group
 from paxiom.model_check.explore.engine.tables.native import larger
-from paxiom.model_check.explore.renaming import key
-from paxiom.model_check.explore.symmetry import Symmetry, walk_orbit
+from paxiom.model_check.explore.reduction.renaming import key
+from paxiom.model_check.explore.reduction.symmetry import Symmetry, walk_orbit
 
 U32 = NDArray[np.uint32]
 # For groups up to this order, trying every element is faster than colour refinement.

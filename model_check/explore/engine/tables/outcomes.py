@@ -32,7 +32,9 @@ from paxiom.model_check.explore.engine.tables.native import NativeTables
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.liveness.check import fairness_action
 from paxiom.model_check.semantics.budgets import FirstStep, Loss
-from paxiom.model_check.semantics.environment import (
+from paxiom.model_check.semantics.fairness import fairness, is_progress
+from paxiom.model_check.semantics.global_state import Transition, observation
+from paxiom.model_check.semantics.outcomes import (
     Envelope,
     Event,
     LocalState,
@@ -40,8 +42,6 @@ from paxiom.model_check.semantics.environment import (
     Outcome,
     remaining_duplicate,
 )
-from paxiom.model_check.semantics.fairness import fairness, is_progress
-from paxiom.model_check.semantics.global_state import Transition, observation
 from paxiom.spec.property import Subject
 
 # Python's integers are faster than NumPy's.

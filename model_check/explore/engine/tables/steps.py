@@ -29,19 +29,19 @@ from paxiom.model_check.explore.engine.tables.interning import Interner
 from paxiom.model_check.explore.engine.tables.native import MAX_WORDS, NativeTables
 from paxiom.model_check.explore.engine.tables.outcomes import OutcomeEncoder, OutcomeTable
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
-from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.environment import (
-    Envelope,
-    LocalState,
-    Outcome,
-    violated_bound,
-)
 from paxiom.model_check.semantics.global_state import (
     boot_combinations,
     booted,
     observation,
+)
+from paxiom.model_check.semantics.outcomes import (
+    Envelope,
+    LocalState,
+    Outcome,
+    violated_bound,
 )
 
 _NONE = int(maps.NONE)

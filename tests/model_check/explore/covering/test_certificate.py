@@ -27,10 +27,10 @@ from paxiom import (
     Subject,
     node_ids,
 )
-from paxiom.model_check.explore.symmetry import Symmetry
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.events import MonitorEvent
 from paxiom.model_check.semantics.budgets import Budgets, Unnoticed
-from paxiom.model_check.semantics.environment import Envelope, LocalState
+from paxiom.model_check.semantics.outcomes import Envelope, LocalState
 from paxiom.spec.property import Kind
 from support.automata import Automata, to
 from support.certificate import checker
@@ -141,7 +141,7 @@ def test_the_checker_imports_no_explorer() -> None:
 
     modules = subprocess.check_output([sys.executable, "-c", code], cwd=tests, text=True)  # noqa: S603
 
-    assert "paxiom.model_check.semantics.environment" in modules.split()
+    assert "paxiom.model_check.semantics.outcomes" in modules.split()
     assert "paxiom.model_check.explore" not in modules.split()
 
 

@@ -32,9 +32,10 @@ from paxiom import (
     values,
 )
 from paxiom.model_check.adapters import supervision
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.tables import guesses
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.protocols import ben_or
 from paxiom.spec.property import Kind
 from support.covering import check_covering_first, covering_search, is_by_local_graph

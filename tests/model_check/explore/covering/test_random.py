@@ -8,12 +8,13 @@ from typing import Any
 import pytest
 
 from paxiom import Model, Roles
-from paxiom.model_check.explore import engine, reference
+from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.engine.covering import search, tables
 from paxiom.model_check.explore.engine.covering.classes import DEAD
 from paxiom.model_check.explore.engine.covering.search import CoveringSearch, Passes
 from paxiom.model_check.explore.engine.kernel import covering as kernel
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.global_state import has_several_starts
 from support.certificate.checker import certify

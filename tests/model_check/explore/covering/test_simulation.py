@@ -18,9 +18,9 @@ from paxiom import (
     Subject,
     values,
 )
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine.covering import search, simulation
 from paxiom.model_check.explore.engine.covering.simulation import Simulation
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.spec.property import Kind
 from support.covering import (

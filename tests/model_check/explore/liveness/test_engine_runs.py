@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 from hypothesis import assume, given
 
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore, state_graph, store
 from paxiom.model_check.explore.liveness import graph as graphs
 from paxiom.model_check.explore.liveness.graph import Graph, GraphResult
 from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict
 from paxiom.model_check.model.model import Model
 from paxiom.spec.property import Subject, always_eventually, stays_reachable

@@ -22,7 +22,7 @@ from paxiom import (
     eventually,
     node_ids,
 )
-from paxiom.model_check.explore import breadth_first
+from paxiom.model_check.explore.reference import breadth_first
 
 
 @dataclass(frozen=True)

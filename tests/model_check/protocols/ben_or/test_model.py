@@ -3,8 +3,8 @@
 import pytest
 
 from paxiom.impl.ben_or import BenOr
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.ben_or.model import ben_or
 from support.agreement import summary

@@ -1,8 +1,8 @@
 """Every rule of OM(1) has a mutant, and both explorers agree on three generals."""
 
 from paxiom.impl.byzantine.oral_messages import OralMessages
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.protocols.generals.model import generals
 from support.agreement import summary
 from support.mutants import killed, rules

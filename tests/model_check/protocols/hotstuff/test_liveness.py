@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block
-from paxiom.model_check.explore import reference
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.hotstuff.liveness import ViewState, hotstuff_liveness, pruned
 from paxiom.model_check.protocols.hotstuff.mutants import TwoPhases

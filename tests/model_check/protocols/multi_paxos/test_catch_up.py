@@ -7,7 +7,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore, Put
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.testing.cluster.cluster import Simulation
+from paxiom.model_check.simulator.cluster import Simulation
 from paxiom.protocols import multi_paxos
 from support.agreement import no_violation
 from support.mutants import explore

@@ -3,8 +3,8 @@
 import pytest
 
 from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError

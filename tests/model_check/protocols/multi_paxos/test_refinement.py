@@ -6,7 +6,7 @@ import pytest
 
 from paxiom.impl.multi_paxos import Acceptor, Candidate, MultiPaxos, Promise, Vote
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.reference import explore as explore_by_reference
+from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
 from support.agreement import no_violation
 from support.fault_free import multi_paxos

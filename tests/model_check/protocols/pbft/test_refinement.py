@@ -8,7 +8,7 @@ import pytest
 from paxiom.impl.byzantine.pbft import Pbft, Replica
 from paxiom.impl.protocol import Reply, Step
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.reference import explore as explore_by_reference
+from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import NoInstanceError
 from paxiom.model_check.protocols.pbft.model import pbft

@@ -9,8 +9,8 @@ at any time, which is the worst case for safety.
 
 import pytest
 
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from support.agreement import exhausted, holds, summary
 from support.fault_free import raft

@@ -3,8 +3,8 @@
 import pytest
 
 from paxiom.impl.raft import Raft
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.raft.model import raft
 from paxiom.model_check.protocols.raft.mutants.elections import WinsWithHalfTheVotes

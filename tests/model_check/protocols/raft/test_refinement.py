@@ -5,10 +5,10 @@ from typing import Any
 import pytest
 
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.reference import explore as explore_by_reference
+from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.environment import Lose
+from paxiom.model_check.semantics.outcomes import Lose
 from support.agreement import no_violation
 from support.fault_free import raft
 from support.mutants import KnownMutant, killed

@@ -10,8 +10,8 @@ from paxiom import check
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Step
 from paxiom.impl.vr import Recovery, Replica, ViewstampedReplication
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError

@@ -9,7 +9,7 @@ from paxiom.impl.protocol import Apply, Effect, Reply, Step
 from paxiom.impl.requests import Request
 from paxiom.impl.vr import Replica, ViewstampedReplication
 from paxiom.model_check.explore.engine import explore
-from paxiom.model_check.explore.reference import explore as explore_by_reference
+from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model

@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from paxiom.impl.zab import Zab
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError

@@ -1,7 +1,7 @@
 """Zyzzyva with a Byzantine node: both explorers agree."""
 
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.protocols.zyzzyva.model import zyzzyva
 from support.agreement import no_violation, summary
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.json_values import to_json

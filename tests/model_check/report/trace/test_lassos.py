@@ -10,7 +10,7 @@ from paxiom.impl.names import NodeId
 from paxiom.impl.paxos import Accepted, Paxos, Server
 from paxiom.impl.protocol import Step
 from paxiom.model_check.explore import engine
-from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Network

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from hypothesis import assume, given
 
-from paxiom.model_check.explore import reference
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.simulate import simulate

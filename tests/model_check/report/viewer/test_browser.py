@@ -7,7 +7,7 @@ import pytest
 
 from paxiom import Network, Run, after_gst, check
 from paxiom.impl.protocol import Send, Step
-from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import compare_replay
 from paxiom.spec.property import Kind, Subject

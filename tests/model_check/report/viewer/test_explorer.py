@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from paxiom import Bound, Protocol, Send, Step, check, node_ids
-from paxiom.model_check.explore.reference import explore
+from paxiom.model_check.explore.reference.explorer import explore
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.report.trace.recording import behaviour_document

@@ -1,0 +1,324 @@
+"""Checks the verdicts on existing code: a violation is confirmed, and a complete search is audited.
+
+A search sees existing code only through the stored states of an adapter. To confirm a
+counterexample, its events are therefore given to live nodes, which are never stored or restored,
+and which receive each other's own messages and records. A crash between two effects discards the
+node and its remaining effects. Nodes of ordinary protocols are pure, and need no confirmation.
+"""
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Sequence
+from contextlib import closing
+from dataclasses import replace
+from functools import reduce
+from itertools import zip_longest
+from typing import Any, NoReturn
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Effect, Persist, Send, Step
+from paxiom.model_check.explore.clock import now
+from paxiom.model_check.explore.liveness.lasso import verdict_on
+from paxiom.model_check.explore.result import Result, Verdict, Violation
+from paxiom.model_check.model.environment import Delivery, Status
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import RAISED, Model
+from paxiom.model_check.semantics.adapter import (
+    TIME_PASSES,
+    Adapter,
+    AdapterError,
+    LiveEffect,
+    LiveNode,
+    LiveState,
+    adapters,
+)
+from paxiom.model_check.semantics.budgets import Submission
+from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.global_state import GlobalState, Transition, boots_of
+from paxiom.model_check.semantics.outcomes import (
+    Deliver,
+    Envelope,
+    Fire,
+    HandlerCall,
+    LocalState,
+    Outcome,
+    Recover,
+    handler_call_for,
+    in_order,
+    local_events,
+    sort_concurrent,
+)
+from paxiom.model_check.semantics.purity.calls import collect, describe_error, offered
+from paxiom.model_check.semantics.trace import Trace, gst_suffix
+
+MIN_AUDIT_BUDGET = 3_000  # checks; a larger search gets as many as it made handler calls
+IDLE_HOURS = 100  # for which the live nodes of a deadlock must stay as they are
+HANDLERS = "start", "recover", "receive", "fire", "request", "tick", "disconnected"
+INEXACT = "existing code is compared by stored states, which may leave something out"
+REMEDY = (
+    "The nodes are nondeterministic, or their stored states leave something out. Capture all of a "
+    "node's state, check caches= and horizon=, and route its clocks, random numbers and I/O "
+    "through the harness"
+)
+
+
+def vetted(model: Model, result: Result, handler_calls: int) -> Result:
+    """Confirm the violation of a search, or audit a complete one; raise AdapterError on failure.
+
+    With an adapter, HOLDS becomes PASSED. A lasso through partial states makes the search
+    INCOMPLETE, since real nodes need not return to the same state. A deadlock is reported as usual.
+    """
+    if not adapters(model):
+        return result
+    verdict = Verdict.PASSED if result.verdict is Verdict.HOLDS else result.verdict
+    result, violation = replace(result, verdict=verdict, inexact=INEXACT), result.violation
+    if violation and _is_temporal(model, violation) and _may_be_false(model, violation.trace):
+        stopped = f"found a counterexample to {violation.name!r} that may not be real"
+        return replace(
+            result, verdict=Verdict.INCOMPLETE, violation=None, liveness=None, stopped=stopped
+        )
+    confirm(model, violation)
+    if violation or result.stopped:
+        return result
+    start, budget = now(), max(MIN_AUDIT_BUDGET, handler_calls)
+    checks = sum(each.audit(budget) for each in adapters(model))
+    return replace(result, audit_checks=checks, seconds=result.seconds + now() - start)
+
+
+def _is_temporal(model: Model, violation: Violation) -> bool:
+    return any(x.kind.is_temporal and x.name == violation.name for x in model.all_properties)
+
+
+def _may_go_on(model: Model, trace: Trace) -> bool:
+    """Whether a trace has a cycle, or ends where an event may change a real node."""
+    left = {op for op, _ in trace.end.budgets.left}
+    requests = (x.per_node is None or Submission(n) in left for n, x in model.requests_at.items())
+    events = (event for local in trace.end.locals for event in local_events(model, local))
+    timers = (isinstance(each, Fire) and each.timer != TIME_PASSES for each in events)
+    has_cycle = trace.cycle_start not in (None, len(trace))
+    return has_cycle or bool(trace.end.flight) or any(requests) or any(timers)
+
+
+def _may_be_false(model: Model, trace: Trace) -> bool:
+    """Whether a trace is no deadlock, and stays among states of which one is partial."""
+    if not _may_go_on(model, trace):
+        return False
+    cycle = () if trace.cycle_start is None else trace.steps[trace.cycle_start :]
+    for state in (trace.end, *(step.target for step in cycle if step.target)):
+        for node, local in zip(model.nodes, state.locals, strict=True):
+            adapter, is_up = model.protocol_of(node), local.status is Status.UP
+            if is_up and isinstance(adapter, Adapter) and adapter.is_partial(local.state):
+                return True
+    return False
+
+
+def confirm(model: Model, violation: Violation | None) -> None:
+    """Raise AdapterError unless live nodes reproduce a violation and violate the same property.
+
+    This does nothing if there is no violation, or if the model has no adapter.
+    """
+    if violation is None or not adapters(model):
+        return
+    confirmed = model._cache["confirmed"]  # keyed by id(); the entry keeps the violation alive
+    if id(violation) in confirmed:
+        return
+    trace = violation.trace
+    with closing(_Cluster(model, violation.name)) as cluster:
+        states = [cluster.boot(trace.initial), *map(cluster.take, trace.steps)]
+        for step in () if trace.cycle_start is None else trace.steps[trace.cycle_start :]:
+            cluster.take(step)  # a second round shows that the cycle can repeat
+        if _is_temporal(model, violation) and not _may_go_on(model, trace):
+            states[-1] = cluster.idle()
+    if not _violates(model, violation, states):
+        cluster.reject("at its end", "the property holds on the live nodes")
+    confirmed[id(violation)] = violation
+
+
+def _violates(model: Model, violation: Violation, live: Sequence[tuple[LocalState, ...]]) -> bool:
+    """Evaluate the violated property again, with these local states in the states of the trace."""
+    if violation.name == RAISED:  # the live node has raised too
+        return True
+    model, stored = gst_suffix(model, violation.trace)
+    (prop,) = (each for each in model.properties if each.name == violation.name)
+    first, *others = live[-len(stored) - 1 :]
+    steps = (
+        replace(step, target=step.target and replace(step.target, locals=each))
+        for step, each in zip(stored.steps, others, strict=True)
+    )
+    trace = replace(stored, initial=replace(stored.initial, locals=first), steps=tuple(steps))
+    model = replace(model, properties=(prop,))  # a copy, so that no cache keeps a live state
+    if prop.kind.is_temporal:
+        return verdict_on(model, trace, prop) is verdict_on(model, stored, prop)
+    cursor = reduce(
+        Cursor.after, trace.steps, Cursor(model, Trace(trace.initial, ()), trace.initial)
+    )
+    return cursor.has_raised or bool(cursor.violated())
+
+
+class _Cluster:
+    """Live nodes that follow a trace, with their disks and the messages that they have sent."""
+
+    state: GlobalState  # the state that the trace has reached
+
+    def __init__(self, model: Model, violated: str) -> None:
+        self.model, self.violated, self.steps = model, violated, 0
+        # A timer whose budget is 0 has no handler to call, but may still fire after GST.
+        self.unbudgeted = replace(model, timer_budgets={})
+        self.nodes: dict[NodeId, tuple[LiveNode, LiveState]] = {}
+        self.disks: dict[NodeId, object] = {}
+        # For each stored message, the payloads of all its copies so far, oldest first.
+        self.payloads = defaultdict[tuple[Any, NodeId, Hashable], list[object]](list)
+
+    def close(self) -> None:
+        """Close all nodes."""
+        for live, _ in self.nodes.values():
+            live.close()
+
+    def reject(self, where: str, difference: str) -> NoReturn:
+        """Raise AdapterError."""
+        raise AdapterError(
+            f"model {self.model.name!r}: live nodes do not confirm the counterexample to "
+            f"{self.violated!r}: {where}, {difference}. {REMEDY}"
+        )
+
+    def boot(self, state: GlobalState) -> tuple[LocalState, ...]:
+        """Start all nodes, and return their local states."""
+        self.state, starts = state, boots_of(self.model, state)
+        if starts is None:
+            self.reject("before the first step", "the nodes start in other states")
+        for node, outcome in zip(self.model.nodes, starts, strict=True):
+            call = HandlerCall("start", self.model.protocol_of(node).start, (node,))
+            self._handle(node, call, outcome)
+        return self._locals()
+
+    def take(self, step: Transition) -> tuple[LocalState, ...]:
+        """Take a step, and return the local states after it."""
+        node, event, after = step.node, step.event, step.outcome.local
+        self.steps += 1
+        local = self.state.locals[self.model.nodes.index(node)]
+        call = handler_call_for(self.unbudgeted, node, local, event)
+        if call and (local.status is Status.UP or isinstance(event, Recover)):
+            envelope = event.envelope if isinstance(event, Deliver) else None
+            self._handle(node, call, step.outcome, envelope)
+        if after.status is not Status.UP and node in self.nodes:
+            self.nodes.pop(node)[0].close()
+        if after.disk is None:
+            self.disks.pop(node, None)
+        self.state = step.target or self.state
+        return self._locals()
+
+    def idle(self) -> tuple[LocalState, ...]:
+        """Let time pass in a deadlock, which may wait for an age that stored states clamp."""
+        event = "fire", (TIME_PASSES,), ()
+        for node, (live, before) in self.nodes.items():
+            timers = {*live.timers()}
+            events = (event,) * IDLE_HOURS if TIME_PASSES in timers else ()
+            self.nodes[node] = live, LiveState(node, self.steps + 1, (*before.events, *events))
+            for each in events:
+                live.handle(*each)
+                for timer in in_order(self.model, {*live.timers()} - timers):
+                    raise AdapterError(
+                        f"model {self.model.name!r}: the search has found a deadlock, but {node} "
+                        f"has the timer {timer!r} once more time has passed. Raise horizon="
+                    )
+        return self._locals()
+
+    def _locals(self) -> tuple[LocalState, ...]:
+        return tuple(
+            replace(local, state=self.nodes[node][1]) if node in self.nodes else local
+            for node, local in zip(self.model.nodes, self.state.locals, strict=True)
+        )
+
+    def _handle(
+        self, node: NodeId, call: HandlerCall, outcome: Outcome, envelope: Envelope | None = None
+    ) -> None:
+        """Give an event to a live node, and compare what it does with the step of the search."""
+        adapter = self.model.protocol_of(node)
+        if not isinstance(adapter, Adapter):
+            return
+        handler = next(each for each in HANDLERS if getattr(adapter, each, None) == call.handler)
+        where = f"at step {self.steps}, {call.action} at {node}"
+        arguments = call.arguments[1:]
+        if handler in ("start", "recover"):
+            self.nodes[node] = adapter.launch(node), LiveState(node, self.steps, ())
+            arguments = (node,) if handler == "start" else (node, self.disks.get(node))
+        elif envelope:
+            arguments = envelope.source, self._payload(adapter, envelope)
+        expected = None if outcome.error else self._step(call, outcome)
+        event = handler, arguments, adapter.choices(handler, call.arguments, expected)
+        live, before = self.nodes[node]
+        self.nodes[node] = live, LiveState(node, self.steps, (*before.events, event))
+        effects, error = list[LiveEffect](), None
+        try:
+            effects += live.handle(*event)
+        except (ModelError, KeyboardInterrupt):
+            raise
+        except BaseException as raised:  # noqa: BLE001 - the search may have seen it too
+            error = describe_error(raised)
+        if str(error).partition(":")[0] != str(outcome.error).partition(":")[0]:
+            raises = error or "nothing", outcome.error or "nothing"
+            self.reject(where, "the node raises {}, but in the search it raised {}".format(*raises))
+        if error:
+            return
+        expected = expected or Step(call.arguments[0])
+        if difference := self._difference(adapter, live, effects, expected):
+            self.reject(where, difference)
+        self._execute(node, effects, outcome.executed_effects)
+
+    def _step(self, call: HandlerCall, outcome: Outcome) -> Step[Any] | None:
+        """Return the handler's step that has this outcome, which a fault may have cut short."""
+        steps = {
+            Step(each.state, sort_concurrent(self.model.nodes, each.effects)): each
+            for each in offered(collect(str, call.handler(*call.arguments)))
+        }
+        number, count = outcome.alternative or (1, 1)
+        if not steps and outcome.local.state == call.arguments[0]:
+            return None  # the node ignores the event
+        step: Step[Any] | None = None
+        if len(steps) == count:
+            step = steps[in_order(self.model, steps)[number - 1]]
+        if step is None or not (outcome.fault or step.state == outcome.local.state):
+            self.reject(f"at step {self.steps}", f"{call.action} gives a new result when repeated")
+        return step
+
+    def _difference(
+        self, adapter: Adapter[Any], live: LiveNode, effects: list[LiveEffect], step: Step[Any]
+    ) -> str | None:
+        """Say how a live node and its effects differ from a step of the search, if they do."""
+        got = sort_concurrent(self.model.nodes, (each.effect for each in effects))
+        for one, other in zip_longest(got, sort_concurrent(self.model.nodes, step.effects)):
+            if one != other:
+                return f"the node has the effect {one!r}, but the search has {other!r}"
+        if difference := live.difference(step.state):
+            return difference
+        timers = [
+            in_order(self.model, {*(each or ())})
+            for each in (live.timers(), adapter.timers(step.state))
+        ]
+        text = "the node has the timers {}, but the search has {}"
+        return None if timers[0] == timers[1] else text.format(*timers)
+
+    def _execute(self, node: NodeId, effects: list[LiveEffect], executed: Iterable[Effect]) -> None:
+        """Send and persist the payloads of those effects that the trace executes."""
+        model = self.model
+        for effect in executed:
+            index = next((at for at, each in enumerate(effects) if each.effect == effect), None)
+            if index is None:
+                self.reject(f"at step {self.steps}", f"{node} does not have the effect {effect!r}")
+            payload = effects.pop(index).payload
+            if isinstance(effect, Persist):
+                self.disks[node] = payload
+            elif isinstance(effect, Send) and (
+                type(model.protocol_of(effect.to)) is type(model.protocol_of(node))
+            ):
+                source = node if model.network.senders else None
+                self.payloads[source, effect.to, effect.message].append(payload)
+
+    def _payload(self, adapter: Adapter[Any], envelope: Envelope) -> object:
+        """Return the payload of the oldest copy of a message that is still in flight."""
+        sent = self.payloads[envelope.source, envelope.to, envelope.message]
+        flight = dict(self.state.flight)
+        if self.model.network.delivery is Delivery.FIFO:
+            copies = flight.get((envelope.source, envelope.to), ()).count(envelope.message)
+        else:
+            copies = flight.get(envelope, 1)
+        return sent[-copies:][0] if sent else adapter.payload(envelope.message)

@@ -1,0 +1,246 @@
+"""Coverage warnings: messages, timers, requests and overridden rules that had no effect.
+
+These diagnostics only observe the calls that a search makes, so they cannot change the search.
+"""
+
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from functools import wraps
+from typing import Any, Concatenate, ParamSpec, get_args, get_origin
+
+from paxiom.impl.byzantine.protocol import ByzantineProtocol
+from paxiom.impl.log_protocol import LogProtocol
+from paxiom.impl.protocol import Protocol, Step
+from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.explore.diagnostics.confirmation import vetted
+from paxiom.model_check.explore.diagnostics.gaps import Gap
+from paxiom.model_check.explore.diagnostics.growth import growth_warnings
+from paxiom.model_check.explore.diagnostics.overrides import HANDLERS, Overrides
+from paxiom.model_check.explore.result import Result, Verdict
+from paxiom.model_check.model.environment import FAULTS, Status
+from paxiom.model_check.model.events import Received
+from paxiom.model_check.model.json_values import short, to_json
+from paxiom.model_check.model.model import INTERFACES, Model, kind_name
+from paxiom.model_check.model.options import spelling
+from paxiom.model_check.semantics.adapter import TIME_PASSES, Adapter
+from paxiom.model_check.semantics.purity.calls import Invocation, differ, offered
+from paxiom.model_check.semantics.purity.dependencies import identity
+from paxiom.model_check.semantics.purity.hidden_state import (
+    reject_empty_observations,
+    requiring_purity,
+)
+from paxiom.spec.property import Kind, Subject
+
+Limits = ParamSpec("Limits")
+NO_EFFECT = {
+    "receive": "{} is sent but never handled; does receive() recognize it?",
+    "fire": "timer {} never changes anything: does fire() return a new state or an effect?",
+    "request": "request {} never changes anything; does request() return a Step?",
+}
+ENABLED_BY = {"request": "requests=", "tick": "skew=", "disconnected": "--resets"}
+RECENT_STATES = 1000  # how many recent local states are examined for unbounded growth
+
+
+def with_coverage(
+    explore: Callable[Concatenate[Model, Limits], Result],
+) -> Callable[Concatenate[Model, Limits], Result]:
+    """Decorate an explorer to reject impure models and to add coverage warnings to its result.
+
+    With adapters, the result is also confirmed or audited.
+    """
+
+    @wraps(explore)
+    def wrapper(model: Model, /, *limits: Limits.args, **keywords: Limits.kwargs) -> Result:
+        coverage = _Coverage(model)
+        with requiring_purity(model, coverage.record) as log:
+            after_gst = model.after_gst and replace(model.after_gst)  # copies have no caches
+            result = explore(replace(model, after_gst=after_gst), *limits, **keywords)
+            if result.stopped:  # an incomplete search proves nothing, so skip the purity check
+                log.calls.clear()
+        for observe in model.observers if result else ():
+            if coverage.observed_none[identity(observe)] == {True}:
+                reject_empty_observations(model, observe)
+        warnings = list(too_many_byzantine(model))
+        gaps = [Gap(each, is_open=True) for each in warnings]
+        if result.verdict is not Verdict.VIOLATED:
+            timers = [*coverage.unknown_timers()]
+            others = [*coverage.unchecked(result), *coverage.unused(result)]
+            gaps += timers + others
+            warnings += _open(timers)
+            is_partial = result.stopped and (result.liveness is None or result.states_after_gst)
+            warnings += (
+                growth_warnings(model, result, coverage.latest) if is_partial else _open(others)
+            )
+        result = replace(result, gaps={gap.text: gap.is_open for gap in gaps})
+        result = replace(result, warnings=tuple(warnings), overrides=coverage.overrides.differed)
+        return vetted(model, result, coverage.handled)
+
+    return wrapper
+
+
+def _open(gaps: list[Gap]) -> list[str]:
+    return [gap.text + gap.advice for gap in gaps if gap.is_open]
+
+
+def too_many_byzantine(model: Model) -> Iterator[str]:
+    """Warn if more nodes may be Byzantine than the protocol tolerates."""
+    for protocol in model.protocols if model.faults.byzantine else ():
+        fallible = [node for node in protocol.nodes if node in model.fallible]
+        byzantine = min(model.faults.byzantine, len(fallible))
+        tolerated = model.adversary(fallible[0]).tolerates if fallible else None
+        if tolerated is not None and byzantine > tolerated:
+            share, limit = f"{byzantine} of {len(protocol.nodes)}", tolerated or "none"
+            yield f"{share} nodes may be Byzantine, but the protocol tolerates {limit}"
+
+
+class _Coverage:
+    def __init__(self, model: Model) -> None:
+        self.model = model
+        # Maps (handler, kind of event) to whether such an event ever had an effect.
+        self.events: dict[tuple[str, str], bool] = {}
+        self.overrides = Overrides(model)
+        after = model.after_gst or model
+        rules = filter(None, map(after.heartbeat_rule, after.nodes))
+        self.heartbeat_rules = {*map(identity, rules)}
+        self.has_heartbeat = False
+        self.handled = 0  # the number of messages, timers and requests given to handlers
+        self.latest = deque[Any](maxlen=RECENT_STATES)
+        self.called = set[tuple[int, int]]()  # the identities of the functions that were called
+        self.handlers = {
+            identity(getattr(protocol, name)): name
+            for protocol in model.protocols
+            for name in HANDLERS
+            if hasattr(protocol, name)
+        }
+        # For each role's observe, the values of "observe(...) is None" seen so far.
+        self.observed_none = {identity(each): set[bool]() for each in model.observers}
+
+    def record(self, call: Invocation, result: object) -> None:
+        """Record a call made by the search and, for a handler, whether it had an effect."""
+        self.called.add(key := identity(call.function))
+        if key in self.observed_none:
+            self.observed_none[key].add(result is None)
+        if key in self.heartbeat_rules and result:  # the message has an effect on timers
+            self.has_heartbeat = self.events["receive", kind_name(call.arguments[-1])] = True
+        self.overrides.record(call, result)
+        name = self.handlers.get(key, "")
+        for timer in result if name == "timers" and isinstance(result, Iterable) else ():
+            if timer == TIME_PASSES or self.model.timer_budgets.get(kind_name(timer)) == 0:
+                self.events["fire", kind_name(timer)] = True  # it is not expected to have an effect
+        if name not in NO_EFFECT:
+            return
+        self.handled += 1
+        state, inputs = call.arguments[0], call.arguments[1:]
+        event = name, short(to_json(inputs[0])) if name == "request" else kind_name(inputs[-1])
+        self.events.setdefault(event, False)
+        for step in offered(result):
+            if isinstance(step, Step):
+                self.latest.append(step.state)
+                if not self.events[event]:
+                    changes = step.effects or differ(step.state, state)
+                    self.events[event] = bool(changes or self._is_watched(name, inputs))
+
+    def _is_watched(self, name: str, inputs: tuple[Any, ...]) -> bool:
+        """Whether the monitor reacts to a message, even if the node ignores it."""
+        return name == "receive" and any(
+            self.model.monitor.watches(Received(node, *inputs)) for node in self.model.nodes
+        )
+
+    def unknown_timers(self) -> Iterator[Gap]:
+        """Yield a gap for each timer budget, which is open if its timer was never set."""
+        timers = sorted(kind for handler, kind in self.events if handler == "fire")
+        known = f"the timers are {', '.join(timers)}" if timers else "no timer was set"
+        for name in sorted(self.model.timer_budgets):
+            text = f"timer_budgets= names the unknown timer {name!r}, so it bounds nothing"
+            yield Gap(text, name not in timers, f": {known}")
+
+    def unchecked(self, result: Result) -> Iterator[Gap]:
+        """Yield a gap for each property, which is open if it was never evaluated."""
+        for prop in self.model.properties if result.transitions or result.actions else ():
+            if prop.kind is not Kind.REACHABLE:
+                is_per_message = prop.subject is Subject.MESSAGE
+                needed = "a message in flight between" if is_per_message else "enough"
+                text = f"{prop.name!r} was never evaluated: no state has {needed} nodes that are up"
+                yield Gap(text, identity(prop.predicate) not in self.called)
+
+    def unused(self, result: Result) -> Iterator[Gap]:
+        """Yield a gap for each part of the protocol, which is open if the part had no effect."""
+        if isinstance(self.model.protocol, TransitionSystem):  # most calls were not recorded
+            for name in self.model.protocol.actions:
+                text = f"action {name} is never taken: check its guard"
+                yield Gap(text, name not in result.actions)
+            return
+        for (handler, kind), had_effect in sorted(self.events.items()):
+            yield Gap(NO_EFFECT[handler].format(kind), not had_effect)
+        synchrony = self.model.after_gst and self.model.after_gst.synchrony
+        defaults = Protocol.is_heartbeat, LogProtocol.is_heartbeat
+        has_rule = any(type(each).is_heartbeat not in defaults for each in self.model.protocols)
+        if synchrony and (synchrony.heartbeats or (has_rule and synchrony.heartbeats is None)):
+            predicate = "heartbeats=" if synchrony.heartbeats else "is_heartbeat()"
+            text = (
+                f"{predicate} is true of no message that a fair timer sends after GST, so it "
+                "resets no election timer. Replies and election messages do not count"
+            )
+            yield Gap(text, not self.has_heartbeat)
+        called = {handler for handler, _ in self.events}
+        if _defines(self.model, "fire"):
+            text = "fire() is never called: timers() returns no timer in any state"
+            yield Gap(text, "fire" not in called)
+        if _defines(self.model, "receive") and len(self.model.nodes) > 1:
+            yield Gap("receive() is never called: no node sends anything", "receive" not in called)
+        unused_handlers = _unused_handlers(self.model)
+        sent = {kind for handler, kind in self.events if handler == "receive"}
+        messages = {
+            kind: type(each) for each in self.model.protocols for kind in declared(type(each))
+        }
+        for kind, protocol in messages.items():
+            if kind in sent or not (unused_handlers or self.model.expected_actions):
+                text = f"never sent: {kind}, which {protocol.__name__} declares as a message"
+                yield Gap(text, kind not in sent)
+        yield from self.overrides.gaps(unused_handlers, _advice(self.model, result))
+
+
+def _advice(model: Model, result: Result) -> str:
+    """Return the ways to reach more of the protocol: only bounds that pruned, and what is off."""
+    is_possible = {
+        Status.DOWN: _defines(model, "recover"),
+        Status.STOPPED: model.network.resets is not None,  # otherwise it looks like a slow node
+        Status.BYZANTINE: any(isinstance(each, ByzantineProtocol) for each in model.protocols),
+    }
+    faults = (at for at in FAULTS if at not in model.faults.limits and is_possible[at.status])
+    flags = ", ".join(f"--{spelling(each.plural)}" for each in faults)
+    off = [*model._off, *(ENABLED_BY[x] for x in _unused_handlers(model) if x in ENABLED_BY)]
+    ways = [f"raise the bounds ({', '.join(result.pruned)})"] if result.pruned else []
+    ways += [f"allow more faults (in faults=, or with {flags})"] if flags else []
+    ways += [f"set what is zero, off or unset ({', '.join(off)})"] if off else []
+    return f": {', or '.join([*ways, 'try --sweep'])}"
+
+
+def _unused_handlers(model: Model) -> list[str]:
+    """Return the optional handlers that the protocol defines but the model never calls."""
+    handlers = {
+        "request": model.requests,
+        "recover": model.faults.allow_recovery,
+        "tick": model.skew,
+        "disconnected": model.network.resets is not None,
+    }
+    return [name for name, used in handlers.items() if not used and _defines(model, name)]
+
+
+def _defines(model: Model, handler: str) -> bool:
+    """Whether the protocol of some role defines an optional handler; adapters define them all."""
+    default = getattr(Protocol, handler)
+    protocols = (each for each in model.protocols if not isinstance(each, Adapter))
+    return any(getattr(type(each), handler) is not default for each in protocols)
+
+
+def declared(protocol: type) -> list[str]:
+    """Return the names of a protocol's message types: A and B for ``Protocol[State, A | B]``."""
+    for base in protocol.__mro__:
+        for declared in base.__dict__.get("__orig_bases__", ()):
+            if get_origin(declared) in INTERFACES:
+                messages = get_args(declared)[-1]
+                kinds = get_args(messages) or (messages,)
+                return [kind.__name__ for kind in kinds if hasattr(kind, "__dataclass_fields__")]
+    return []

@@ -1,0 +1,157 @@
+"""Finds out whether the overrides of a subclass ever differ from the rules that they override.
+
+If one never does, a search has said nothing about it.
+"""
+
+from collections.abc import Iterable, Iterator
+from copy import copy
+from functools import wraps
+from itertools import chain, islice
+from typing import Any
+
+from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.explore.diagnostics.gaps import Gap
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.source import (
+    FUNCTION_ATTRIBUTES,
+    Override,
+    layers,
+    map_layers,
+    overrides,
+)
+from paxiom.model_check.semantics.adapter import Adapter
+from paxiom.model_check.semantics.purity.calls import Invocation
+from paxiom.model_check.semantics.purity.dependencies import identity
+from paxiom.model_check.semantics.purity.user_code import is_user_defined
+
+MAX_ITEMS = 10_000  # that are compared of a generator, which may be endless
+FOR_LIVENESS = "fairness", "is_heartbeat"
+HANDLERS = (
+    *FOR_LIVENESS,
+    "receive",
+    "fire",
+    "request",
+    "start",
+    "timers",
+    "tick",
+    "recover",
+    "disconnected",
+    "byzantine_messages",
+    "byzantine_receive",
+)
+
+
+class Overrides:
+    """Repeats the calls of handlers, with both versions of each rule, until all have differed."""
+
+    def __init__(self, model: Model) -> None:
+        # Whether each override has differed from the original; None if it was never called.
+        self._rules: dict[Override, bool | None] = {}
+        self._comparing: dict[tuple[int, int], Any] = {}  # by the identity of a handler
+        for protocol in model.protocols:
+            clone = map_layers(protocol, self._with_comparisons) if _rules(protocol) else None
+            for name in HANDLERS:
+                if clone is not None and hasattr(protocol, name):
+                    self._comparing[identity(getattr(protocol, name))] = getattr(clone, name)
+
+    def record(self, call: Invocation, _result: object) -> None:
+        """Compare the rules that a call of the model's code uses."""
+        if not all(self._rules.values()) and (
+            handler := self._comparing.get(identity(call.function))
+        ):
+            call._replace(function=handler)()
+
+    @property
+    def differed(self) -> dict[str, bool]:
+        """For each override that is meant to differ, as "Class.method", whether it has."""
+        return {
+            _name(rule): bool(differed)
+            for rule, differed in self._rules.items()
+            if not rule.is_equivalent and (differed is not None or rule.name not in FOR_LIVENESS)
+        }
+
+    @property
+    def closed_gaps(self) -> dict[str, bool]:
+        """The warnings that do not apply, as in ``Result.gaps``."""
+        return {gap.text: False for gap in self.gaps() if not gap.is_open}
+
+    def gaps(self, unused_handlers: Iterable[str] = (), advice: str = "") -> Iterator[Gap]:
+        """Yield the gaps of each override, except that ``unused_handlers`` need not be called."""
+        for rule, differed in self._rules.items():
+            name, original = _name(rule), f"{rule.original.__name__}.{rule.name}"
+            if rule.is_equivalent:
+                if differed and not is_user_defined(rule.original):
+                    yield Gap(f"{name} is @equivalent, but differed from {original}", is_open=True)
+                continue
+            if differed is not None:
+                yield Gap(f"{name} never differed from {original}", not differed, advice)
+            if rule.name not in (*unused_handlers, *FOR_LIVENESS):
+                yield Gap(f"{name} was never called", differed is None, advice)
+
+    def _with_comparisons(self, layer: Any) -> Any:
+        rules = _own_rules(layer)
+        self._rules |= dict.fromkeys(rules)
+        methods = {rule.name: self._with_comparison(rule) for rule in rules}
+        return _with_methods(layer, methods) if methods else layer
+
+    def _with_comparison(self, rule: Override) -> Any:
+        """Wrap a rule to record whether it ever differs from the rule that it overrides.
+
+        Only paxiom's own rules are known to be safe to call. An overridden method that the user
+        wrote is therefore not called, and the override is assumed to differ from it.
+        """
+        override, original = (vars(kind)[rule.name] for kind in (rule.owner, rule.original))
+        attribute = FUNCTION_ATTRIBUTES.get(type(override), "")
+        overriding, inherited = (getattr(each, attribute, each) for each in (override, original))
+
+        @wraps(overriding)
+        def compare(*arguments: Any, **keywords: Any) -> Any:
+            result, value = _with_value(overriding(*arguments, **keywords))
+            if is_user_defined(rule.original):
+                self._rules[rule] = True
+            elif not self._rules[rule]:
+                try:
+                    self._rules[rule] = bool(
+                        _with_value(inherited(*arguments, **keywords))[1] != value
+                    )
+                except KeyboardInterrupt:
+                    raise
+                except BaseException:  # noqa: BLE001 - an exception counts as a difference
+                    self._rules[rule] = True
+            return result
+
+        return type(override)(compare) if attribute else compare
+
+
+def _with_value(result: Any) -> tuple[Any, Any]:
+    """Return a rule's result, and what to compare: the items of an iterator or a list."""
+    if isinstance(result, Iterator):
+        items = tuple(islice(result, MAX_ITEMS))
+        return chain(items, result), items
+    return result, tuple(result) if isinstance(result, list) else result
+
+
+def _name(rule: Override) -> str:
+    return f"{rule.owner.__name__}.{rule.name}"
+
+
+def _rules(protocol: Any) -> list[Override]:
+    return [rule for layer in layers(protocol) for rule in _own_rules(layer)]
+
+
+def _own_rules(layer: Any) -> list[Override]:
+    """Return the overrides of a layer, unless searches do not call them through its handlers."""
+    return [] if isinstance(layer, Adapter | TransitionSystem) else [*overrides(type(layer))]
+
+
+def _with_methods(protocol: Any, methods: dict[str, Any]) -> Any:
+    """Copy a protocol, or a layer of one, and override ``methods`` in the copy.
+
+    The copy's class is a subclass that has the same name as the original class.
+    """
+    kind: Any = type(protocol)
+    clone = copy(protocol)
+    metadata = {name: getattr(kind, name) for name in ("__module__", "__qualname__", "__doc__")}
+    subclass = type(kind)(kind.__name__, (kind,), {"__slots__": (), **metadata, **methods})
+    object.__setattr__(clone, "__class__", subclass)
+    return clone

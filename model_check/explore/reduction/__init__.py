@@ -1,0 +1,1 @@
+"""Reductions that need no native code: symmetry, ample sets and unbounded rounds."""

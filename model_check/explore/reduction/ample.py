@@ -1,0 +1,47 @@
+"""Partial-order reduction after GST, by ample sets (Peled, CAV 1993).
+
+While a round of messages is delivered, whatever a node sends belongs to the next round. So no node
+can enable or disable a delivery at another. If no property can observe any delivery that is enabled
+at some node, it is enough to let that node move first. The others are not postponed forever,
+because each delivery brings the round closer to its end.
+"""
+
+from collections.abc import Iterable
+from itertools import groupby
+
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.global_state import GlobalState, Transition, observation
+from paxiom.model_check.semantics.outcomes import Deliver
+from paxiom.spec.property import Kind, Subject
+
+
+def has_ample_sets(model: Model) -> bool:
+    """Whether the reduction is sound for ``model``.
+
+    A capacity, or a backlog of ignored messages, lets one delivery affect another. An action
+    property of all nodes, or of the history, is also checked on the steps that it cannot observe.
+    """
+    network, steps = model.network, (each for each in model.properties if each.kind is Kind.STEP)
+    is_dependent = network.capacity is not None or (network.keeps_ignored and model.backlog)
+    is_local = all(each.subject is Subject.NODE for each in steps)
+    return model.synchrony is not None and is_local and not is_dependent
+
+
+def ample_set(model: Model, state: GlobalState, steps: Iterable[Transition]) -> list[Transition]:
+    """Return the steps of the first node that has only invisible deliveries, or else all steps."""
+
+    def is_invisible(step: Transition) -> bool:
+        before, outcome = state.locals[model.nodes.index(step.node)], step.outcome
+        return (
+            isinstance(step.event, Deliver)
+            and step.target is not None
+            and not (outcome.monitor_events or outcome.budget_ops)
+            and observation(model, before) == observation(model, outcome.local)
+        )
+
+    enabled = list[Transition]()
+    for _, group in groupby(steps, lambda step: step.node):
+        if all(map(is_invisible, of_node := [*group])):
+            return of_node
+        enabled += of_node
+    return enabled

@@ -1,0 +1,271 @@
+"""Test that a model depends only on the order of rounds, so that rounds can be renumbered.
+
+The search visits only low rounds, so it would never reach a branch such as ``term >= 100``. Each
+distinct call of the model's code is therefore repeated with much higher rounds and wider gaps, and
+must return the original result with its rounds shifted in the same way. The shifted rounds are
+instances of an ``int`` subclass that rejects most arithmetic, and most comparisons with constants.
+
+A lookup such as ``term in {7, 9}`` calls no operator of the round. To detect such lookups, the
+first few calls of each kind are also repeated with the rounds shifted by 1 to ``NEARBY`` periods. A
+*period* is the number of rounds after which the leaders repeat.
+"""
+
+import math
+import operator
+from collections import Counter
+from collections.abc import Callable, Hashable, Sequence
+from functools import cache, lru_cache, partial
+from typing import Any, NoReturn
+
+from paxiom.impl.protocol import Persist, Send, Step
+from paxiom.model_check.model.environment import Status, UnboundedRounds
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    events_at,
+    named,
+    observation,
+)
+from paxiom.model_check.semantics.outcomes import LocalState, handler_call_for
+from paxiom.model_check.semantics.purity.calls import collect, describe_error, offered
+from paxiom.model_check.semantics.rounds import with_rounds
+from paxiom.spec.property import DOWN, Kind, Property, Subject, visible
+
+FAR = 1_009  # the large shift: the number of periods by which each gap between rounds grows
+NEARBY = 64  # the largest of the small shifts, in periods
+NEARBY_CALLS = 4  # how many calls of each kind are repeated with the small shifts
+ARITHMETIC = {
+    "floordiv": "//",
+    "mod": "%",
+    "truediv": "/",
+    "pow": "**",
+    "lshift": "<<",
+    "rshift": ">>",
+    "and": "&",
+    "or": "|",
+    "xor": "^",
+    "divmod": "divmod()",
+}
+# A round may be compared with these constants. They mean "no round yet", "the first round" or "no
+# limit", or are the difference of adjacent rounds. The search reaches both outcomes of such a
+# comparison, so it suffices to compare the results of the original and the shifted call.
+SENTINELS = (-math.inf, -1, 0, 1, math.inf)
+
+
+class _RoundMisused(BaseException):
+    """A round was used in a forbidden operation.
+
+    This is not a subclass of Exception, so that a handler does not catch it by accident.
+    """
+
+
+def _rejected(symbol: str) -> Callable[..., NoReturn]:
+    def reject(*_: object) -> NoReturn:
+        raise _RoundMisused(f"it applies {symbol} to a round")
+
+    return reject
+
+
+@cache
+def _opaque_type(period: int, max_increment: int) -> type[int]:
+    """Return a round type that supports comparison, small offsets and division by ``period``."""
+
+    def comparison(name: str) -> Callable[[int, Any], Any]:
+        def compare(self: int, other: Any) -> Any:
+            if (
+                isinstance(other, int | float)
+                and type(other) is not opaque
+                and other not in SENTINELS
+            ):
+                raise _RoundMisused(f"it compares a round with {other}")
+            return getattr(int, name)(self, other)
+
+        return compare
+
+    def addition(name: str) -> Callable[[int, Any], Any]:
+        def add(self: int, other: Any) -> Any:
+            if type(other) is not opaque and abs(other) > max_increment:
+                raise _RoundMisused(f"it offsets a round by {other}")
+            return opaque(getattr(int, name)(self, other))
+
+        return add
+
+    def periodic(symbol: str, apply: Callable[[int, int], int]) -> Callable[[int, Any], int]:
+        def compute(self: int, other: Any) -> int:
+            if type(other) is not int or period % other:
+                operand = "round" if type(other) is opaque else repr(other)
+                raise _RoundMisused(f"it computes round {symbol} {operand}, but period={period}")
+            result = apply(operator.index(self), other)
+            return result if symbol == "%" else opaque(result)
+
+        return compute
+
+    methods: dict[str, Any] = {
+        f"__{side}{name}__": _rejected(symbol)
+        for name, symbol in ARITHMETIC.items()
+        for side in ("", "r")
+    }
+    methods |= {f"__{name}__": _rejected(f"{name}()") for name in ("int", "float")}
+    methods["__mod__"] = periodic("%", operator.mod)
+    methods["__floordiv__"] = periodic("//", operator.floordiv)
+    methods["__mul__"] = methods["__rmul__"] = periodic("*", operator.mul)
+    methods["__divmod__"] = lambda self, other: (self // other, self % other)
+    for name in ("__eq__", "__ne__", "__lt__", "__le__", "__gt__", "__ge__"):
+        methods[name] = comparison(name)
+    for name in ("__add__", "__radd__", "__sub__", "__rsub__"):
+        methods[name] = addition(name)
+    methods["__neg__"] = lambda self: 0 - self
+    methods["__abs__"] = lambda self: max(self, -self)
+    opaque: type[int] = type("Round", (int,), methods | {"__hash__": int.__hash__})
+    return opaque
+
+
+class Probes:
+    """Repeats the calls of a search with higher round numbers."""
+
+    def __init__(self, model: Model, rounds: UnboundedRounds) -> None:
+        self.model, self.period = model, rounds.period
+        self._opaque = _opaque_type(rounds.period, max(rounds.max_gap, rounds.period))
+        self._probed, self._calls = set[Hashable](), Counter[str]()
+        self._cached_shift = lru_cache(2**14, typed=True)(self._shift)
+
+    def check(self, state: GlobalState, steps: Sequence[Transition], lowest: int | None) -> None:
+        """Test the handlers, bounds and properties that apply in ``state``.
+
+        Args:
+            state: A state of the search.
+            steps: Its outgoing transitions.
+            lowest: The lowest current round of any running node.
+
+        Raises:
+            ModelError: If a handler, bound or property depends on more than the order of rounds.
+
+        """
+        if lowest == 0:  # this state represents only itself, so there are no higher rounds to test
+            return
+        model, probe = self.model, partial(self._probe, lowest)
+        for at, (node, local) in enumerate(zip(model.nodes, state.locals, strict=True)):
+            if local.status is Status.UP:
+                probe("timers()", local, partial(self._timers, local.role), local.state)
+                probe("a bound", local, partial(self._bounds, local.role), local.state)
+                probe("observe=", local, partial(self._observe, local.role), local.state)
+            for event in events_at(model, state, at):
+                if call := handler_call_for(model, node, local, event):
+                    handler = partial(_result, call.handler)
+                    probe(repr(call.action), (node, local, event), handler, *call.arguments)
+        for prop in model.properties:
+            after = (
+                [step.target.locals for step in steps if step.target]
+                if prop.kind is Kind.STEP
+                else [()]
+            )
+            for nodes in (state.locals + each for each in after):
+                observations = tuple(observation(model, local) for local in nodes)
+                values = partial(self._values, prop, state.history)
+                probe(f"property {prop.name!r}", (observations, state.history), values, *nodes)
+
+    def _probe(
+        self,
+        lowest: int | None,
+        what: str,
+        key: Hashable,
+        function: Callable[..., Hashable],
+        *arguments: Hashable,
+    ) -> None:
+        """Require that ``function`` commutes with shifting the rounds."""
+        if (what, key, lowest) in self._probed:
+            return
+        self._probed.add((what, key, lowest))
+        self._calls[what] += 1
+        try:
+            result = function(*arguments)
+        except Exception:  # noqa: BLE001 - the search itself reports this exception
+            return
+        nearby = range(1, NEARBY + 1) if self._calls[what] <= NEARBY_CALLS else ()
+        for shift in (FAR, *nearby):
+            higher, calls = tuple(self._cached_shift(each, shift, lowest) for each in arguments), []
+            try:
+                got = function(*higher)
+                expected = self._shift(result, shift, lowest)
+                # Shifting resets the fields annotated as tallies, so reset them in ``got`` too.
+                if expected == got or expected == with_rounds(got, lambda same: same):
+                    continue
+                reason = "it behaves differently in higher rounds"
+                calls = [f"  -> {result!r}", ", ".join(map(repr, higher)), f"  -> {got!r}"]
+            except _RoundMisused as error:
+                reason = str(error)
+            except Exception as error:  # noqa: BLE001 - any exception of the user's code
+                reason = f"in higher rounds it raises {describe_error(error)}"
+            raise ModelError(
+                f"model {self.model.name!r}: {what} distinguishes rounds by more than their order "
+                f"({reason}), so they cannot be renamed: remove rounds= and bound them instead. "
+                "If only their order should matter, annotate every field that holds a round as "
+                "Round, and pass UnboundedRounds(period=...) if leaders rotate"
+                f"\n  {', '.join(map(repr, arguments))}" + "".join(f"\n  {line}" for line in calls)
+            )
+
+    def _shift(self, value: Hashable, shift: int, lowest: int | None) -> Any:
+        """Shift the rounds in ``value`` by ``shift`` periods.
+
+        If ``shift`` is ``FAR``, the gaps between the rounds below ``lowest`` are widened too.
+        """
+
+        def image(old: int) -> int:
+            if shift == FAR:
+                return old and self._opaque(old + FAR * self.period * min(old, lowest or old))
+            return old and old + shift * self.period
+
+        return with_rounds(value, image)
+
+    def _timers(self, role: int, state: Hashable) -> Hashable:
+        return frozenset(self.model.protocols[role].timers(state) or ())
+
+    def _bounds(self, role: int, state: Hashable) -> Hashable:
+        return tuple(bound.within(state) for bound in self.model.bounds_of(role))
+
+    def _observe(self, role: int, state: Hashable) -> None:
+        """Call ``observe`` but drop the result, which may hold rounds not annotated as Round."""
+        self.model.observers[role](state)
+
+    def _values(self, prop: Property, history: Hashable, *nodes: LocalState) -> Hashable:
+        """Evaluate a property and its premise.
+
+        For an action property, ``nodes`` holds the local states before the step, followed by those
+        after it.
+        """
+        if prop.subject is Subject.HISTORY:  # histories contain no rounds
+            return None
+        count, groups = len(self.model.nodes), self.model.groups(prop)
+        observations = [
+            self.model.observers[n.role](n.state) if n.status is Status.UP else DOWN for n in nodes
+        ]
+        if prop.kind is Kind.STEP:
+            before, after = (
+                tuple(visible(observations[start + at]) for group in groups for at in group)
+                for start in (0, count)
+            )
+            if prop.subject is Subject.NODE:
+                return tuple(map(prop, before, after))
+            return prop(*named(self.model, prop, (before, after)))
+        return tuple(
+            (prop(*arguments), prop.after and prop.after(*arguments))
+            for group in groups
+            for each in prop.arguments(tuple(observations[at] for at in group), history)
+            for arguments in [named(self.model, prop, each)]
+        )
+
+
+def _result(handler: Callable[..., object], *arguments: Hashable) -> Hashable:
+    """Call a handler; return the new state and the multiset of effects of each step it offers.
+
+    Effects other than ``Send`` and ``Persist`` are represented only by their type.
+    """
+
+    def effects(step: Step[Any]) -> Hashable:
+        kept = (e if isinstance(e, Send | Persist) else type(e).__name__ for e in step.effects)
+        return frozenset(Counter(kept).items())
+
+    steps = offered(collect(str, handler(*arguments)))
+    return frozenset((step.state, effects(step)) for step in steps)

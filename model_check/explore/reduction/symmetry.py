@@ -1,0 +1,343 @@
+"""Symmetry reduction: checking that interchangeable labels really are interchangeable.
+
+A model may declare *symmetry sets*: sets of interchangeable labels, like Murphi's scalarsets. Its
+*symmetry group* consists of all permutations of the labels within each set. A *renaming* applies
+one such permutation to states, stable storage, messages, histories and budgets, and permutes the
+nodes accordingly. States that are renamings of each other form an *orbit*, and the engine visits
+one state per orbit.
+
+This is sound only if handlers, monitor, bounds (state constraints) and properties are equivariant:
+renaming the arguments of a call must rename its result. The engine therefore evaluates all
+renamings of each call, traversing the call's orbit with two *generators* per set. If every
+generator maps the result of each call in the orbit to the result of the renamed call, then so does
+every permutation. The check makes no more calls than a search without symmetry reduction would.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, is_dataclass
+from math import factorial, prod
+from typing import Any, NoReturn, TypeVar, get_args, get_origin
+
+from paxiom.impl.names import Label, NodeId
+from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.explore.reduction.renaming import (
+    REMEDY,
+    Renaming,
+    declared_types,
+    is_ordered,
+    key,
+    ordered_class_message,
+)
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import INTERFACES, Model
+from paxiom.model_check.semantics.adapter import adapters
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    add_messages,
+    boots_of,
+    has_several_starts,
+    initial_states,
+)
+from paxiom.model_check.semantics.outcomes import (
+    ClientRequest,
+    Deliver,
+    Event,
+    Fire,
+    LocalState,
+    Notice,
+    Outcome,
+    Recover,
+    Reset,
+    cached_outcomes,
+    local_events,
+    violated_bound,
+)
+
+MAX_LABELS = 16  # the engine packs a renaming into 64 bits, four for each label
+
+Value = TypeVar("Value")
+Member = TypeVar("Member", bound=Hashable)
+
+
+def walk_orbit(
+    start: Member,
+    results: dict[Member, Value],
+    evaluate: Callable[[Member], Value],
+    image: Callable[[int, Member], Member],
+    generators: int,
+) -> Iterator[tuple[int, Member, Value, Value]]:
+    """Explore the orbit of ``start``, and store the result for each member in ``results``.
+
+    For each member and generator, yields the generator, the member, the member's result, and the
+    result for the member's image under the generator.
+    """
+    results[start] = evaluate(start)
+    for member, result in (queue := [(start, results[start])]):
+        for generator in range(generators):
+            neighbour = image(generator, member)
+            neighbour_result = results.get(neighbour)
+            if neighbour_result is None:
+                neighbour_result = results[neighbour] = evaluate(neighbour)
+                queue.append((neighbour, neighbour_result))
+            yield generator, member, result, neighbour_result
+
+
+@dataclass(frozen=True, slots=True)
+class Symmetry:
+    """The symmetry group of a model, given by generators."""
+
+    model: Model
+    sets: tuple[tuple[Label, ...], ...]
+    generators: tuple[Renaming, ...]
+
+    @classmethod
+    def of(cls, model: Model) -> "Symmetry":
+        """Build the group of ``model``; raise ModelError if it visibly starts asymmetrically.
+
+        Only the first initial state is checked here. The search checks each one that it visits.
+        """
+        for problem in _problems(model):
+            raise ModelError(f"model {model.name!r}: {problem}")
+        sets = tuple(each for each in model.symmetry_sets if len(each) > 1)
+        generators = tuple(Renaming(model.name, moves) for moves in _generators(sets))
+        symmetry = cls(model, sets, generators)
+        for adapter in adapters(model) if model.symmetry else ():
+            adapter.use_symmetry(generators)
+        for rename in generators:
+            for node, peers in model.peers.items():
+                what = f"the nodes that {node} can reach under Network(partitioned=...)"
+                symmetry.require(what, rename, map(rename, peers), model.peers[rename(node)])
+        symmetry.check_initial_state(next(initial_states(model)))
+        for rename in generators:
+            for node, each in model.requests_at.items():
+                commands, renamed = (
+                    model.requests_at[rename(node)].commands,
+                    map(rename, each.commands),
+                )
+                symmetry.require("the clients' commands", rename, commands, renamed)
+        return symmetry
+
+    @property
+    def order(self) -> int:
+        """The order of the group: its number of permutations."""
+        return prod(factorial(len(labels)) for labels in self.sets)
+
+    @property
+    def labels(self) -> tuple[Label, ...]:
+        """All interchangeable labels, set by set."""
+        return tuple(label for labels in self.sets for label in labels)
+
+    def reject(self, what: str, rename: Renaming, *, expected: object, got: object) -> NoReturn:
+        """Raise ModelError because ``rename`` changes ``what``."""
+        raise ModelError(
+            f"model {self.model.name!r}: {rename} changes {what}. "
+            f"{REMEDY}\n  expected: {expected!r}\n  got:      {got!r}"
+        )
+
+    def require(
+        self, what: str, rename: Renaming, expected: Iterable[Hashable], got: Iterable[Hashable]
+    ) -> None:
+        """Raise ModelError unless ``expected`` and ``got`` are equal as multisets."""
+        expected_counts, actual_counts = Counter(expected), Counter(got)
+        if expected_counts != actual_counts:
+            missing, surplus = expected_counts - actual_counts, actual_counts - expected_counts
+            self.reject(what, rename, expected=[*missing.elements()], got=[*surplus.elements()])
+
+    def check_initial_state(self, state: GlobalState) -> None:
+        """Reject the model unless every renaming of an initial state is an initial state.
+
+        It suffices to check the generators.
+        """
+        model = self.model
+        for rename in self.generators:
+            renamed = rename_state(model, rename, state)
+            if boots_of(model, renamed) is not None:
+                continue
+            if has_several_starts(model) and renamed.budgets == state.budgets:
+                raise ModelError(
+                    f"model {model.name!r}: {rename} turns an initial state into a state that is "
+                    f"not initial. {REMEDY}\n  initial: {state!r}\n  renamed: {renamed!r}"
+                )
+            parts = {"locals": "local states", "flight": "in-flight messages", "history": "history"}
+            for part, name in (
+                *(() if has_several_starts(model) else parts.items()),
+                ("budgets", "budgets"),
+            ):
+                expected, got = getattr(state, part), getattr(renamed, part)
+                if expected != got:
+                    self.reject(
+                        f"the {name} of the initial state", rename, expected=expected, got=got
+                    )
+
+    def check_local_events(self, rename: Renaming, node: NodeId, local: LocalState) -> None:
+        """Reject a model whose timers or events at ``node`` are not symmetric."""
+        model, events = self.model, [*local_events(self.model, local)]
+        got = local_events(model, rename(local))
+        self.require(f"timers({local.state!r})", rename, map(rename, events), got)
+        for event in events:
+            self.check_outcomes(rename, node, local, event)
+
+    def check_outcomes(
+        self, rename: Renaming, node: NodeId, local: LocalState, event: Event
+    ) -> None:
+        """Reject the model unless the outcomes of the renamed event are the renamed outcomes.
+
+        The order of messages to different nodes is ignored, but the order of the events that the
+        monitor watches is not.
+        """
+        model, originals = self.model, [*cached_outcomes(self.model, node, local, event)]
+        for outcome in originals:
+            expected, got = (
+                violated_bound(model, outcome.local),
+                violated_bound(model, rename(outcome.local)),
+            )
+            if expected != got:
+                what = f"which bound is exceeded by {outcome.local.state!r}"
+                self.reject(what, rename, expected=expected, got=got)
+        self.require(
+            f"{_describe_handler(model, node, event)} at {node} in {local!r}",
+            rename,
+            (_comparable_parts(model, rename(each)) for each in originals),
+            (
+                _comparable_parts(model, each)
+                for each in cached_outcomes(model, rename(node), rename(local), rename(event))
+            ),
+        )
+
+
+def permute_by_node(
+    nodes: Sequence[NodeId], rename: Renaming, by_node: Iterable[Value]
+) -> tuple[Value, ...]:
+    """Permute one item per node as ``rename`` permutes the nodes; the items are not renamed."""
+    by_new_node = dict(zip(map(rename, nodes), by_node, strict=True))
+    return tuple(by_new_node[node] for node in nodes)
+
+
+def rename_state(model: Model, rename: Renaming, state: GlobalState) -> GlobalState:
+    """Rename a global state: permute the nodes, and rename every label in it."""
+    return GlobalState(
+        permute_by_node(model.nodes, rename, map(rename, state.locals)),
+        rename(state.flight),
+        rename(state.history),
+        rename(state.budgets),
+    )
+
+
+def _generators(sets: Iterable[tuple[Label, ...]]) -> Iterator[dict[tuple[type, str], Label]]:
+    """Yield generators of each set's permutations.
+
+    They are the transposition of its first two labels and, if it has more, the full cycle.
+    """
+    for labels in sets:
+        first, second, *more = labels
+        yield {key(first): second, key(second): first}
+        if more:
+            yield dict(zip(map(key, labels), (second, *more, first), strict=True))
+
+
+def _comparable_parts(model: Model, outcome: Outcome) -> tuple[Hashable, ...]:
+    """Return the parts of ``outcome`` to compare; strings are omitted, as they may quote labels."""
+    return (
+        outcome.local,
+        add_messages(model, frozenset(), outcome.sent),
+        outcome.monitor_events,
+        outcome.budget_ops,
+        outcome.fault,
+        outcome.error is not None,
+    )
+
+
+def _describe_handler(model: Model, node: NodeId, event: Event) -> str:
+    """Describe the handler that reacts to ``event``."""
+    names: dict[type, str] = {
+        Deliver: "receive",
+        Fire: "fire",
+        ClientRequest: "request",
+        Recover: "recover",
+        Reset: "disconnected",
+        Notice: "disconnected",
+    }
+    name = names.get(type(event))
+    return f"{type(model.protocol_of(node)).__name__}.{name} of {event!r}" if name else repr(event)
+
+
+# --- static checks -------------------------------------------------------------------------------
+
+
+def _problems(model: Model) -> Iterable[str]:
+    """List the problems with the sets of labels of ``model``, most basic first."""
+    seen_labels: set[tuple[type, str]] = set()
+    nodes = {key(node) for node in model.nodes}
+    declared: Any = model.symmetry_sets
+    for labels in declared:
+        if isinstance(labels, tuple) and any(type(each) is str for each in labels):
+            yield (
+                f"symmetry= cannot permute the plain strings {labels!r}: make each a NodeId or a "
+                "Value wherever it occurs, or remove symmetry="
+            )
+        if not isinstance(labels, tuple) or not all(isinstance(each, Label) for each in labels):
+            yield f"symmetry= must be a tuple of tuples of labels, such as (nodes,); not {labels!r}"
+        if len({type(label) for label in labels}) > 1:
+            yield f"the labels of a symmetry set must be of one class: {labels}"
+        keys = {key(label) for label in labels}
+        if len(keys) < len(labels) or keys & seen_labels:
+            yield f"a label may be in only one symmetry set, and only once: {labels}"
+        seen_labels |= keys
+        if unknown := [text for kind, text in keys - nodes if issubclass(kind, NodeId)]:
+            if isinstance(model.protocol, TransitionSystem):
+                yield "symmetry=: a TransitionSystem has no nodes, so make each process a Value"
+            yield f"symmetry= names unknown nodes: {', '.join(sorted(unknown))}"
+    count = sum(len(labels) for labels in model.symmetry_sets if len(labels) > 1)
+    if count > MAX_LABELS:
+        yield (
+            f"{count} labels are interchangeable; at most {MAX_LABELS} can be. "
+            f"Declare smaller sets in symmetry=. {REMEDY}"
+        )
+    yield from _declared_orders(model)
+    for labels in declared:
+        yield from _differences(model, [each for each in labels if isinstance(each, NodeId)])
+
+
+def _differences(model: Model, nodes: Sequence[NodeId]) -> Iterable[str]:
+    """Report how the model's declarations distinguish ``nodes``, which are in one symmetry set."""
+    limits = {node: each.per_node for node, each in model.requests_at.items()}
+    aspects: dict[str, Callable[[NodeId], object]] = {
+        "they have different roles": model.role_of.get,
+        "only one is in Faults(nodes=...)": lambda node: (
+            model.faults.limits and node in model.fallible
+        ),
+        "they receive different numbers of requests": lambda node: limits.get(node, 0),
+    }
+    for difference, aspect in aspects.items():
+        for node in nodes:
+            if aspect(node) != aspect(nodes[0]):
+                yield (
+                    f"symmetry= declares {nodes[0]} and {node} interchangeable, but {difference}. "
+                    f"Treat them alike, or put them in different sets. {REMEDY}"
+                )
+
+
+def _declared_orders(model: Model) -> Iterable[str]:
+    """Report state and message classes that define an ordering and have a field of type NodeId.
+
+    This applies only if all nodes are interchangeable. Otherwise the type does not determine which
+    nodes a field can hold, and the check is left to the search.
+    """
+    nodes = {key(node) for node in model.nodes}
+    sets = [{key(label) for label in labels} for labels in model.symmetry_sets]
+    if len(nodes) == 1 or nodes not in sets:
+        return
+    declared = [
+        argument
+        for protocol in model.protocols
+        for base in type(protocol).__mro__
+        for generic in base.__dict__.get("__orig_bases__", ())
+        if get_origin(generic) in INTERFACES
+        for argument in get_args(generic)
+    ]
+    for kind in declared_types(declared):
+        parts = declared_types([kind]) if is_dataclass(kind) else []
+        has_node_id = any(isinstance(part, type) and issubclass(part, NodeId) for part in parts)
+        if has_node_id and isinstance(kind, type) and is_ordered(kind):
+            yield f"{ordered_class_message(kind)}: it has a field of type NodeId. {REMEDY}"

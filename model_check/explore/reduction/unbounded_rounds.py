@@ -1,0 +1,243 @@
+"""Renumber rounds, so that a model with unbounded rounds has a finite state space.
+
+A protocol that only compares rounds, and starts each new round above a round that it knows, behaves
+the same if all rounds are shifted by a constant. Each node has a current round. Below the lowest of
+these, the gaps between rounds are irrelevant too, because no new round can fall into those gaps.
+Every state is therefore normalized: gaps below the lowest current round are closed, and distances
+above it are kept. Tallies (counters that are read only by bounds) are reset to 0.
+
+The search checks this assumption: each normalized state must enable the same steps and satisfy the
+same properties as the original. :mod:`.round_probes` tests the higher
+rounds that the search never visits.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import chain
+from typing import Any
+
+from paxiom.model_check.explore.reduction.ample import ample_set, has_ample_sets
+from paxiom.model_check.explore.reduction.round_probes import Probes
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    Transition,
+    satisfied,
+    steps_at,
+    successors,
+)
+from paxiom.model_check.semantics.outcomes import canonical
+from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind
+
+Images = tuple[tuple[int, int], ...]  # pairs (old round, new round), sorted by old round
+
+
+class States:
+    """The state space of a model; with unbounded rounds, states are normalized.
+
+    ``reduce`` allows the partial-order reduction of :mod:`.ample`.
+    """
+
+    def __init__(self, model: Model, *, reduce: bool = False) -> None:
+        self.model, self.rounds = model, model.rounds
+        self._is_reduced = reduce and has_ample_sets(model)
+        self.starts: dict[GlobalState, GlobalState] = {}  # representative -> original
+        self._probes = model.rounds and Probes(model, model.rounds)
+        self._normalized: dict[GlobalState, GlobalState] = {}
+        self._compared = set[GlobalState]()  # states already compared with their representatives
+        self._steps: dict[GlobalState, tuple[Transition, ...]] = {}
+        self._rounds_cache: dict[Any, frozenset[int]] = {}
+        self._renamed: dict[tuple[Any, Images], Any] = {}
+
+    def begin(self, start: GlobalState) -> GlobalState:
+        """Register an initial state and return its representative."""
+        renamed = self.renamed(start)
+        self.starts.setdefault(renamed, start)
+        return renamed
+
+    def renamed(self, state: GlobalState) -> GlobalState:
+        """Return the representative of ``state``; raise ModelError unless the two behave alike."""
+        renamed = self.normalized(state)
+        if renamed != state and state not in self._compared:
+            self._compared.add(state)
+            self._require_equivalent(state, renamed)
+        return renamed
+
+    def probe(self, state: GlobalState) -> None:
+        """Reject the model unless all the states that ``state`` represents behave alike."""
+        if not (self.rounds and self._probes):
+            return
+        for local in state.locals:
+            if (
+                local.state is not None
+                and self.rounds.current(local.state)
+                and not self._rounds_in(local)
+            ):
+                raise ModelError(
+                    f"model {self.model.name!r}: {local.state!r} has no field of type Round: store "
+                    "the round in a dataclass or named tuple field that is annotated as Round, or "
+                    "remove rounds="
+                )
+        self._probes.check(state, tuple(self.successors(state)), self._lowest(state))
+
+    def successors(self, state: GlobalState) -> Iterator[Transition]:
+        """Yield the steps to explore from ``state``; the successors are not normalized."""
+        steps = self._enabled(state)
+        return iter(ample_set(self.model, state, steps)) if self._is_reduced else steps
+
+    def _enabled(self, state: GlobalState) -> Iterator[Transition]:
+        if self.rounds is None:
+            return successors(self.model, state)
+        # Cache the steps, because the search, the probes and the liveness check all need them.
+        if state not in self._steps:
+            self._steps[state] = tuple(self._successors(state))
+        return iter(self._steps[state])
+
+    def _successors(self, state: GlobalState) -> Iterator[Transition]:
+        assert self.rounds
+        for step in successors(self.model, state):
+            for each in step.outcome.monitor_events:
+                if self._rounds_in(each):
+                    raise self._error(f"the monitor records {each!r}, which distinguishes", state)
+            if step.target and self.is_beyond(step.target):
+                step = replace(step, target=None, pruned_by=self.rounds.bound)  # noqa: PLW2901
+            yield step
+
+    def concrete_trace(self, start: GlobalState, steps: Sequence[Transition]) -> Trace:
+        """Convert steps between representatives to a trace with the original round numbers."""
+        start = self.starts[start]
+        if self.rounds is None:
+            return Trace(start, tuple(steps))
+        state, taken = start, []
+        for step in steps:
+            position = self.model.nodes.index(step.node)
+            representative = step.target and self.renamed(step.target)
+            taken.append(
+                next(
+                    each
+                    for each in steps_at(self.model, state, position)
+                    if each.outcome.action == step.outcome.action
+                    and (each.target and self.renamed(each.target)) == representative
+                )
+            )
+            state = taken[-1].target or state
+        return Trace(start, tuple(taken))
+
+    # Rounds.
+
+    def _rounds_in(self, value: Any) -> frozenset[int]:
+        """Return the rounds inside a part of a state."""
+        if value not in self._rounds_cache:
+            self._rounds_cache[value] = rounds_in(value)
+        return self._rounds_cache[value]
+
+    def _rounds(self, state: GlobalState) -> frozenset[int]:
+        return frozenset[int]().union(
+            *map(self._rounds_in, (*state.locals, *chain.from_iterable(state.flight)))
+        )
+
+    def _lowest(self, state: GlobalState) -> int | None:
+        """Return the minimum of the running nodes' current rounds."""
+        assert self.rounds
+        current = (
+            self.rounds.current(local.state) for local in state.locals if local.state is not None
+        )
+        return min((each for each in current if each is not None), default=None)
+
+    def is_beyond(self, state: GlobalState) -> bool:
+        """Whether the rounds of a state are further apart than ``max_gap`` allows."""
+        if self.rounds is None:
+            return False
+        lowest = self._lowest(state)
+        return lowest is not None and max(self._rounds(state), default=0) - lowest > (
+            self.rounds.max_gap
+        )
+
+    # Renaming.
+
+    def normalized(self, state: GlobalState) -> GlobalState:
+        """Return the representative of ``state``, without checking that the two are equivalent."""
+        if self.rounds is None:
+            return state
+        if state not in self._normalized:
+            self._normalized[state] = self._normalize(state)
+        return self._normalized[state]
+
+    def _normalize(self, state: GlobalState) -> GlobalState:
+        """Close the gaps below the lowest current round, and shift all higher rounds down."""
+        assert self.rounds
+        lowest, images = self._lowest(state), []
+        previous = image = 0
+        for each in sorted(self._rounds(state) - {0}):
+            gap = each - previous
+            closes_gap = lowest is None or each <= lowest
+            image += (gap - 1) % self.rounds.period + 1 if closes_gap else gap
+            previous = each
+            images.append((each, image))
+
+        def renamed(part: Any) -> Any:
+            key = part, tuple(each for each in images if each[0] in self._rounds_in(part))
+            if key not in self._renamed:
+                renumbered = with_rounds(part, dict(((0, 0), *images)).__getitem__)
+                self._renamed[key] = canonical(self.model, renumbered)
+            return self._renamed[key]
+
+        return replace(
+            state,
+            locals=tuple(map(renamed, state.locals)),
+            flight=canonical(
+                self.model, frozenset(tuple(map(renamed, each)) for each in state.flight)
+            ),
+        )
+
+    # Checking the assumption.
+
+    def _require_equivalent(self, state: GlobalState, renamed: GlobalState) -> None:
+        """Reject a model in which ``state`` and its representative behave differently."""
+        for prop in self.model.properties:
+            if prop.kind is Kind.STEP:
+                continue
+            if satisfied(self.model, state, prop) != satisfied(self.model, renamed, prop):
+                raise self._error(f"property {prop.name!r} distinguishes", state)
+        original_steps, renamed_steps = (
+            Counter(
+                (
+                    step.node,
+                    step.outcome.action,
+                    step.pruned_by,
+                    step.target and self.normalized(step.target),
+                )
+                for step in self.successors(each)
+            )
+            for each in (state, renamed)
+        )
+        if mismatches := (original_steps - renamed_steps) + (renamed_steps - original_steps):
+            node, action, *_ = next(iter(mismatches))
+            for step in self.successors(state):
+                if (step.node, step.outcome.action) == (node, action):
+                    self._require_monotonic(state, step)
+            raise self._error(f"{action!r} at {node} distinguishes", state)
+
+    def _require_monotonic(self, state: GlobalState, step: Transition) -> None:
+        before, after = (
+            self._lowest(state),
+            self._lowest(replace(state, locals=(step.outcome.local,))),
+        )
+        if before is not None and after is not None and after < before:
+            raise ModelError(
+                f"model {self.model.name!r}: with {step.outcome.action!r} at {step.node}, the "
+                f"lowest current round of any running node fell from {before} to {after}, so "
+                "rounds cannot be renamed: keep rounds monotonic, even across restarts, or "
+                f"remove rounds= and bound them instead\n  {step.outcome.local.state!r}"
+            )
+
+    def _error(self, what: str, state: GlobalState) -> ModelError:
+        states = "\n  ".join(repr(local.state) for local in state.locals)
+        return ModelError(
+            f"model {self.model.name!r}: {what} rounds by more than their order, so they cannot be "
+            f"renamed: remove rounds= and bound them instead\n  {states}"
+        )

@@ -1,0 +1,1 @@
+"""The explorers in plain Python, which share one breadth-first search."""

@@ -1,0 +1,189 @@
+"""Breadth-first search on global states, in plain Python."""
+
+from collections import Counter, deque
+from collections.abc import Iterable
+
+import psutil
+
+from paxiom.model_check.explore import result
+from paxiom.model_check.explore.clock import now
+from paxiom.model_check.explore.liveness.check import check_liveness
+from paxiom.model_check.explore.reduction.unbounded_rounds import States
+from paxiom.model_check.explore.result import LivenessResult, Result, Violation
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics import global_state
+from paxiom.model_check.semantics.global_state import GlobalState, Transition
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind, Property
+
+# The default limit, as a fraction of physical memory, stops a search before the OOM killer does.
+MAX_MEMORY_FRACTION = 0.9
+MEASURE_EVERY = 1_000  # the new states, or polls, between two measurements of memory use
+
+
+def default_max_memory() -> int:
+    """Return the default limit on resident memory, in bytes."""
+    return int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
+
+
+class _LimitError(Exception):
+    """A limit was reached during the liveness check."""
+
+
+class BreadthFirstSearch:
+    """A search from the states ``starts``, with its visited set, frontier and violations."""
+
+    explorer = "reference"
+
+    def __init__(
+        self, model: Model, starts: Iterable[GlobalState], *, reduce: bool = False
+    ) -> None:
+        self.model, self.states = model, States(model, reduce=reduce)
+        self.starts = starts
+        self.parents: dict[GlobalState, tuple[GlobalState, Transition] | None] = {}
+        self.frontier, self.next_level = deque[GlobalState](), deque[GlobalState]()
+        self.depth = self.transitions = 0
+        self.actions, self.pruned = Counter[str](), Counter[str]()
+        # Each entry holds the index of the violated property (-1 if a handler raised), a state,
+        # and the violating step from that state, if there is one.
+        self.violations: list[tuple[int, GlobalState, Transition | None]] = []
+        self.start_time, self.stopped = now(), ""
+        self.max_seconds: float | None = None
+        self.max_memory: int | None = None
+        self._polls = self._last_measured = 0
+
+    def _exceeded_limit(self) -> str:
+        """Return the limit on time or memory that has been reached, if any."""
+        if self.max_seconds and now() - self.start_time > self.max_seconds:
+            return f"reached {self.max_seconds:g} seconds"
+        work = len(self.parents) + self._polls
+        if self.max_memory and work >= self._last_measured + MEASURE_EVERY:
+            self._last_measured = work
+            if psutil.Process().memory_info().rss > self.max_memory:
+                return f"reached {self.max_memory / 1e9:.2f} GB of memory"
+        return ""
+
+    def poll(self) -> None:
+        """End the liveness check if a limit has been reached."""
+        self._polls += 1
+        if reason := self._exceeded_limit():
+            raise _LimitError(reason)
+
+    def visit_all(
+        self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
+    ) -> None:
+        """Explore level by level, until a level has a violation or a limit is reached."""
+        self.max_seconds, self.max_memory = max_seconds, max_memory
+
+        def limit_reached() -> str:
+            if max_states and len(self.parents) >= max_states:
+                return f"reached {max_states:,} states"
+            return self._exceeded_limit()
+
+        try:
+            for start in self.starts:
+                if self.parents and (reason := limit_reached()):
+                    self.stopped = reason
+                    return
+                self._add_initial(start)
+            while self.frontier and not self.violations and not self.stopped:
+                while self.frontier and not self.stopped:
+                    self.visit_next()
+                    self.stopped = limit_reached()
+                self.depth += bool(self.next_level)
+                self.frontier, self.next_level = self.frontier + self.next_level, deque()
+                self.stopped = self.stopped if self.frontier else ""
+        except KeyboardInterrupt:
+            self.stopped = result.INTERRUPTED
+
+    def _add_initial(self, start: GlobalState) -> None:
+        if (start := self.states.begin(start)) not in self.parents:
+            self.parents[start] = None
+            self.frontier.append(start)
+            self._record_violations(global_state.violated_by_state(self.model, start), start, None)
+
+    def visit_next(self) -> None:
+        """Expand the next state of the frontier."""
+        state = self.frontier.popleft()
+        self.states.probe(state)
+        for step in self.states.successors(state):
+            if step.pruned_by:
+                self.pruned[step.pruned_by] += 1
+            elif step.target is None:  # the handler raised
+                self.violations.append((-1, state, step))
+            else:
+                self.transitions += 1
+                self.actions[step.outcome.action] += 1
+                self._record_violations(
+                    global_state.violated_by_step(self.model, state, step), state, step
+                )
+                successor = self.states.renamed(step.target)
+                if successor not in self.parents:
+                    self.parents[successor] = state, step
+                    self.next_level.append(successor)
+                    self._record_violations(
+                        global_state.violated_by_state(self.model, successor), successor, None
+                    )
+
+    def _record_violations(
+        self, violated: list[Property], state: GlobalState, last: Transition | None
+    ) -> None:
+        self.violations += [(self.model.properties.index(prop), state, last) for prop in violated]
+
+    def trace_to(self, state: GlobalState, last: Transition | None = None) -> Trace:
+        """Return a shortest trace to a state, followed by ``last`` if given."""
+        steps = [last] if last else []
+        while (origin := self.parents[state]) is not None:
+            state, step = origin
+            steps.append(step)
+        return self.states.concrete_trace(state, steps[::-1])
+
+    def violation(self) -> Violation | None:
+        """Return a violation with a shortest trace; properties listed earlier take priority."""
+        if not self.violations:
+            return None
+        index, state, last = min(self.violations, key=lambda each: each[0])
+        prop = self.model.properties[index] if index >= 0 else None
+        return Violation.of(prop, self.trace_to(state, last))
+
+    def check_liveness(self) -> tuple[LivenessResult | None, Violation | None]:
+        """Check the temporal properties, given all states within the bounds."""
+        return check_liveness(self.states, self.parents, self.poll)
+
+    def is_reached(self, goal: Property) -> bool:
+        """Whether a visited state satisfies a ``@reachable`` property."""
+        return any(global_state.satisfied(self.model, each, goal) for each in self.parents)
+
+    def max_multiplicity(self) -> int:
+        """Return the highest multiplicity of a message in any visited state."""
+        return max((global_state.max_multiplicity(each.flight) for each in self.parents), default=0)
+
+    def result(self) -> Result:
+        """Check the temporal properties if the search is complete, and return the result."""
+        violation, liveness = self.violation(), None
+        if not (violation or self.stopped):
+            try:
+                liveness, violation = self.check_liveness()
+            except _LimitError as error:
+                self.stopped = str(error)
+            except KeyboardInterrupt:
+                self.stopped = result.INTERRUPTED
+        stopped = None if violation else self.stopped or None
+        goals = [prop for prop in self.model.properties if prop.kind is Kind.REACHABLE]
+        examples = {prop.name: self.is_reached(prop) for prop in goals}
+        return Result(
+            model=self.model.name,
+            explorer=self.explorer,
+            verdict=result.verdict_of(violation, stopped, examples, liveness),
+            states=len(self.parents),
+            transitions=self.transitions,
+            depth=self.depth,
+            violation=violation,
+            stopped=stopped,
+            examples=examples,
+            liveness=liveness,
+            actions=dict(self.actions),
+            pruned=dict(self.pruned),
+            max_multiplicity=self.max_multiplicity(),
+            seconds=now() - self.start_time,
+        )

@@ -1,0 +1,82 @@
+"""The reference explorer: breadth-first search on global states, in plain Python.
+
+It is slow but simple, and serves as the test oracle for the engine.
+"""
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from paxiom.model_check.explore.diagnostics.coverage import with_coverage
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
+from paxiom.model_check.explore.reference.gst import search_after_gst
+from paxiom.model_check.explore.result import Result, verdict_of
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    allows_gst,
+    initial_states,
+    satisfied,
+    state_at_gst,
+)
+from paxiom.model_check.semantics.trace import Trace
+from paxiom.spec.property import Kind
+
+
+@with_coverage
+def explore(
+    model: Model,
+    *,
+    after: Trace | None = None,
+    max_states: int | None = None,
+    max_seconds: float | None = None,
+    max_memory: int | None = None,
+    reduce: bool = False,
+    on_progress: ProgressCallback | None = None,
+    new_search: Callable[..., BreadthFirstSearch] = BreadthFirstSearch,
+) -> Result:
+    """Visit every reachable state of ``model`` level by level, until a level has a violation.
+
+    The search begins in all initial states, or at the end of the trace ``after``, with which the
+    result's traces then begin. ``reduce`` applies only after GST, and ``new_search``
+    only before.
+    """
+    search = new_search(model, initial_states(model) if after is None else [after.end])
+    search.visit_all(max_states, max_seconds, max_memory)
+    result = search.result() if after is None else _continuing(model, after, search.result())
+    if not model.after_gst or result.violation or result.stopped:
+        return result
+    if on_progress:
+        on_progress(Progress("after GST"))
+    gst_states: dict[GlobalState, GlobalState] = {}
+    for each in search.parents:
+        if allows_gst(model, each):
+            gst_states.setdefault(state_at_gst(model, each), each)
+    return search_after_gst(
+        result,
+        model,
+        gst_states,
+        lambda each: search.trace_to(gst_states[each]).following(after),
+        max_states,
+        max_seconds,
+        max_memory,
+        reduce=reduce,
+    )
+
+
+def _continuing(model: Model, prefix: Trace, result: Result) -> Result:
+    """Begin the traces of a result with ``prefix``, whose states may be examples too."""
+    violation, liveness, examples = result.violation, result.liveness, dict(result.examples)
+    states = [prefix.initial, *(step.target for step in prefix.steps if step.target)]
+    for goal in model.properties:
+        if goal.kind is Kind.REACHABLE:
+            examples[goal.name] |= any(satisfied(model, state, goal) for state in states)
+    if liveness and liveness.exit is not None:
+        liveness = replace(liveness, exit=liveness.exit.following(prefix))
+    return replace(
+        result,
+        verdict=verdict_of(violation, result.stopped, examples, liveness),
+        examples=examples,
+        violation=violation and replace(violation, trace=violation.trace.following(prefix)),
+        liveness=liveness,
+    )

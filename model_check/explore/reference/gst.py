@@ -1,0 +1,118 @@
+"""The search after GST: a second search that starts from every state that the first one reached."""
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from enum import Enum
+
+from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
+from paxiom.model_check.explore.result import Phase, Result, verdict_of
+from paxiom.model_check.model.errors import ModelError
+from paxiom.model_check.model.model import Model, kind_name
+from paxiom.model_check.semantics.budgets import initial_budgets
+from paxiom.model_check.semantics.global_state import GlobalState
+from paxiom.model_check.semantics.outcomes import ClockTimer, Fire, local_events
+from paxiom.model_check.semantics.trace import Trace, across_gst
+
+LOOKAHEAD = 20_000  # how many states beyond a violation are searched for a timer
+
+
+def search_after_gst(
+    before: Result,
+    model: Model,
+    gst_states: Iterable[GlobalState],
+    trace_to: Callable[[GlobalState], Trace],
+    max_states: int | None,
+    max_seconds: float | None,
+    max_memory: int | None = None,
+    *,
+    reduce: bool,
+) -> Result:
+    """Run the search after GST from ``gst_states``, and merge the results of the two searches.
+
+    ``before`` is the result of the first search, and ``trace_to`` returns a trace to a state of
+    that search. ``max_states`` applies to each search separately; the other limits apply to both
+    searches together.
+    """
+    assert model.after_gst
+    if not initial_budgets(model.after_gst).left <= initial_budgets(model).left:
+        raise ModelError(
+            f"model {model.name!r}: the budgets of faults, losses and requests continue at GST: in "
+            "after_gst(), give each the limit that it has before GST, or leave it out"
+        )
+    search = BreadthFirstSearch(model.after_gst, gst_states, reduce=reduce)
+    search.start_time -= before.seconds
+    search.visit_all(max_states, max_seconds, max_memory)
+    if not (search.parents or search.stopped):
+        raise ModelError(
+            f"model {model.name!r}: no reachable state has an empty network, so GST never occurs; "
+            "remove empty_at_gst=True"
+        )
+
+    def with_prefix(suffix: Trace) -> Trace:
+        """Prepend the steps before GST to a trace of the second search."""
+        return across_gst(model, trace_to(suffix.initial), suffix)
+
+    phase = Phase.AFTER_GST if search.stopped else Phase.GRAPH
+    after = search.result()
+    violation, liveness = after.violation, after.liveness
+    _require_known_timers(search)
+    if violation:
+        violation = replace(violation, trace=with_prefix(violation.trace))
+    if liveness and liveness.exit:
+        liveness = replace(liveness, exit=with_prefix(liveness.exit))
+    if liveness and before.liveness:
+        liveness = replace(
+            liveness,
+            properties=before.liveness.properties | liveness.properties,
+            exit=before.liveness.exit or liveness.exit,
+            timers=before.liveness.timers | liveness.timers,
+        )
+    liveness, examples = liveness or before.liveness, before.examples | after.examples
+    return replace(
+        before,
+        verdict=verdict_of(violation, after.stopped, examples, liveness),
+        violation=violation,
+        liveness=liveness,
+        stopped=after.stopped,
+        phase=phase,
+        examples=examples,
+        max_multiplicity=(after if after.stopped else before).max_multiplicity,
+        states_after_gst=after.states,
+        seconds=after.seconds,
+    )
+
+
+def _require_known_timers(search: BreadthFirstSearch) -> None:
+    """Raise ModelError if the name of an election timer matches nothing."""
+    model = search.model
+    if not model.election_timers:
+        return
+    error = unknown_timer(model, timer_names(model, search.parents))
+    if error and search.violations:  # the name may occur in a state that was not yet visited
+        limit = len(search.parents) + LOOKAHEAD
+        search = BreadthFirstSearch(replace(model, properties=()), search.parents)
+        search.visit_all(limit, None)
+        error = unknown_timer(model, timer_names(model, search.parents))
+    if error and not (search.stopped or search.violations):
+        raise ModelError(f"model {model.name!r}: {error}")
+
+
+def timer_names(model: Model, states: Iterable[GlobalState]) -> set[str]:
+    """Return the names of the timers that nodes set in ``states``.
+
+    An enum's other members count too, since they may be unused at small bounds.
+    """
+    known = set[str]()
+    for local in {local for state in states for local in state.locals}:
+        timers = {each.timer for each in local_events(model, local) if isinstance(each, Fire)}
+        for timer in timers - {ClockTimer.TICK}:
+            known.update(map(kind_name, type(timer) if isinstance(timer, Enum) else [timer]))
+    return known
+
+
+def unknown_timer(model: Model, known: set[str]) -> str | None:
+    """Describe an election timer whose name is not ``known``."""
+    if unknown := [name for name in model.election_timers if name not in known]:
+        others = f"; choose from {', '.join(sorted(known))}" if known else ": remove it"
+        return f"election_timers= names {unknown[0]!r}, which no node sets after GST{others}"
+    return None

@@ -1,0 +1,87 @@
+"""The first attempt at a check: the reference explorer, for a fixed amount of work.
+
+That finishes a small model in less time than the engine takes to load. The attempt is made even if
+the kernel is cached, and counts work, not time, so its result is the same on every machine.
+"""
+
+from collections.abc import Iterable
+from dataclasses import replace
+from functools import partial
+from itertools import chain, islice, product
+from typing import Any
+
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
+from paxiom.model_check.explore.reference import explorer as reference
+from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
+from paxiom.model_check.explore.result import Result
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.global_state import GlobalState
+from paxiom.model_check.semantics.outcomes import cached_outcomes
+
+# A unit of work is one transition, about 50 µs. The rest is weighted by its measured cost.
+MAX_WORK = 6_000
+CALL_WORK, PROPERTY_WORK, POLL_WORK = 4, 0.5, 0.5
+UNREDUCED = "a search this small runs in plain Python, without symmetry or reduction"
+
+
+class _TooLargeError(Exception):
+    """The model is one for the engine."""
+
+
+def explore(model: Model, *, symmetry: bool, **options: Any) -> Result | None:
+    """Search a small model; return None if it is not small, or has more than ``max_states``.
+
+    The search after GST is not limited, since the engine would run the same one. A declared
+    symmetry is not used, but with ``symmetry`` the initial states and handlers must respect it.
+    """
+    try:
+        return reference.explore(model, new_search=partial(_Attempt, symmetry=symmetry), **options)
+    except _TooLargeError:
+        return None
+
+
+class _Attempt(BreadthFirstSearch):
+    explorer = "plain"
+
+    def __init__(self, model: Model, starts: Iterable[GlobalState], *, symmetry: bool) -> None:
+        super().__init__(model, starts)
+        self.symmetry = Symmetry.of(model) if symmetry else None
+        self.calls = model._cache[cached_outcomes.__qualname__]  # by (node, local state, event)
+
+    def _record_violations(self, *arguments: Any) -> None:
+        super()._record_violations(*arguments)
+        self._require_small()  # at each step, since one state may have very many
+
+    def visit_all(
+        self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
+    ) -> None:
+        super().visit_all(max_states, max_seconds, max_memory)
+        if self.stopped and max_states and len(self.parents) >= max_states and not self.violations:
+            raise _TooLargeError  # with its reductions, the engine may need fewer states
+
+    def poll(self) -> None:
+        super().poll()
+        self._require_small()
+
+    def _require_small(self) -> None:
+        evaluations = len(self.parents) * len(self.model.properties)
+        work = self.transitions + CALL_WORK * len(self.calls) + PROPERTY_WORK * evaluations
+        # The level of a violation must be finished, since it may violate an earlier property too.
+        allowed = MAX_WORK * (2 if self.violations else 1)
+        if work + POLL_WORK * self._polls > allowed:
+            raise _TooLargeError
+
+    def result(self) -> Result:
+        if self.symmetry and not self.stopped:
+            self._check(self.symmetry)
+        return replace(super().result(), unreduced_reason=UNREDUCED)
+
+    def _check(self, symmetry: Symmetry) -> None:
+        for start in self.states.starts:
+            symmetry.check_initial_state(start)
+        for rename, (node, local, event) in product(symmetry.generators, self.calls):
+            symmetry.check_outcomes(rename, node, local, event)
+        expanded = islice(self.parents, len(self.parents) - len(self.frontier))
+        at_nodes = (zip(self.model.nodes, each.locals, strict=True) for each in expanded)
+        for rename, at in product(symmetry.generators, dict.fromkeys(chain(*at_nodes))):
+            symmetry.check_local_events(rename, *at)

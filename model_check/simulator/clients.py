@@ -1,0 +1,104 @@
+"""The transport of a simulated client, which runs the same ``ClientCore`` as a real client."""
+
+from collections.abc import Hashable
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, NoReturn
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.requests import Request
+from paxiom.impl.runtime.client_core import ClientCore
+from paxiom.impl.runtime.messages import Status, Welcome
+from paxiom.impl.runtime.server import Server
+from paxiom.model_check.simulator.world import Process
+
+if TYPE_CHECKING:
+    from paxiom.model_check.simulator.cluster import Machine, Simulation
+
+
+def reraise(error: Exception) -> NoReturn:
+    """End the simulation: an exception in a client is a bug, whatever faults were injected."""
+    raise error
+
+
+class SimulatedClient:
+    """A client of one consensus group, on a simulated network where addresses are node names."""
+
+    def __init__(self, simulation: "Simulation", name: str, group: int) -> None:
+        self.simulation, self.name, self.group = simulation, name, group
+        self.connections: dict[str, SimulatedConnection] = {}
+        clock, random = Process(simulation.world, 0, 1, reraise), simulation.world.random
+        nodes = simulation.cluster.log.nodes
+        self.core = ClientCore(nodes, clock, self, lambda: f"{random.getrandbits(48):012x}")
+
+    @property
+    def is_free(self) -> bool:
+        """Return whether no call is pending."""
+        return not self.core.calls
+
+    def connect(self, address: str) -> None:
+        """Open a connection."""
+        connection = self.connections[address] = SimulatedConnection(
+            self, self.simulation.machines[NodeId(address)]
+        )
+        self.simulation.transmit(self.name, address, None, connection.accept, is_reliable=True)
+
+    def send(self, address: str, message: Hashable) -> None:
+        """Send a request or a probe."""
+        connection = self.connections[address]
+        arrive = partial(connection.machine.do, partial(connection.handle, message), self.group)
+        if not self.simulation.transmit(self.name, address, message, arrive):
+            connection.close()
+
+    def close(self, address: str) -> None:
+        """End a connection."""
+        self.connections[address].close()
+
+
+@dataclass(eq=False)
+class SimulatedConnection:
+    """A connection that ends when it loses a message. Unlike TCP, it may reorder messages."""
+
+    client: SimulatedClient
+    machine: "Machine"
+    is_open: bool = True
+
+    def accept(self) -> None:
+        """Accept the connection at the machine, or refuse it if the node is down."""
+        self.machine.connections.append(self)
+        self.machine.do(self.welcome, self.client.group)
+        if not self.machine.process:
+            self.close()
+
+    def welcome(self, server: Server) -> None:
+        """Complete the handshake."""
+        members = tuple((node, str(node)) for node, _ in server.driver.members)
+        self.respond(Welcome(self.client.simulation.cluster.name, members))
+
+    def handle(self, message: Hashable, server: Server) -> None:
+        """Pass a request to the server, or answer a probe, as the real ``GroupHandler`` does."""
+        if self.is_open and isinstance(message, Request):
+            operation = self.client.simulation.cluster.codec.encode(message.operation)
+            server.request(message, self, len(operation) + len(message.client))
+        elif self.is_open:
+            self.respond(Status(server.node, server.leader, *(0,) * 11))  # no counter is read
+
+    def respond(self, message: Hashable) -> None:
+        """Send a message to the client."""
+        endpoints, arrive = (self.machine.name, self.client.name), partial(self.receive, message)
+        simulation, is_reliable = self.client.simulation, isinstance(message, Welcome)
+        if not simulation.transmit(*endpoints, message, arrive, is_reliable=is_reliable):
+            simulation.world.call_at(simulation.world.now, self.close)  # after the server's step
+
+    def receive(self, message: Hashable) -> None:
+        """Pass a message to the client's core."""
+        if self.is_open:
+            self.client.core.receive(self.machine.name, message)
+
+    def close(self) -> None:
+        """Drop the messages in flight, and notify both ends."""
+        if self.is_open:
+            self.is_open, client, node = False, self.client, self.machine.name
+            self.machine.do(lambda server: server.disconnect(self), client.group)
+            reset = partial(client.core.disconnected, node, "connection reset")
+            client.simulation.transmit(node, client.name, None, reset, is_reliable=True)

@@ -1,0 +1,167 @@
+"""Schedules of client calls and faults, generated from a seed."""
+
+from dataclasses import dataclass
+from functools import partial
+from itertools import islice
+from random import Random
+from typing import Any
+
+from paxiom.impl.names import NodeId
+from paxiom.impl.runtime.cluster import Cluster
+from paxiom.impl.runtime.server import Server
+from paxiom.impl.service import Service, read_only
+from paxiom.impl.services.kv import Get, KeyValueStore
+from paxiom.model_check.simulator.cluster import EVERYWHERE, FAULTS, STEP, TIMEOUT, Simulation
+from paxiom.model_check.simulator.workloads import KEYS, calls_of
+from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, overlap
+
+CLIENTS, CALLS, FAULT_COUNT = 5, 200, 7
+SECONDS, RECOVERY = 20.0, 5.0  # seconds in the fault phase, and in the recovery phase after it
+FINAL_TIMEOUT = 30.0  # seconds within which a call must be answered after recovery
+JITTER = 0.005  # the largest random delay of a call, in seconds
+RETRY_DELAY = 0.01  # seconds until a busy client is tried again
+
+
+@dataclass(frozen=True, slots=True)
+class ScheduledCall:
+    """A client's call. It starts at time ``at``, or later if the previous call is pending."""
+
+    at: float
+    client: int
+    operation: Any
+
+
+@dataclass(frozen=True, slots=True)
+class FaultEvent:
+    """A fault that lasts for ``seconds``, at the node with index ``node``.
+
+    If ``node`` is None, the leader is affected. The fault is injected just after the next response
+    to a client, because an acknowledged write is most likely to be lost at that moment.
+    """
+
+    at: float
+    fault: str
+    node: int | None
+    seconds: float
+
+
+Schedule = tuple[ScheduledCall | FaultEvent, ...]
+
+
+def schedule(service: Service, seed: int) -> Schedule:
+    """Generate a schedule, with at least one power cut of all machines."""
+    random = Random(f"schedule {seed}")  # noqa: S311 - must be reproducible
+    operations = calls_of(service, random)
+    interval = SECONDS * CLIENTS / CALLS
+    calls = [
+        ScheduledCall(
+            number // CLIENTS * interval + random.uniform(0, JITTER), number % CLIENTS, each
+        )
+        for number, each in enumerate(islice(operations, CALLS))
+    ]
+    is_store = isinstance(service, KeyValueStore)  # final reads detect lost writes
+    final_operations = map(Get, KEYS) if is_store else islice(operations, CLIENTS)
+    calls += [
+        ScheduledCall(SECONDS + RECOVERY, at % CLIENTS, each)
+        for at, each in enumerate(final_operations)
+    ]
+    other_faults = [name for name in FAULTS if name != "outage"]
+    faults = ["outage", *random.sample(other_faults, FAULT_COUNT - 1)]
+    fault_events = [
+        FaultEvent(
+            at=random.uniform(SECONDS / 10, SECONDS * 9 / 10),
+            fault=fault,
+            node=random.choice([None, None, 0, 1, 2]),
+            seconds=random.uniform(0.5, 4),
+        )
+        for fault in faults
+    ]
+    return (*calls, *fault_events)
+
+
+@dataclass(frozen=True, slots=True)
+class SimulationResult:
+    """A finished simulation, with its faults and the result of checking its history.
+
+    ``final`` holds the calls made after all faults had ended.
+    """
+
+    simulation: Simulation
+    faults: list[tuple[float, str, NodeId]]
+    linearizability: LinearizabilityResult
+    final: list[Recorded]
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether a final read got no response, or no final call got one.
+
+        An unanswered write is not enough on its own: a write legitimately gets no response if its
+        session expires first.
+        """
+        unanswered = [each for each in self.final if each.result is None]
+        return 0 < len(unanswered) == len(self.final) or any(
+            read_only(each.operation) for each in unanswered
+        )
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the history is not linearizable, a node has failed, or the cluster is stuck."""
+        return bool(self.linearizability.violation or self.simulation.failures or self.is_stuck)
+
+    @property
+    def has_failover_and_concurrency(self) -> bool:
+        """Whether the run had a failover and concurrent conflicting calls."""
+        simulation = self.simulation
+        return len(simulation.elections) > simulation.cluster.groups and overlap(
+            simulation.recorder.calls.values()
+        )
+
+
+def run(
+    cluster: Cluster,
+    seed: int,
+    entries: Schedule | None = None,
+    server: type[Server] = Server,
+    simulation_class: type[Simulation] = Simulation,
+) -> SimulationResult:
+    """Run the schedule of a seed, or the given ``entries``."""
+    simulation = simulation_class(cluster, seed, clients=CLIENTS, server=server)
+    world, machines = simulation.world, list(simulation.machines.values())
+    faults: list[tuple[float, str, NodeId]] = []
+    final: list[int] = []  # the recorder's numbers for the final calls
+
+    def call(entry: ScheduledCall) -> None:
+        if simulation.is_free(entry.client):
+            is_final = entry.at >= SECONDS + RECOVERY
+            if is_final:
+                final.append(len(simulation.recorder.times))
+            simulation.call(entry.client, entry.operation, FINAL_TIMEOUT if is_final else TIMEOUT)
+        else:
+            world.call_at(world.now + RETRY_DELAY, partial(call, entry))
+
+    def inject_fault(entry: FaultEvent) -> None:
+        machine = simulation.leader if entry.node is None else machines[entry.node % len(machines)]
+        if not simulation.inject(entry.fault, machine):
+            return
+        faults.append((world.now, entry.fault, machine.name))
+        for each in machines if entry.fault in EVERYWHERE else [machine]:
+            if each is machine or simulation.inject(entry.fault, each):
+                world.call_at(world.now + entry.seconds * world.random.uniform(0.8, 1), each.heal)
+
+    entries = schedule(cluster.service, seed) if entries is None else entries
+    for each in entries:
+        if isinstance(each, ScheduledCall):
+            world.call_at(each.at, partial(call, each))
+        else:
+            world.call_at(
+                each.at, partial(simulation.at_next_response, partial(inject_fault, each))
+            )
+    world.run(min(SECONDS, RECOVERY + max((each.at for each in entries), default=0)))
+    simulation.heal()
+    while len(simulation.recorder.calls) < sum(isinstance(each, ScheduledCall) for each in entries):
+        world.run(STEP)
+    simulation.heal()
+    recorder = simulation.recorder
+    return SimulationResult(
+        simulation, faults, recorder.check(), [recorder.calls[each] for each in final]
+    )

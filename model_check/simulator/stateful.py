@@ -1,0 +1,80 @@
+"""Hypothesis tests of replicated services, in the deterministic simulator."""
+
+from typing import Any
+
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
+
+from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.runtime.cluster import Cluster, hints_of
+from paxiom.impl.runtime.deploy import presets
+from paxiom.impl.runtime.server import Server
+from paxiom.impl.service import Service
+from paxiom.model_check.simulator.cluster import FAULTS, Simulation
+
+CLIENTS, NODES = 3, 3
+
+
+def simulated(
+    service: Service,
+    operations: st.SearchStrategy[Any] | None = None,
+    *,
+    cluster: Cluster | None = None,
+    server: type[Server] = Server,
+) -> type[RuleBasedStateMachine]:
+    """Return a Hypothesis state machine that tests ``service`` in the deterministic simulator.
+
+    Hypothesis chooses the calls and the faults. An example fails if its history is not
+    linearizable, or if a node stops with an error.
+
+    Args:
+        service: The service.
+        operations: A strategy that generates its operations. By default, it is derived from the
+            type hint of ``apply``.
+        cluster: The cluster to simulate; by default three Raft nodes.
+        server: The class of the cluster's servers.
+
+    Example:
+        >>> from paxiom.impl.services.kv import KeyValueStore
+        >>> class TestStore(simulated(KeyValueStore()).TestCase):
+        ...     pass
+    """
+    target = cluster or presets.cluster(service, type(service).__name__, node_ids(NODES))
+    strategy = st.from_type(hints_of(service)[0]) if operations is None else operations
+    nodes = st.sampled_from(target.log.nodes)
+
+    class SimulatedCluster(RuleBasedStateMachine):
+        """A cluster under test. Each example begins by waiting for a leader."""
+
+        @initialize(seed=st.integers(0, 1_000))
+        def start(self, seed: int) -> None:
+            self.simulation = Simulation(target, seed, clients=CLIENTS, server=server)
+            self.simulation.wait_for_leaders()
+
+        @rule(client=st.integers(0, CLIENTS - 1), operation=strategy)
+        def call(self, client: int, operation: Any) -> None:
+            self.simulation.call(client, operation)
+
+        @rule(fault=st.sampled_from(list(FAULTS)), node=st.none() | nodes)
+        def inject_fault(self, fault: str, node: NodeId | None) -> None:
+            """Inject a fault at ``node``, or at the leader if ``node`` is None."""
+            machines = self.simulation.machines
+            self.simulation.inject(fault, machines[node] if node else self.simulation.leader)
+
+        @rule(node=nodes)
+        def repair(self, node: NodeId) -> None:
+            self.simulation.machines[node].heal()
+
+        @rule(seconds=st.sampled_from([0.001, 0.01, 0.1, 1, 3]))
+        def wait(self, seconds: float) -> None:
+            self.simulation.world.run(seconds)
+
+        def teardown(self) -> None:
+            """Heal all faults, wait for pending calls, and check the history."""
+            if hasattr(self, "simulation"):
+                self.simulation.heal()
+                self.simulation.recorder.require_linearizable()
+                for node, error in self.simulation.failures:
+                    raise AssertionError(f"{node} has stopped") from error
+
+    return SimulatedCluster

@@ -1,0 +1,1 @@
+"""Runs the prover, and reports proofs, inference and the chain from code to spec."""

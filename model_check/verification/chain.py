@@ -1,0 +1,225 @@
+"""The safety argument for an implementation, as a chain of five links.
+
+1. The code refines a spec: by model checking, within bounds.
+2. The spec is safe: by SMT solvers, for any number of nodes.
+3. The spec's axioms hold: by cardinality theorems, whose hypotheses are checked at a few sizes.
+4. The spec refines consensus or a replicated log: by SMT solvers, for any number of nodes. This
+   link is included only for an unmodified built-in spec that has such a refinement mapping.
+5. The model's own properties hold: by a second search, within bounds.
+
+Each link states its claim and its assumptions. The chain holds if every link does.
+"""
+
+from collections.abc import Callable, Iterator, Mapping
+
+from paxiom.model_check.explore.progress import ProgressCallback
+from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.model.errors import NoInstanceError, UserError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.refinement.facts import OUTPUT_HINT
+from paxiom.model_check.refinement.refinement import must_be_non_empty, non_empty_name, required
+from paxiom.model_check.report.layout import count
+from paxiom.model_check.report.report import Report, Row, all_of
+from paxiom.model_check.verification import proofs
+from paxiom.proofs.axioms import has_initial_state, order_mismatch, quorum_mismatch
+from paxiom.proofs.prove import Options
+from paxiom.proofs.quorum import THEOREMS
+from paxiom.spec.abstract import SPECS
+from paxiom.spec.abstract.abstractions import ABSTRACTIONS
+from paxiom.spec.logic.abstraction import Abstraction
+from paxiom.spec.logic.structure import Scope
+from paxiom.spec.logic.system import ORDER, System
+from paxiom.spec.logic.text import system_lines, text, update_line
+
+REFINES = "the code refines the spec"
+SEARCHED = (
+    "the bounds hide no violation; handlers are atomic, except for faults between two effects"
+)
+
+# For each size of a model, such as "4 nodes": its instance of the spec, or why it was not checked.
+Sizes = Mapping[str, Scope | str]
+
+
+def chain_report(
+    name: str,
+    refining: Model | NoInstanceError,
+    unrefined: Model | None,
+    sizes: Sizes,
+    search: Callable[[Model], Report],
+    options: Options,
+    on_progress: ProgressCallback,
+) -> Report:
+    """Verify every link, even after a failure; after Ctrl-C, keep the links that are finished."""
+    scope = refining.scope if isinstance(refining, NoInstanceError) else refining._refines
+    assert scope is not None
+    system = scope.system
+
+    def links() -> Iterator[Report]:
+        if isinstance(refining, NoInstanceError):
+            summary, rows = "the model is not an instance of the spec", (("", str(refining)),)
+            yield Report(name=REFINES, verdict=Verdict.VIOLATED, summary=summary, rows=rows)
+        else:
+            yield _refinement_link(refining, system, search)
+        yield _safety_link(system, options, on_progress)
+        yield _axioms_link(system, sizes, options, on_progress)
+        if abstraction := _abstraction_of(system):
+            yield _abstraction_link(system, abstraction, options, on_progress)
+        if unrefined and unrefined.properties:
+            names = ", ".join(each.name for each in unrefined.all_properties)
+            claim = f"{unrefined.protocol_name} satisfies {names}."
+            title = "the model's own properties hold"
+            yield _link(title, search(unrefined), ("assumed", SEARCHED), claim=claim)
+
+    numbered = enumerate(links(), start=1)
+    chain = all_of(name, (link.replace(name=f"link {n}, {link.name}") for n, link in numbered))
+    if not chain:
+        failed = next(each for each in chain.parts if each.verdict is chain.verdict)
+        return chain.replace(summary=f"{failed.name}: {failed.summary}")
+    model = chain.parts[0].model
+    assert model is not None
+    bounds = ", ".join([count(len(model.nodes), "node"), *model.bounds])
+    limit = f"for the code, only within the bounds of link 1: {bounds}"
+    return chain.replace(summary=f"every link of the chain holds; {limit}")
+
+
+def _link(name: str, report: Report, *rows: Row, claim: str = "") -> Report:
+    if report.verdict is Verdict.PASSED:  # a success of a search, but too weak for a chain
+        summary = "the stored states are inexact, so the search may have missed some"
+        exact = Report(name="exact states", verdict=Verdict.INCOMPLETE, summary=summary)
+        report = report.with_part(exact)
+    claims = (("claim", claim),) if claim else ()
+    return report.replace(name=name, rows=(*claims, *report.rows, *rows))
+
+
+def _refinement_link(model: Model, system: System, search: Callable[[Model], Report]) -> Report:
+    names = {each.name for each in model.properties}
+    for name in (each for each in required(system) if each not in names):
+        raise UserError(f"{model.name} refines {system.name}, but lacks the property {name}")
+    report, protocol = search(model), model.protocol_name
+    mapping = "the refinement mapping gives the spec's relations their intended meaning"
+    rows = [("assumed", f"{SEARCHED}; {mapping}")]
+    vacuous = {each.name for each in report.parts if each.verdict is Verdict.VACUOUS}
+    if empty := [each for each in must_be_non_empty(system) if non_empty_name(each) in vacuous]:
+        advice = f"the monitor does not record them for {protocol} ({OUTPUT_HINT})"
+        rows.append(
+            ("empty", f"in every state: {', '.join(empty)}. The bounds are too small, or {advice}.")
+        )
+    claim = (
+        f"Every step of {protocol} is an action of the spec {system.name} or a stuttering step, "
+        "and every state satisfies the invariants that link 2 proves."
+    )
+    return _link(REFINES, report, *rows, claim=claim)
+
+
+def _safety_link(system: System, options: Options, on_progress: ProgressCallback) -> Report:
+    report = proofs.spec_report(system.name, system, options, on_progress, audit=False)
+    safety = "; ".join(f"{name}: {text(formula)}" for name, formula in system.safety.items())
+    claim = f"In every state that {system.name} reaches, {safety}"
+    return _link("the spec is safe", report, _unbounded_scope(system), claim=claim)
+
+
+def _unbounded_scope(system: System) -> Row:
+    sorts = ", ".join(sort.__name__ for sort in system.sorts)
+    return "scope", f"domains of any size for the sorts {sorts}"
+
+
+def _axioms_link(
+    system: System, sizes: Sizes, options: Options, on_progress: ProgressCallback
+) -> Report:
+    """Check that each axiom is an instance of its theorem, and prove that theorem."""
+    scopes = {size: each for size, each in sizes.items() if isinstance(each, Scope)}
+
+    def axioms() -> Iterator[Report]:
+        yield from (_axiom(system, scopes, name, options) for name in system.axioms)
+        yield from _guards(system)
+        if not (system.axioms or system.initial.guards):
+            yield Report(name="there is no axiom", verdict=Verdict.PROVED)
+
+    report = proofs.counted("axioms", axioms(), on_progress)
+    skipped = (f"not with {at}, because {why}" for at, why in sizes.items() if at not in scopes)
+    assumed = (
+        "at other sizes than in link 1, the code uses these quorums; the theorems' hypotheses also "
+        f"hold at the sizes that were not checked; {proofs.SOLVERS}"
+    )
+    unproved = ", ".join(each.name for each in report.parts if not each)
+    return _link(
+        "the axioms of the spec hold",
+        report.replace(summary=f"not established: {unproved}" if unproved else ""),
+        ("scope", "; ".join([f"checked with {', '.join(scopes)}", *skipped])),
+        ("assumed", assumed),
+        claim=f"The axioms of {system.name} hold for the quorums that the model gives Refinement.",
+    )
+
+
+def _guards(system: System) -> Iterator[Report]:
+    """Yield the guards of ``initial``, which all hold only if they exclude no instance."""
+    holds = not system.initial.guards or has_initial_state(system)
+    unproved = (
+        "initial() may have no state in some model of the axioms; state what it assumes as an "
+        "@axiom(because=...), and give initial values by updates"
+    )
+    for index, guard in enumerate(system.initial.guards):
+        report = Report(name=f"guard {index} of initial()", verdict=Verdict.PROVED)
+        because = "because", "Z3 proves that every instance has an initial state"
+        report = report.replace(description=text(guard), details=(because,))
+        yield report if holds else _unproved(report, unproved)
+
+
+def _unproved(axiom: Report, reason: str) -> Report:
+    return axiom.replace(verdict=Verdict.INCOMPLETE, rows=(("unproved", reason),), details=())
+
+
+def _mismatch(scopes: Mapping[str, Scope], name: str, reason: str) -> str | None:
+    """Explain the first size at which the axiom ``name`` does not follow from ``reason``."""
+    for size, scope in scopes.items():
+        formula = scope.system.axioms[name]
+        if reason == ORDER:
+            problem = order_mismatch(formula, scope)
+        else:
+            problem = quorum_mismatch(formula, THEOREMS[reason], scope)
+        if problem:
+            return f"with {size}, {problem}"
+    return None
+
+
+def _axiom(system: System, scopes: Mapping[str, Scope], name: str, options: Options) -> Report:
+    """An axiom at best HOLDS, since the theorem's hypotheses are checked only at a few sizes."""
+    reason = system.theorems[name]
+    axiom = Report(name=name, verdict=Verdict.HOLDS, description=text(system.axioms[name]))
+    if reason != ORDER and reason not in THEOREMS:
+        problem = f"no theorem is called {reason!r}" if reason else "it names no theorem"
+        advice = "`paxiom prove quorum --show` lists the names for @axiom(because=...)"
+        return _unproved(axiom, f"{problem}; {advice}")
+    if mismatch := _mismatch(scopes, name, reason):
+        return _unproved(axiom, mismatch)
+    if reason == ORDER:
+        return axiom.replace(details=(("because", reason),))
+    theorem = proofs.theorem_report(THEOREMS[reason], options)
+    because = "because", f"{reason}: {THEOREMS[reason]}"
+    if theorem:
+        return axiom.replace(details=(because, ("proved", proofs.by_solvers(options))))
+    return axiom.replace(verdict=theorem.verdict, rows=(because, *theorem.rows))
+
+
+def _abstraction_of(system: System) -> Abstraction | None:
+    """Return the abstraction that ``system`` refines, if it is an unmodified built-in spec."""
+    lines = list(system_lines(system))
+    for name, abstraction in ABSTRACTIONS.items():
+        if list(system_lines(SPECS[name]().system)) == lines:
+            return abstraction()
+    return None
+
+
+def _abstraction_link(
+    system: System, abstraction: Abstraction, options: Options, on_progress: ProgressCallback
+) -> Report:
+    name = abstraction.abstract.name
+    return _link(
+        f"the spec refines {name}",
+        proofs.abstraction_report(system, abstraction, options, on_progress),
+        *(("where", update_line(each)) for each in abstraction.relations),
+        _unbounded_scope(system),
+        ("assumed", f"the invariants of the spec (link 2); {proofs.INDUCTION}; {proofs.SOLVERS}"),
+        claim=f"Every initial state of {system.name} is an initial state of {name}, and each of "
+        f"its steps is a step of {name} or a stuttering step.",
+    )

@@ -1,0 +1,151 @@
+"""Infer the invariants of a spec, and hand the result to the prover or to the model checker."""
+
+import shlex
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+
+from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.result import Verdict
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
+from paxiom.model_check.refinement.spec_model import PREFIX, enumerable, replayed
+from paxiom.model_check.report.layout import count, duration
+from paxiom.model_check.report.report import Report, Row
+from paxiom.model_check.report.search import violation_summary
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.verification.proofs import spec_report
+from paxiom.proofs.counterexample import rows_of
+from paxiom.proofs.inference.infer import DEFAULT_SECONDS, infer
+from paxiom.proofs.inference.result import Inference, InferenceProgress, StopReason, Violation
+from paxiom.proofs.prove import Options
+from paxiom.spec.logic.formulas import LogicError
+from paxiom.spec.logic.source import lemma_source
+from paxiom.spec.logic.structure import Scope
+from paxiom.spec.logic.system import Spec
+
+TUTORIAL = "docs/how-to/inference.md"
+
+
+def inference_report(
+    name: str,
+    spec: Spec,
+    options: Options,
+    on_progress: ProgressCallback,
+    with_origin: Callable[[Model, Scope], Model],
+    *,
+    max_seconds: float | None,
+    seed: int,
+    audit: bool,
+) -> Report:
+    """Infer lemmas for ``spec``. If they are inductive, the ordinary prover gives the verdict.
+
+    ``with_origin`` records how to rebuild the model of an instance, so that its trace replays.
+    """
+
+    def watch(last: InferenceProgress) -> None:
+        counts = {"state": last.states, "CTI": last.ctis, "candidate lemma": last.lemmas}
+        numbers = ", ".join(count(number, noun) for noun, number in counts.items())
+        on_progress(Progress(f"{last.activity}: {numbers}"))
+
+    max_seconds = max_seconds or DEFAULT_SECONDS
+    try:
+        inference = infer(spec.system, seconds=max_seconds, seed=seed, on_progress=watch)
+    except LogicError as error:
+        raise UserError(str(error)) from None
+    if inference.violation:
+        return _unsafe(name, inference, inference.violation, with_origin)
+    source = lemma_source(spec, inference.lemmas)
+    snippet = "\n\n".join(filter(None, ("\n".join(source.imports), *source.methods.values())))
+    paste = "paste what follows into the spec" + ", with the imports at the top" * bool(
+        source.imports
+    )
+    lemmas = count(len(inference.lemmas), "lemma")
+    searched = "searched", f"for {duration(inference.seconds)}, with seed {seed}"
+    if not inference:
+        known = (
+            f"{lemmas} inductive so far; you can {paste}" if snippet else "none inductive so far"
+        )
+        stopped = inference.reason.value if inference.reason else "stopped"
+        return Report(
+            name=name,
+            verdict=Verdict.INCOMPLETE,
+            summary=f"{stopped}; neither a proof nor a violation",
+            rows=(searched, *_obstacles(name, inference, max_seconds), ("inferred", known)),
+            snippet=snippet,
+            stopped=stopped,
+            seconds=inference.seconds,
+        )
+    names = (each.replace("_", " ") for each in source.methods)
+    invariants = {**spec.system.invariants, **dict(zip(names, inference.lemmas, strict=True))}
+    system = replace(spec.system, invariants=invariants)
+    report = spec_report(name, system, options, on_progress, audit=audit)
+    found = f"{lemmas}; to keep them, {paste}" if report else lemmas
+    rows = (each for each in report.rows if each[0] != "try")  # which suggests inference
+    return report.replace(
+        rows=(*rows, ("inferred", found if snippet else "no lemma: it is already inductive")),
+        details=(*report.details, searched),
+        snippet=snippet,
+        seconds=inference.seconds + report.seconds,
+    )
+
+
+def _unsafe(
+    name: str,
+    inference: Inference,
+    violation: Violation,
+    with_origin: Callable[[Model, Scope], Model],
+) -> Report:
+    steps = [(each.action, each.inputs) for each in violation.steps]
+    scope, initial = enumerable(violation.scope, steps), violation.steps[0].state
+    model, in_model = replayed(scope, PREFIX + name, initial, steps[1:], violation.name)
+    trace = trace_document(with_origin(model, scope), in_model, shortest=False)
+    rows = [("scope", line) for line in trace.model.scope]
+    if violation.name not in inference.system.safety:
+        advice = "Correct or remove this invariant. The safety properties may still hold."
+        rows.append(("try", advice))
+    return Report(
+        name=name,
+        verdict=Verdict.VIOLATED,
+        summary=violation_summary(trace),
+        description=in_model.description,
+        rows=tuple(rows),
+        parts=(Report(name=violation.name, verdict=Verdict.VIOLATED),),
+        trace=trace,
+        seconds=inference.seconds,
+    )
+
+
+def _obstacles(name: str, inference: Inference, max_seconds: float) -> Iterator[Row]:
+    if inference.alternation:
+        cycle = ", ".join(map(str, inference.alternation))
+        yield "not in EPR", f"a cycle of quantifier alternations: {cycle}"
+    if inference.cti:
+        yield "remaining", "this counterexample to induction, whose state may be unreachable"
+        yield from rows_of(inference.cti)
+    yield from (("try", each) for each in _advice(name, inference, max_seconds))
+
+
+def _advice(name: str, inference: Inference, max_seconds: float) -> Iterator[str]:
+    """Suggest what to try next, starting with what is most likely to help."""
+    if inference.reason is StopReason.NO_INSTANCE:
+        yield "Weaken the axioms or initial() so that they allow a few elements of each sort."
+        return
+    if inference.reason is StopReason.TOO_LARGE:
+        yield "Split the relations, actions and formulas that have the most arguments or variables."
+        return
+    if inference.reason is StopReason.INTERRUPTED:
+        yield "Let the search run to its end."
+    if inference.alternation:
+        yield "Break the cycle: replace one of its functions or quantified formulas by a relation."
+    yield (
+        "If an action overwrites or removes state, record its history in a relation that only "
+        f"grows. {TUTORIAL} has an example."
+    )
+    if inference.cti:
+        yield "Add an @invariant that excludes the state before the step. It also serves as a hint."
+    if inference.reason is StopReason.TIME_LIMIT:
+        yield f"Allow more time than --max-seconds {max_seconds:g}, or try another --seed."
+    yield (
+        "The spec may be unsafe on a larger instance, or after more steps. Search with: "
+        f"paxiom check {shlex.quote(PREFIX + name)}"
+    )
