@@ -27,12 +27,13 @@ from paxiom.model_check.report.trace.calls import CRASH, OPTIONS, call_of
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import behaviour_document, record
 from paxiom.model_check.report.trace.replay import as_recorded, rerun_exactly
-from paxiom.model_check.semantics import outcomes as events
+from paxiom.model_check.semantics import declarations as events
 from paxiom.model_check.semantics.adapter import Adapter
 from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.declarations import Envelope, OptionalEnvelope, Outcome
 from paxiom.model_check.semantics.global_state import Transition, events_at, released_messages
 from paxiom.model_check.semantics.in_flight import observed_messages
-from paxiom.model_check.semantics.outcomes import Envelope, OptionalEnvelope, Outcome
+from paxiom.model_check.semantics.outcomes import all_boots
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.target import Target, recorded_target
 
@@ -458,7 +459,7 @@ def _boots(model: Model, start: Mapping[str, int]) -> list[Outcome]:
         raise StepError(f"start= names {node!r}, but the nodes are {', '.join(model.nodes)}")
     boots = []
     for node in model.nodes:
-        offered = {_number(each): each for each in events.all_boots(model, node)}
+        offered = {_number(each): each for each in all_boots(model, node)}
         number = start.get(node, next(iter(offered)) if len(offered) == 1 else 0)
         if number not in offered:
             states = (f"{n}: {short(to_json(x.local.state))}" for n, x in sorted(offered.items()))

@@ -21,6 +21,7 @@ from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, message_class, to_json
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.declarations import Alternative, Fail, Outcome
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -28,7 +29,7 @@ from paxiom.model_check.semantics.global_state import (
     boots_of,
     network_events,
 )
-from paxiom.model_check.semantics.outcomes import Alternative, Fail, Outcome, all_boots, outcomes
+from paxiom.model_check.semantics.outcomes import all_boots, outcomes
 from paxiom.model_check.semantics.trace import Trace, gst_suffix, same_step
 from paxiom.spec.property import Kind
 

@@ -25,7 +25,7 @@ from paxiom.model_check.refinement.instance import (
     elements_of,
     require_enumerable,
 )
-from paxiom.model_check.semantics.outcomes import Fire
+from paxiom.model_check.semantics.declarations import Fire
 from paxiom.spec.logic.formulas import AnySymbol, Formula, Function, Sort, own_name
 from paxiom.spec.logic.structure import Choices, Inputs, Rows, Scope, State
 from paxiom.spec.logic.text import text

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from paxiom.impl.names import NodeId
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import LONG, unbounded
+from paxiom.model_check.semantics.declarations import Event, Outcome
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -17,7 +18,6 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_state,
     violated_by_step,
 )
-from paxiom.model_check.semantics.outcomes import Event, Outcome
 from paxiom.model_check.semantics.trace import Trace, same_step
 from paxiom.spec.property import Property
 

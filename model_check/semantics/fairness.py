@@ -24,18 +24,16 @@ from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import SenderGuard, Submission
-from paxiom.model_check.semantics.global_state import GlobalState, Transition, events_at
-from paxiom.model_check.semantics.outcomes import (
+from paxiom.model_check.semantics.declarations import (
     ClientRequest,
     Deliver,
     Fire,
     Notice,
     OptionalEnvelope,
     Recover,
-    cached_outcomes,
-    local_events,
-    timer_fairness,
 )
+from paxiom.model_check.semantics.global_state import GlobalState, Transition, events_at
+from paxiom.model_check.semantics.outcomes import cached_outcomes, local_events, timer_fairness
 
 
 def fairness(model: Model, step: Transition) -> Fairness:

@@ -18,12 +18,7 @@ from paxiom.model_check.model.events import MonitorEvent
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import Viewed, with_views
 from paxiom.model_check.semantics.budgets import Budgets, initial_budgets
-from paxiom.model_check.semantics.in_flight import (
-    envelopes_of,
-    message_arguments,
-    observed_messages,
-)
-from paxiom.model_check.semantics.outcomes import (
+from paxiom.model_check.semantics.declarations import (
     Concurrent,
     Deferred,
     Deliver,
@@ -34,6 +29,13 @@ from paxiom.model_check.semantics.outcomes import (
     MonitorEvents,
     OptionalEnvelope,
     Outcome,
+)
+from paxiom.model_check.semantics.in_flight import (
+    envelopes_of,
+    message_arguments,
+    observed_messages,
+)
+from paxiom.model_check.semantics.outcomes import (
     adapted_observation,
     all_boots,
     boots,

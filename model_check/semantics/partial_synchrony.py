@@ -23,7 +23,7 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.adapter import Viewed, with_views
 from paxiom.model_check.semantics.budgets import Budgets, TimedOut
-from paxiom.model_check.semantics.outcomes import (
+from paxiom.model_check.semantics.declarations import (
     ClientRequest,
     ClockTimer,
     Deliver,
@@ -32,6 +32,8 @@ from paxiom.model_check.semantics.outcomes import (
     Fire,
     LocalState,
     Outcome,
+)
+from paxiom.model_check.semantics.outcomes import (
     cached_outcomes,
     is_adapted,
     local_events,

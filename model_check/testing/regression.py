@@ -22,9 +22,10 @@ from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.model.unbounded import LONG, unbounded
 from paxiom.model_check.report.export.pytest_file import MIN_STATES
 from paxiom.model_check.run import ANY, Choice, Filter, Run, Violated, fault_of, matches
-from paxiom.model_check.semantics import outcomes as events
+from paxiom.model_check.semantics import declarations as events
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.global_state import Transition
+from paxiom.model_check.semantics.outcomes import all_boots
 from paxiom.model_check.target import Target, find, split_mutant
 from paxiom.spec.property import Kind
 
@@ -136,7 +137,7 @@ class _Script(Run):
         self.calls, self.refusals, self.spent = 0, list[tuple[int, str]](), Counter[str]()
         self.budgets, outdated = model.timer_budgets, {}
         for node in model.nodes:
-            offered = len(events.all_boots(model, node))
+            offered = len(all_boots(model, node))
             if start.get(node, 1 if offered == 1 else 0) not in range(1, offered + 1):
                 outdated[str(node)] = 1
         super().__init__(model, start={**start, **outdated}, bounded=False, properties=[name])

@@ -46,8 +46,9 @@ from paxiom.model_check.report.trace.recording import behaviour_document, trace_
 from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.run import EnabledStep, Run, Violated
 from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.declarations import Deliver
 from paxiom.model_check.semantics.global_state import Transition, satisfied
-from paxiom.model_check.semantics.outcomes import Deliver, all_boots
+from paxiom.model_check.semantics.outcomes import all_boots
 from paxiom.model_check.target import Target, find
 from paxiom.model_check.testing.pool import Kept, Pool
 from paxiom.spec.property import Kind

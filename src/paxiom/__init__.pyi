@@ -83,7 +83,7 @@ from .spec.property import (
     stays_reachable as stays_reachable,
     at_terminal_states as at_terminal_states,
 )
-from .model_check.semantics.outcomes import Envelope as Envelope
+from .model_check.semantics.declarations import Envelope as Envelope
 from .spec.properties.linearizability import linearizable as linearizable
 
 # Existing code

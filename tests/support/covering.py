@@ -21,7 +21,7 @@ from paxiom.model_check.explore.result import Result, Violation, verdict_of
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.semantics import global_state
-from paxiom.model_check.semantics.outcomes import Envelope, LocalState
+from paxiom.model_check.semantics.declarations import Envelope, LocalState
 from paxiom.spec.property import Kind
 from support.certificate.claim import Claim, Stored
 from support.random.covering import Explored

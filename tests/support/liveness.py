@@ -16,9 +16,9 @@ from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.liveness.graph import Action, Graph
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.declarations import Fire
 from paxiom.model_check.semantics.fairness import fairness
 from paxiom.model_check.semantics.global_state import satisfied, successors
-from paxiom.model_check.semantics.outcomes import Fire
 from paxiom.spec.property import Kind
 
 Edge = tuple[int, Action, int]

@@ -33,15 +33,17 @@ from paxiom.model_check.semantics.adapter import (
 )
 from paxiom.model_check.semantics.budgets import Submission
 from paxiom.model_check.semantics.cursor import Cursor
-from paxiom.model_check.semantics.global_state import GlobalState, Transition, boots_of
-from paxiom.model_check.semantics.outcomes import (
+from paxiom.model_check.semantics.declarations import (
     Deliver,
     Envelope,
     Fire,
-    HandlerCall,
     LocalState,
     Outcome,
     Recover,
+)
+from paxiom.model_check.semantics.global_state import GlobalState, Transition, boots_of
+from paxiom.model_check.semantics.outcomes import (
+    HandlerCall,
     handler_call_for,
     in_order,
     local_events,

@@ -15,6 +15,7 @@ from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Budgets
+from paxiom.model_check.semantics.declarations import LocalState, OptionalEnvelope
 from paxiom.model_check.semantics.global_state import (
     Flight,
     GlobalState,
@@ -26,7 +27,6 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_step,
 )
 from paxiom.model_check.semantics.in_flight import envelopes_of
-from paxiom.model_check.semantics.outcomes import LocalState, OptionalEnvelope
 from paxiom.model_check.semantics.trace import Trace, replay
 
 

@@ -19,6 +19,7 @@ from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import LivenessResult, TemporalResult, Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.declarations import Deliver, Fire
 from paxiom.model_check.semantics.fairness import (
     declared_fairness,
     fairness,
@@ -34,7 +35,6 @@ from paxiom.model_check.semantics.global_state import (
     round_free_key,
     views_of,
 )
-from paxiom.model_check.semantics.outcomes import Deliver, Fire
 from paxiom.model_check.semantics.purity.calls import evaluate
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.trace import Trace

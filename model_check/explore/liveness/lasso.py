@@ -18,9 +18,9 @@ from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.declarations import ClientRequest, Fire, Recover
 from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import GlobalState, Transition
-from paxiom.model_check.semantics.outcomes import ClientRequest, Fire, Recover
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.spec.property import Kind, Property
 

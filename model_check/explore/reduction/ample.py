@@ -10,8 +10,8 @@ from collections.abc import Iterable
 from itertools import groupby
 
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.declarations import Deliver
 from paxiom.model_check.semantics.global_state import GlobalState, Transition, observation
-from paxiom.model_check.semantics.outcomes import Deliver
 from paxiom.spec.property import Kind, Subject
 
 

@@ -21,6 +21,7 @@ from paxiom.impl.protocol import Persist, Send, Step
 from paxiom.model_check.model.environment import Status, UnboundedRounds
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.declarations import LocalState
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -28,7 +29,7 @@ from paxiom.model_check.semantics.global_state import (
     named,
     observation,
 )
-from paxiom.model_check.semantics.outcomes import LocalState, handler_call_for
+from paxiom.model_check.semantics.outcomes import handler_call_for
 from paxiom.model_check.semantics.purity.calls import collect, describe_error, offered
 from paxiom.model_check.semantics.rounds import with_rounds
 from paxiom.spec.property import DOWN, Kind, Property, Subject, visible

@@ -32,14 +32,7 @@ from paxiom.model_check.explore.reduction.renaming import (
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import INTERFACES, Model
 from paxiom.model_check.semantics.adapter import adapters
-from paxiom.model_check.semantics.global_state import (
-    GlobalState,
-    add_messages,
-    boots_of,
-    has_several_starts,
-    initial_states,
-)
-from paxiom.model_check.semantics.outcomes import (
+from paxiom.model_check.semantics.declarations import (
     ClientRequest,
     Deliver,
     Event,
@@ -49,10 +42,15 @@ from paxiom.model_check.semantics.outcomes import (
     Outcome,
     Recover,
     Reset,
-    cached_outcomes,
-    local_events,
-    violated_bound,
 )
+from paxiom.model_check.semantics.global_state import (
+    GlobalState,
+    add_messages,
+    boots_of,
+    has_several_starts,
+    initial_states,
+)
+from paxiom.model_check.semantics.outcomes import cached_outcomes, local_events, violated_bound
 
 MAX_LABELS = 16  # the engine packs a renaming into 64 bits, four for each label
 

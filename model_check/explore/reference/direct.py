@@ -37,6 +37,7 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import sort_key, to_json
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import initial_budgets
+from paxiom.model_check.semantics.declarations import Fire, LocalState
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -44,7 +45,7 @@ from paxiom.model_check.semantics.global_state import (
     successors,
     violated_by_state,
 )
-from paxiom.model_check.semantics.outcomes import Fire, LocalState, local_events
+from paxiom.model_check.semantics.outcomes import local_events
 from paxiom.model_check.semantics.purity.calls import (
     MAX_ALTERNATIVES,
     call_pure,

@@ -9,8 +9,9 @@ from paxiom.model_check.explore.result import Phase, Result, verdict_of
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import initial_budgets
+from paxiom.model_check.semantics.declarations import ClockTimer, Fire
 from paxiom.model_check.semantics.global_state import GlobalState
-from paxiom.model_check.semantics.outcomes import ClockTimer, Fire, local_events
+from paxiom.model_check.semantics.outcomes import local_events
 from paxiom.model_check.semantics.trace import Trace, across_gst
 
 LOOKAHEAD = 20_000  # how many states beyond a violation are searched for a timer

@@ -22,6 +22,7 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.declarations import Deliver, Event, Fail, Recover
 from paxiom.model_check.semantics.fairness import fairness
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -34,7 +35,6 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_state,
     violated_by_step,
 )
-from paxiom.model_check.semantics.outcomes import Deliver, Event, Fail, Recover
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.trace import Trace, across_gst, gst_suffix
 from paxiom.spec.property import Kind, Property

@@ -26,6 +26,20 @@ from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Delivery, Fault, Status
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.declarations import (
+    ClientRequest,
+    Deliver,
+    Event,
+    Fail,
+    Fire,
+    LocalState,
+    Lose,
+    Notice,
+    OptionalEnvelope,
+    Outcome,
+    Recover,
+    Reset,
+)
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -39,18 +53,6 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_step,
 )
 from paxiom.model_check.semantics.outcomes import (
-    ClientRequest,
-    Deliver,
-    Event,
-    Fail,
-    Fire,
-    LocalState,
-    Lose,
-    Notice,
-    OptionalEnvelope,
-    Outcome,
-    Recover,
-    Reset,
     all_boots,
     cached_outcomes,
     canonical,

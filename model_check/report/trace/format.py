@@ -13,7 +13,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.environment import Delivery, Status
 from paxiom.model_check.model.json_values import Change, Json
-from paxiom.model_check.semantics.outcomes import Alternative
+from paxiom.model_check.semantics.declarations import Alternative
 from paxiom.spec.property import Kind, Subject
 
 VERSION: Final = 5

@@ -20,7 +20,7 @@ from paxiom.model_check.report.trace.format import (
     StepRecord,
     TraceDocument,
 )
-from paxiom.model_check.semantics.outcomes import EndOfStream
+from paxiom.model_check.semantics.declarations import EndOfStream
 
 Route = tuple[str | None, str, str]  # source, receiver, message as text
 END_OF_STREAM = to_json(EndOfStream())

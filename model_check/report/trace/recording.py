@@ -52,6 +52,14 @@ from paxiom.model_check.report.trace.format import (
 from paxiom.model_check.report.trace.source_lines import Sources, executed_lines, handler_of
 from paxiom.model_check.semantics.adapter import Adapter, adapters, with_views
 from paxiom.model_check.semantics.assumptions import assumptions
+from paxiom.model_check.semantics.declarations import (
+    Deliver,
+    Envelope,
+    Forward,
+    LocalState,
+    Lose,
+    Outcome,
+)
 from paxiom.model_check.semantics.global_state import (
     Flight,
     GlobalState,
@@ -76,15 +84,7 @@ from paxiom.model_check.semantics.in_flight import (
     message_arguments,
     observed_messages,
 )
-from paxiom.model_check.semantics.outcomes import (
-    Deliver,
-    Envelope,
-    Forward,
-    LocalState,
-    Lose,
-    Outcome,
-    is_adapted,
-)
+from paxiom.model_check.semantics.outcomes import is_adapted
 from paxiom.model_check.semantics.purity.calls import call_user_code
 from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
 from paxiom.model_check.semantics.trace import Trace, gst_suffix

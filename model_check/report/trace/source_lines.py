@@ -28,16 +28,9 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.source import layers, overrides
 from paxiom.model_check.report.trace.format import LinesRecord, SourceRecord
 from paxiom.model_check.semantics.adapter import Adapter
+from paxiom.model_check.semantics.declarations import Deliver, Fire, LocalState, Recover
 from paxiom.model_check.semantics.global_state import Transition
-from paxiom.model_check.semantics.outcomes import (
-    Deliver,
-    Fire,
-    LocalState,
-    Recover,
-    handler_call_for,
-    in_order,
-    sort_concurrent,
-)
+from paxiom.model_check.semantics.outcomes import handler_call_for, in_order, sort_concurrent
 from paxiom.model_check.semantics.purity.user_code import definition, is_standard, is_user_module
 from paxiom.model_check.semantics.trace import Trace
 

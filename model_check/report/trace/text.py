@@ -31,7 +31,7 @@ from paxiom.model_check.report.trace.format import (
 )
 from paxiom.model_check.report.trace.lanes import UNICODE, Glyphs, Lanes
 from paxiom.model_check.report.trace.messages import END_OF_STREAM, discards
-from paxiom.model_check.semantics.outcomes import Alternative
+from paxiom.model_check.semantics.declarations import Alternative
 from paxiom.spec.property import Kind
 
 # If a change replaces a value longer than this many characters, only its class name is shown.

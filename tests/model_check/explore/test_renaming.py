@@ -21,7 +21,7 @@ from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Received
 from paxiom.model_check.semantics.budgets import Budgets, Loss, Submission
-from paxiom.model_check.semantics.outcomes import Deliver, Envelope, LocalState
+from paxiom.model_check.semantics.declarations import Deliver, Envelope, LocalState
 from paxiom.spec.properties.consensus import ConsensusHistory, Decision
 from support.fault_free import paxos
 from support.gossip import Announce, GossipState, SendTo, gossip

@@ -12,6 +12,7 @@ from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.semantics.cursor import Cursor
+from paxiom.model_check.semantics.declarations import Fail
 from paxiom.model_check.semantics.global_state import (
     Transition,
     boot_combinations,
@@ -19,7 +20,6 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_state,
     violated_by_step,
 )
-from paxiom.model_check.semantics.outcomes import Fail
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.protocols import raft
 from support.liveness import is_fair_violation

@@ -21,13 +21,13 @@ from paxiom.model_check.explore.reduction.symmetry import (
 from paxiom.model_check.model.environment import Delivery, Faults, Network, Status
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.budgets import Budgets, Submission
+from paxiom.model_check.semantics.declarations import Envelope, LocalState
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     initial_states,
     satisfied,
     successors,
 )
-from paxiom.model_check.semantics.outcomes import Envelope, LocalState
 from paxiom.spec.properties.consensus import ConsensusHistory
 from paxiom.spec.property import Subject, always
 from support.agreement import no_violation

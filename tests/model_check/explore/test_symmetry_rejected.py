@@ -12,8 +12,9 @@ from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.environment import Bound, Delivery, Faults, Network, Requests
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model
+from paxiom.model_check.semantics.declarations import Deliver, Fire
 from paxiom.model_check.semantics.global_state import network_events
-from paxiom.model_check.semantics.outcomes import Deliver, Fire, local_events
+from paxiom.model_check.semantics.outcomes import local_events
 from paxiom.model_check.semantics.values import difference
 from support.agreement import no_violation
 from support.asymmetric import ASYMMETRIC_MODELS, Broadcasting, SendMonitor

@@ -18,13 +18,13 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.model_check.semantics.declarations import Envelope
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     initial_states,
     steps_at,
     successors,
 )
-from paxiom.model_check.semantics.outcomes import Envelope
 from paxiom.spec.properties.consensus import agreement, some_decision
 from paxiom.spec.property import Subject, always
 from support.random.protocols import TableProtocol, random_models

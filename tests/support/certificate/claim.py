@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from paxiom.model_check.semantics.budgets import Budgets
-from paxiom.model_check.semantics.outcomes import Envelope, LocalState
+from paxiom.model_check.semantics.declarations import Envelope, LocalState
 
 
 class Stored(NamedTuple):

@@ -19,12 +19,8 @@ from paxiom.model_check.explore.engine.covering.steps import LocalSteps, Memo, d
 from paxiom.model_check.explore.engine.tables.outcomes import LOST, has_effect
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.semantics.outcomes import (
-    Deliver,
-    bypasses_handler,
-    outcomes,
-    responds_with,
-)
+from paxiom.model_check.semantics.declarations import Deliver
+from paxiom.model_check.semantics.outcomes import bypasses_handler, outcomes, responds_with
 from paxiom.model_check.semantics.purity.calls import logging_to
 
 Numbers = NDArray[np.int32]

@@ -25,7 +25,7 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
 )
 from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.model.errors import ModelError
-from paxiom.model_check.semantics.outcomes import LocalState
+from paxiom.model_check.semantics.declarations import LocalState
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")

@@ -12,6 +12,7 @@ from paxiom.model_check.explore.engine.kernel import covering as kernel
 from paxiom.model_check.explore.engine.kernel.maps import I64
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.declarations import Envelope, Lose
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -22,7 +23,6 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_state,
     violated_by_step,
 )
-from paxiom.model_check.semantics.outcomes import Envelope, Lose
 from paxiom.model_check.semantics.trace import ReplayError, Trace
 
 Path = tuple[Transition, ...]

@@ -35,11 +35,8 @@ from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Received
 from paxiom.model_check.model.model import kind_name
+from paxiom.model_check.semantics.declarations import Deliver, Event, LocalState, Lose
 from paxiom.model_check.semantics.outcomes import (
-    Deliver,
-    Event,
-    LocalState,
-    Lose,
     bypasses_handler,
     is_watched,
     local_events,

@@ -25,13 +25,9 @@ from paxiom.model_check.explore.reduction.symmetry import Symmetry, walk_orbit
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.declarations import Envelope, LocalState
 from paxiom.model_check.semantics.global_state import observation
-from paxiom.model_check.semantics.outcomes import (
-    Envelope,
-    LocalState,
-    in_order,
-    violated_bound,
-)
+from paxiom.model_check.semantics.outcomes import in_order, violated_bound
 from paxiom.model_check.semantics.purity.calls import UserCodeError
 
 T = TypeVar("T")

@@ -32,16 +32,10 @@ from paxiom.model_check.explore.engine.tables.native import NativeTables
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.liveness.check import fairness_action
 from paxiom.model_check.semantics.budgets import FirstStep, Loss
+from paxiom.model_check.semantics.declarations import Envelope, Event, LocalState, Lose, Outcome
 from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import Transition, observation
-from paxiom.model_check.semantics.outcomes import (
-    Envelope,
-    Event,
-    LocalState,
-    Lose,
-    Outcome,
-    remaining_duplicate,
-)
+from paxiom.model_check.semantics.outcomes import remaining_duplicate
 from paxiom.spec.property import Subject
 
 # Python's integers are faster than NumPy's.

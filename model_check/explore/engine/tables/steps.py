@@ -32,17 +32,13 @@ from paxiom.model_check.explore.engine.tables.reduction import Reduction
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.declarations import Envelope, LocalState, Outcome
 from paxiom.model_check.semantics.global_state import (
     boot_combinations,
     booted,
     observation,
 )
-from paxiom.model_check.semantics.outcomes import (
-    Envelope,
-    LocalState,
-    Outcome,
-    violated_bound,
-)
+from paxiom.model_check.semantics.outcomes import violated_bound
 
 _NONE = int(maps.NONE)
 MAX_NODES = 14  # a slot has four bits in an operation word, and two slots are auxiliary

@@ -30,7 +30,7 @@ from paxiom import (
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.events import MonitorEvent
 from paxiom.model_check.semantics.budgets import Budgets, Unnoticed
-from paxiom.model_check.semantics.outcomes import Envelope, LocalState
+from paxiom.model_check.semantics.declarations import Envelope, LocalState
 from paxiom.spec.property import Kind
 from support.automata import Automata, to
 from support.certificate import checker

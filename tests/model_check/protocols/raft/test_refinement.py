@@ -8,7 +8,7 @@ from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.outcomes import Lose
+from paxiom.model_check.semantics.declarations import Lose
 from support.agreement import no_violation
 from support.fault_free import raft
 from support.mutants import KnownMutant, killed
