@@ -60,11 +60,11 @@ class Pool:
 
     def get(self, configuration: str, build: Callable[[], Model]) -> Kept:
         """Return the model of a configuration, which is built only if it was not kept."""
-        kept = self._kept.get(configuration)
-        if self._is_off or (kept and kept.is_stale):
+        kept = self._kept.pop(configuration, None)
+        if self._is_off or (kept is not None and kept.is_stale):
             self._kept, self._is_off = {}, True
             return Kept(build())
-        self._kept[configuration] = self._kept.pop(configuration, None) or Kept(build())
+        self._kept[configuration] = Kept(build()) if kept is None else kept
         return self._kept[configuration]
 
     def watch(self, kept: Kept) -> None:

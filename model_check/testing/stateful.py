@@ -405,15 +405,16 @@ class ProtocolMachine(RuleBasedStateMachine):
 
 def _after_last_example(function: Callable[[], None]) -> None:
     """Call a function when Hypothesis reports the statistics of the running test."""
-    report = collector.value
+    hook: Any = collector
+    report = hook.value
 
     def conclude(statistics: Any) -> None:
-        collector.value = report
+        hook.value = report
         if report:
             report(statistics)
         function()
 
-    collector.value = conclude
+    hook.value = conclude
 
 
 def _models(machine: type[ProtocolMachine]) -> Model | Space:
