@@ -18,6 +18,8 @@ from msgspec import structs
 from paxiom.model_check import load
 from paxiom.model_check.adapters import frames
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.diagnostics.confirmation import confirm
+from paxiom.model_check.explore.limits import OutOfTime
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.reference import explorer as reference_explorer
 from paxiom.model_check.explore.rerun import shrink_violation
@@ -28,15 +30,17 @@ from paxiom.model_check.model.errors import NoInstanceError, UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import REFINEMENT, ModelFunction, with_index
 from paxiom.model_check.model.selection import Selection
+from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.mutant import built_in_base
 from paxiom.model_check.report.base_class import with_base_class
 from paxiom.model_check.report.layout import count
-from paxiom.model_check.report.replay import replay_report, violation_report
+from paxiom.model_check.report.replay import replay_report
 from paxiom.model_check.report.report import Report, all_of, incomplete
 from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace import files
 from paxiom.model_check.report.trace.format import TraceDocument
-from paxiom.model_check.run import Run
+from paxiom.model_check.report.trace.replay import as_recorded, rerun_recorded
+from paxiom.model_check.run import Run, confirmed_report
 from paxiom.model_check.semantics.adapter import adapters
 from paxiom.model_check.target import Target, with_origin
 from paxiom.spec.abstract import SPECS
@@ -126,7 +130,7 @@ def check(
     if isinstance(model, Run):
         unsupported = {"sweep": sweep, "checkpoint": checkpoint, "resume": resume}
         unsupported |= {"ray": ray is not None, "workers": workers not in (None, 1)}
-        for name in filter(unsupported.get, unsupported):
+        if name := next(filter(unsupported.get, unsupported), None):
             raise UserError(f"the search from a run is single-threaded and plain: omit {name}=")
         limits = {"max_states": max_states, "max_seconds": max_seconds, "max_memory": max_memory}
         on_progress(Progress("reference"))
@@ -159,9 +163,9 @@ def check(
         return _explored(target, explore, select)
     from paxiom.model_check.explore.sweep.sweep import Sweep
 
-    for name, value in {"checkpoint": checkpoint, "resume": resume}.items():
-        if value:
-            raise UserError(f"a sweep runs many searches, so it does not support --{name}")
+    if checkpoint or resume:
+        name = "checkpoint" if checkpoint else "resume"
+        raise UserError(f"a sweep runs many searches, so it does not support --{name}")
     if configurations is not None and not configurations:
         raise UserError("configurations= is empty, so nothing would be checked")
     with target.locating_errors():
@@ -264,7 +268,10 @@ def replay(model: AnyModel, trace: TraceDocument | Path | str, *, pdb: int | Non
     target = Target.of(model)
     with target.locating_errors():
         instance = target.model()
-        report = replay_report(instance, trace, pdb)
+        relaxed = unbounded(as_recorded(instance, trace), len(trace.steps))
+        outcome = rerun_recorded(relaxed, trace)
+        confirm(relaxed, outcome.violation)
+        report = replay_report(relaxed, trace, outcome, pdb)
         return with_base_class(report, instance, built_in_base)
 
 
@@ -447,15 +454,17 @@ def _walk_first(search: partial[Result], model: Model) -> Result:
     options, seconds = search.keywords, search.keywords["max_seconds"]
     flags = "shortest", "reference", "max_states", "checkpoint", "resume"
     unsupported = [f"--{name.replace('_', '-')}" for name in flags if options[name]]
-    unsupported += ["--ray"] * (options["ray"] is not None)
+    if options["ray"] is not None:
+        unsupported.append("--ray")
     unsupported += [repr(each.name) for each in model.temporal_properties]
-    unsupported += ["after_gst="] * bool(model.after_gst)
+    if model.after_gst:
+        unsupported.append("after_gst=")
     safety = tuple(each for each in model.properties if not each.kind.is_temporal)
     result = walk(
         replace(model, properties=safety, after_gst=None),
         walks=WALKS,
         depth=WALK_DEPTH,
-        max_seconds=(limit := seconds or WALK_SECONDS),
+        max_seconds=seconds or WALK_SECONDS,
         **{name: options[name] for name in ("workers", "max_memory", "on_progress")},
     )
     if result.stopped == INTERRUPTED:
@@ -466,8 +475,7 @@ def _walk_first(search: partial[Result], model: Model) -> Result:
     if unsupported:
         raise UserError(f"{frames.UNREADABLE} For random walks, leave out {', '.join(unsupported)}")
     result = replace(result, inexact=frames.UNREADABLE)
-    is_timed_out = result.stopped == f"reached {limit:g} seconds"
-    if is_timed_out and result.walks and all(result.examples.values()):
+    if isinstance(result.stopped, OutOfTime) and result.walks and all(result.examples.values()):
         return replace(result, verdict=Verdict.PASSED, stopped=None)
     return result
 
@@ -485,7 +493,7 @@ def _onwards(run: Run, chosen: Selection, **options: Any) -> Report:
     if run._violation and chosen.is_chosen(run._violation.name):
         return run._report()
     if violation := run._first_violation(chosen):  # noqa: SLF001
-        return violation_report(model, violation)
+        return confirmed_report(model, violation)
     for prop in model.properties:
         needs_prefix = prop.kind in (Kind.EVENTUALLY, Kind.LEADS_TO) and cursor.trace.steps
         if needs_prefix and chosen.is_chosen(prop.name):
@@ -518,6 +526,7 @@ def _report(
         # Without GST or a cycle, the explorer has left no step that could be removed.
         is_plain = found.trace.gst is None and found.trace.cycle_start is None
         result = replace(result, violation=shrink_violation(model, found, is_shortest=is_plain))
+    confirm(model, result.violation)
     report = with_base_class(search_report(model, result), model, built_in_base)
     names = ", ".join(dict.fromkeys(left_out))
     return report.replace(rows=(("left out", names), *report.rows)) if names else report

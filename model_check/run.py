@@ -9,6 +9,7 @@ from typing import Any, Self, TypedDict, Unpack
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
+from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import judge_lasso
 from paxiom.model_check.explore.rerun import TraceMismatchError, violation_at
 from paxiom.model_check.explore.result import Verdict, Violation
@@ -59,7 +60,7 @@ class Violated(AssertionError):  # noqa: N818 - named after the verdict
     @property
     def report(self) -> Report:
         """The verdict, with the counterexample."""
-        return violation_report(self.model, self.violation)
+        return confirmed_report(self.model, self.violation)
 
     def __str__(self) -> str:
         return f"\n{self.report}"
@@ -356,7 +357,7 @@ class Run:
 
     def _report(self) -> Report:
         if self._violation:
-            return violation_report(self.model, self._violation)
+            return confirmed_report(self.model, self._violation)
         trace = behaviour_document(self.model, self._cursor.trace)
         summary = f"no violation in {count(len(self), 'step')}"
         return Report(name=self.model.name, verdict=Verdict.PASSED, summary=summary, trace=trace)
@@ -452,6 +453,12 @@ class Run:
         if violation:
             self._violation = self._violation or violation
             raise Violated(self.model, violation)
+
+
+def confirmed_report(model: Model, violation: Violation) -> Report:
+    """Report a violation; raise AdapterError if live nodes of existing code do not reproduce it."""
+    confirm(model, violation)
+    return violation_report(model, violation)
 
 
 def _boots(model: Model, start: Mapping[str, int]) -> list[Outcome]:

@@ -3,8 +3,10 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import Enum
+from typing import ClassVar
 
 from paxiom.impl.protocol import Fairness
+from paxiom.model_check.explore.plan import Plan
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Property
@@ -138,8 +140,11 @@ class Result:
             It is None unless the model has an adapter and every state was visited.
         inexact: For a search of existing code, why the verdict is PASSED in place of HOLDS.
         gaps: For each coverage warning that could apply, whether it does. A sweep combines these.
+        plan: The explorer and the reductions that were chosen for an exhaustive search.
         overrides: For each override that is meant to differ from its base, whether it did.
     """
+
+    is_exhaustive: ClassVar[bool] = True  # whether it set out to visit every state
 
     model: str
     explorer: str
@@ -181,6 +186,7 @@ class Result:
     inexact: str = ""
     gaps: dict[str, bool] = field(default_factory=dict, compare=False)
     overrides: dict[str, bool] = field(default_factory=dict, compare=False)
+    plan: Plan | None = field(default=None, compare=False)
 
     def __repr__(self) -> str:
         violated = f" ({self.violation.name})" if self.violation else ""

@@ -341,6 +341,10 @@ class Model:
         kept = tuple(each for each in self.properties if each.name not in names)
         return replace(self, properties=kept, after_gst=after)
 
+    def without_caches(self) -> "Model":
+        """Return a copy, in which every call of the model's code is made and checked again."""
+        return replace(self, after_gst=self.after_gst and replace(self.after_gst))
+
     def unrefined(self) -> "Model":
         """Return the model with its own monitor and properties instead of a refinement's."""
         if self._unrefined is None:

@@ -1,9 +1,8 @@
 """The replay of a saved trace, as a report."""
 
-from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.explore.rerun import Rerun, TraceMismatchError
 from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.model.model import RAISED, Model
-from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.report import Report, Row
 from paxiom.model_check.report.search import trace_rows, violation_summary
@@ -11,18 +10,14 @@ from paxiom.model_check.report.trace.divergence import divergence
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import (
-    as_recorded,
     compare_with_recorded,
     mismatch_text,
-    rerun_recorded,
 )
 from paxiom.model_check.report.trace.source_lines import debug
 
 
-def replay_report(model: Model, recorded: TraceDocument, pdb: int | None = None) -> Report:
-    """Replay a trace without the model's bounds; see :func:`paxiom.replay`."""
-    model = unbounded(as_recorded(model, recorded), len(recorded.steps))
-    outcome = rerun_recorded(model, recorded)
+def replay_report(model: Model, recorded: TraceDocument, outcome: Rerun, pdb: int | None) -> Report:
+    """Report the outcome of replaying a trace; see :func:`paxiom.replay`."""
     if pdb is not None and not (outcome.mismatch and pdb >= outcome.mismatch):
         debug(model, outcome.trace, pdb)
     comparison = compare_with_recorded(model, recorded, outcome)

@@ -6,6 +6,7 @@ from msgspec import convert, structs
 
 from paxiom.impl.protocol import Protocol
 from paxiom.model_check.explore.diagnostics.gaps import gaps_in
+from paxiom.model_check.explore.plan import Plan
 from paxiom.model_check.explore.result import Phase, Result, Verdict, Violation
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.explore.walks.result import RandomWalkResult
@@ -53,7 +54,7 @@ def search_report(model: Model, result: Result) -> Report:
         details=tuple(_details(result, summary)),
         warnings=tuple(_warnings(model, result)),
         parts=parts,
-        stopped=result.stopped,
+        stopped=result.stopped and str(result.stopped),
         seconds=result.seconds,
         trace=trace and structs.replace(trace, model=summary),
         counts=convert(result, Counts, from_attributes=True),
@@ -231,6 +232,8 @@ def _details(result: Result, summary: ModelSummary) -> Iterator[Row]:
     if isinstance(result, SweepResult):
         yield from sweep_details(result.sweep)
         return
+    if result.plan:
+        yield from _plan_rows(result.plan)
     yield from bounds.symmetry_rows(summary, result)
     if result.actions:
         counts = [f"{name}: {taken:,}" for name, taken in result.actions.items()]
@@ -250,12 +253,20 @@ def _details(result: Result, summary: ModelSummary) -> Iterator[Row]:
     yield "explorer", f"{result.explorer}, {count(result.workers, 'worker')}{where}"
 
 
+def _plan_rows(plan: Plan) -> Iterator[Row]:
+    first = ", unless plain Python soon finishes" if plan.plain_first else ""
+    yield "plan", f"{plan.explorer}{first}: {plan.reason}"
+    for reduction, obstacle in plan.obstacles.items():
+        yield "", f"{reduction}: off, because {obstacle}" if obstacle else f"{reduction}: on"
+
+
 def _search_statistics(result: Result) -> Iterator[Row]:
     states, seconds = result.states, max(result.seconds, 1e-3)
     yield "transitions", f"{result.transitions:,}"
     if result.reduced:
         yield "reduction", "covering search" if result.covering else "partial-order"
-    if result.unreduced_reason:
+    planned = result.plan.obstacles.values() if result.plan else ()
+    if result.unreduced_reason and result.unreduced_reason not in planned:
         yield "not reduced", result.unreduced_reason
     if result.states_after_gst:
         yield "after GST", count(result.states_after_gst, "state")

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import replace
 
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.purity.hidden_state import (
@@ -19,8 +18,7 @@ class Kept:
     """A model, and the calls of the user's code whose results are in its caches."""
 
     def __init__(self, model: Model) -> None:
-        # It may be the user's object, so cache in copies.
-        self.model = replace(model, after_gst=model.after_gst and replace(model.after_gst))
+        self.model = model.without_caches()
         self._calls, self._variables = Calls(), dependencies_of(model).variables
 
     @contextmanager

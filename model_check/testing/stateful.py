@@ -376,6 +376,7 @@ class ProtocolMachine(RuleBasedStateMachine):
         if isinstance(error, Violated) and error.model is model:
             if Phase.shrink in self.__phases:
                 error.violation = shrink_violation(model, error.violation)
+                confirm(model, error.violation)
             document = trace_document(model, error.violation, shortest=False)
         elif isinstance(error, DeadlineExceeded):
             document = None

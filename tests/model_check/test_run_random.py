@@ -6,6 +6,7 @@ import pytest
 from msgspec import structs
 
 from paxiom import Model, Run, UserError, Violated, check
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.report.export.pytest_file import to_pytest
 from paxiom.model_check.report.trace.format import Origin
@@ -52,7 +53,7 @@ def test_a_run_reaches_exactly_the_states_of_the_reference_explorer(first: int) 
     for model in models(first):
         quiet = model.without([each.name for each in model.properties if not each.kind.is_temporal])
         search = BreadthFirstSearch(quiet, initial_states(quiet))
-        search.visit_all(MAX_STATES, None)
+        search.visit_all(ResourceLimits(max_states=MAX_STATES))
         if not (search.stopped or search.violations or quiet.rounds):
             assert reachable_by_calls(quiet) == search.parents.keys()
             compared += 1

@@ -30,10 +30,10 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import TraceMismatchError
 from paxiom.model_check.report.baseline import OTHER_CLAIM, Baseline
 from paxiom.model_check.report.search import search_report
-from paxiom.model_check.report.trace.replay import replay
 from paxiom.protocols import raft
 from paxiom.spec.property import Kind
 from support.automata import temporal, verdict
+from support.replaying import replay
 from support.scripted import N1, N2, default_explorers, model_of
 
 WEAK, STRONG, NONE = Fairness.WEAK, Fairness.STRONG, Fairness.NONE

@@ -37,16 +37,17 @@ from paxiom import (
     reachable,
 )
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.plan import Reduction
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.recording import trace_document
-from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.report.viewer.find import nearest
-from support.agreement import by_engine, exhausted, summary
+from support.agreement import by_engine, exhausted, obstacle, summary
 from support.partitions import explore_partitioned
 from support.random.protocols import models_that_read_messages
 from support.reduction import preserved
+from support.replaying import replay
 from support.resuming import explore_in_stages
 from support.sampling import finished
 from support.scripted import N1, N2, NODES, invariant, model_of
@@ -283,7 +284,7 @@ def test_the_result_says_which_reduction_is_disabled() -> None:
     one, whole = search(chatter(a_one)), search(chatter(no_ones))
 
     assert (one.reduced, whole.reduced) == (True, False)
-    assert "dead messages are kept, because 'a one'" in one.unreduced_reason
+    assert "'a one' reads messages" in obstacle(one, Reduction.DEAD_MESSAGES)
     assert "'no ones' reads the whole network" in whole.unreduced_reason
 
 

@@ -4,6 +4,7 @@ from typing import Any
 
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine import explore
+from paxiom.model_check.explore.plan import Reduction
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.model import Model
@@ -59,3 +60,9 @@ def holds(model: Model) -> int:
     assert no_violation(result)
     assert all(result.examples.values())
     return result.states
+
+
+def obstacle(result: Result, reduction: Reduction) -> str:
+    """Return why the plan of a search left a reduction off."""
+    assert result.plan
+    return result.plan.obstacles[reduction]

@@ -9,8 +9,8 @@ from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.report.search import search_report
-from paxiom.model_check.report.trace.replay import replay
 from paxiom.spec.property import Kind, Property
+from support.replaying import replay
 
 
 def to(state: str, **messages: str) -> Step[str]:

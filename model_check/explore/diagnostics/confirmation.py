@@ -12,7 +12,7 @@ from contextlib import closing
 from dataclasses import replace
 from functools import reduce
 from itertools import zip_longest
-from typing import Any, NoReturn
+from typing import Any, NoReturn, TypeVar
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Persist, Send, Step
@@ -52,6 +52,7 @@ from paxiom.model_check.semantics.outcomes import (
 from paxiom.model_check.semantics.purity.calls import collect, describe_error, offered
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 
+Found = TypeVar("Found", bound=Result)
 MIN_AUDIT_BUDGET = 3_000  # checks; a larger search gets as many as it made handler calls
 IDLE_HOURS = 100  # for which the live nodes of a deadlock must stay as they are
 HANDLERS = "start", "recover", "receive", "fire", "request", "tick", "disconnected"
@@ -63,7 +64,7 @@ REMEDY = (
 )
 
 
-def vetted(model: Model, result: Result, handler_calls: int) -> Result:
+def audited(model: Model, result: Found, handler_calls: int) -> Found:
     """Confirm the violation of a search, or audit a complete one; raise AdapterError on failure.
 
     With an adapter, HOLDS becomes PASSED. A lasso through partial states makes the search
@@ -120,8 +121,7 @@ def confirm(model: Model, violation: Violation | None) -> None:
     """
     if violation is None or not adapters(model):
         return
-    confirmed = model._cache["confirmed"]  # keyed by id(); the entry keeps the violation alive
-    if id(violation) in confirmed:
+    if is_confirmed(model, violation):
         return
     trace = violation.trace
     with closing(_Cluster(model, violation.name)) as cluster:
@@ -132,7 +132,12 @@ def confirm(model: Model, violation: Violation | None) -> None:
             states[-1] = cluster.idle()
     if not _violates(model, violation, states):
         cluster.reject("at its end", "the property holds on the live nodes")
-    confirmed[id(violation)] = violation
+    model._cache["confirmed"][id(violation)] = violation  # the entry keeps the id valid
+
+
+def is_confirmed(model: Model, violation: Violation) -> bool:
+    """Whether :func:`confirm` has reproduced this very violation on live nodes."""
+    return id(violation) in model._cache["confirmed"]
 
 
 def _violates(model: Model, violation: Violation, live: Sequence[tuple[LocalState, ...]]) -> bool:

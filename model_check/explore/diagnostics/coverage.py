@@ -4,16 +4,14 @@ These diagnostics only observe the calls that a search makes, so they cannot cha
 """
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from functools import wraps
-from typing import Any, Concatenate, ParamSpec, get_args, get_origin
+from typing import Any, TypeVar, get_args, get_origin
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.protocol import Protocol, Step
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.explore.diagnostics.confirmation import vetted
 from paxiom.model_check.explore.diagnostics.gaps import Gap
 from paxiom.model_check.explore.diagnostics.growth import growth_warnings
 from paxiom.model_check.explore.diagnostics.overrides import HANDLERS, Overrides
@@ -28,11 +26,10 @@ from paxiom.model_check.semantics.purity.calls import Invocation, differ, offere
 from paxiom.model_check.semantics.purity.dependencies import identity
 from paxiom.model_check.semantics.purity.hidden_state import (
     reject_empty_observations,
-    requiring_purity,
 )
 from paxiom.spec.property import Kind, Subject
 
-Limits = ParamSpec("Limits")
+Found = TypeVar("Found", bound=Result)
 NO_EFFECT = {
     "receive": "{} is sent but never handled; does receive() recognize it?",
     "fire": "timer {} never changes anything: does fire() return a new state or an effect?",
@@ -40,43 +37,6 @@ NO_EFFECT = {
 }
 ENABLED_BY = {"request": "requests=", "tick": "skew=", "disconnected": "--resets"}
 RECENT_STATES = 1000  # how many recent local states are examined for unbounded growth
-
-
-def with_coverage(
-    explore: Callable[Concatenate[Model, Limits], Result],
-) -> Callable[Concatenate[Model, Limits], Result]:
-    """Decorate an explorer to reject impure models and to add coverage warnings to its result.
-
-    With adapters, the result is also confirmed or audited.
-    """
-
-    @wraps(explore)
-    def wrapper(model: Model, /, *limits: Limits.args, **keywords: Limits.kwargs) -> Result:
-        coverage = _Coverage(model)
-        with requiring_purity(model, coverage.record) as log:
-            after_gst = model.after_gst and replace(model.after_gst)  # copies have no caches
-            result = explore(replace(model, after_gst=after_gst), *limits, **keywords)
-            if result.stopped:  # an incomplete search proves nothing, so skip the purity check
-                log.calls.clear()
-        for observe in model.observers if result else ():
-            if coverage.observed_none[identity(observe)] == {True}:
-                reject_empty_observations(model, observe)
-        warnings = list(too_many_byzantine(model))
-        gaps = [Gap(each, is_open=True) for each in warnings]
-        if result.verdict is not Verdict.VIOLATED:
-            timers = [*coverage.unknown_timers()]
-            others = [*coverage.unchecked(result), *coverage.unused(result)]
-            gaps += timers + others
-            warnings += _open(timers)
-            is_partial = result.stopped and (result.liveness is None or result.states_after_gst)
-            warnings += (
-                growth_warnings(model, result, coverage.latest) if is_partial else _open(others)
-            )
-        result = replace(result, gaps={gap.text: gap.is_open for gap in gaps})
-        result = replace(result, warnings=tuple(warnings), overrides=coverage.overrides.differed)
-        return vetted(model, result, coverage.handled)
-
-    return wrapper
 
 
 def _open(gaps: list[Gap]) -> list[str]:
@@ -94,7 +54,9 @@ def too_many_byzantine(model: Model) -> Iterator[str]:
             yield f"{share} nodes may be Byzantine, but the protocol tolerates {limit}"
 
 
-class _Coverage:
+class Coverage:
+    """Observes the calls of one search, or of some random walks."""
+
     def __init__(self, model: Model) -> None:
         self.model = model
         # Maps (handler, kind of event) to whether such an event ever had an effect.
@@ -140,6 +102,31 @@ class _Coverage:
                 if not self.events[event]:
                     changes = step.effects or differ(step.state, state)
                     self.events[event] = bool(changes or self._is_watched(name, inputs))
+
+    def added_to(self, result: Found) -> Found:
+        """Return a result with its gaps and, if it was exhaustive, with the warnings about them."""
+        model = self.model
+        for observe in model.observers:
+            if result and self.observed_none[identity(observe)] == {True}:
+                reject_empty_observations(model, observe)
+        warnings = list(too_many_byzantine(model))
+        gaps = [Gap(each, is_open=True) for each in warnings]
+        if result.verdict is not Verdict.VIOLATED:
+            timers = [*self.unknown_timers()]
+            others = [*self.unchecked(result), *self.unused(result)]
+            gaps += timers + others
+            warnings += _open(timers)
+            is_partial = result.stopped and (result.liveness is None or result.states_after_gst)
+            if not is_partial:
+                warnings += _open(others)
+            elif result.is_exhaustive:
+                warnings += growth_warnings(model, result, self.latest)
+        return replace(
+            result,
+            gaps={gap.text: gap.is_open for gap in gaps} | result.gaps,
+            overrides=self.overrides.differed,
+            warnings=tuple(warnings) if result.is_exhaustive else result.warnings,
+        )
 
     def _is_watched(self, name: str, inputs: tuple[Any, ...]) -> bool:
         """Whether the monitor reacts to a message, even if the node ignores it."""

@@ -70,12 +70,7 @@ class Overrides:
             if not rule.is_equivalent and (differed is not None or rule.name not in FOR_LIVENESS)
         }
 
-    @property
-    def closed_gaps(self) -> dict[str, bool]:
-        """The warnings that do not apply, as in ``Result.gaps``."""
-        return {gap.text: False for gap in self.gaps() if not gap.is_open}
-
-    def gaps(self, unused_handlers: Iterable[str] = (), advice: str = "") -> Iterator[Gap]:
+    def gaps(self, unused_handlers: Iterable[str], advice: str) -> Iterator[Gap]:
         """Yield the gaps of each override, except that ``unused_handlers`` need not be called."""
         for rule, differed in self._rules.items():
             name, original = _name(rule), f"{rule.original.__name__}.{rule.name}"

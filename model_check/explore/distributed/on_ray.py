@@ -176,8 +176,8 @@ def explore(
     address: str | None = None,
     *,
     on_progress: ProgressCallback | None = None,
-    checkpoint: Path | None = None,
-    resume: Path | None = None,
+    checkpoint: Path | str | None = None,
+    resume: Path | str | None = None,
     workers: int | None = None,
     **options: Any,
 ) -> Result:
@@ -187,15 +187,9 @@ def explore(
     :func:`paxiom.model_check.explore.engine.explore`. Without an address, a single-machine cluster
     is started.
     """
-    if model.temporal_properties or model.after_gst:
-        temporal = model.temporal_properties
-        subject = repr(temporal[0].name) if temporal else "the check after GST"
-        raise UserError(f"{subject} needs all states on one machine: leave out --ray")
-    start_time, seconds, saved = (
-        time.monotonic(),
-        options.pop("max_seconds", None),
-        resume or checkpoint,
-    )
+    start_time, seconds = time.monotonic(), options.pop("max_seconds", None)
+    resume, checkpoint = (Path(at) if at else None for at in (resume, checkpoint))
+    saved = resume or checkpoint
     with _connected(address):
         content, count = pickled(model), len(_machines())
         for attempt in range(1, MAX_FAILURES + 1):

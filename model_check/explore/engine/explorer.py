@@ -8,13 +8,12 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Protocol
+from typing import Any, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.diagnostics.coverage import with_coverage
 from paxiom.model_check.explore.engine.checkpoint import Checkpoint
 from paxiom.model_check.explore.engine.communicator import Communicator
 from paxiom.model_check.explore.engine.compiling import (
@@ -28,66 +27,46 @@ from paxiom.model_check.explore.engine.compiling import (
 from paxiom.model_check.explore.engine.handover import (
     PAUSED,
     covered,
-    covering_obstacle,
     is_due,
     is_large,
 )
-from paxiom.model_check.explore.engine.limits import SearchLimits, Watchdog
+from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.engine.liveness import check_liveness
 from paxiom.model_check.explore.engine.memory import infrequent_gc, spill_directory
 from paxiom.model_check.explore.engine.search import Search, ViolationSite, new_search
 from paxiom.model_check.explore.engine.state_graph import graph_size
 from paxiom.model_check.explore.engine.tables.images import is_small
 from paxiom.model_check.explore.engine.tracing import states_at_gst, trace_of
+from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
-from paxiom.model_check.explore.reference.breadth_first import default_max_memory
 from paxiom.model_check.explore.reference.gst import search_after_gst
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation, verdict_of
-from paxiom.model_check.model.environment import Delivery
+from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import GlobalState
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.spec.property import Subject
 
 
-@with_coverage
+@with_verdict_checks
 def explore(
     model: Model,
+    /,
     *,
-    workers: int | None = None,
-    symmetry: bool = True,
-    max_states: int | None = None,
-    max_seconds: float | None = None,
-    max_memory: int | None = None,
-    on_progress: Callable[[Progress], None] | None = None,
-    checkpoint: Path | None = None,
-    checkpoint_seconds: float = 60.0,
-    resume: Path | None = None,
-    reduce: bool = True,
-    shortest: bool = False,
     communicator: Communicator | None = None,
     seconds_spent: float = 0.0,
+    **keywords: Any,
 ) -> Result:
-    """Check ``model`` by an exhaustive breadth-first search.
+    """Check ``model`` by an exhaustive breadth-first search, with the reductions of its plan.
 
-    ``reduce`` enables partial-order reduction and dead-message elimination, which preserve the
-    verdict and the length of a shortest counterexample. If these reductions are unsound for a
-    model, the engine searches the full state space, and the result gives the reason. Unless
-    ``shortest`` is true, a reduced search on a duplicating network that grows large hands over to
-    the covering search, whose counterexamples may be longer; see :mod:`.handover`.
-
-    ``workers`` is the number of threads (default: all cores); it does not affect the result. The
-    search ends early, as INCOMPLETE, when it has found ``max_states`` distinct states, has run for
-    ``max_seconds``, or uses ``max_memory`` bytes of resident memory (default: 90% of physical
-    memory). Ctrl-C also ends the search; the result's ``stopped`` is then "interrupted". The
+    ``keywords`` are the fields of :class:`..plan.Options`. Once the search grows large, it may hand
+    over to the covering search, whose counterexamples may be longer; see :mod:`.handover`. The
     clock starts at ``seconds_spent``.
 
-    ``on_progress`` is called a few times per second. A resumed search keeps writing checkpoints to
-    the same directory, unless ``checkpoint`` names a different directory. In a distributed search,
-    each partition calls this function with its own ``communicator``, and all calls return the same
-    result.
+    A resumed search keeps writing checkpoints to the same directory, unless ``checkpoint`` names a
+    different directory. In a distributed search, each partition calls this function with its own
+    ``communicator``, and all calls return the same result.
 
     Raises ModelError if the model is invalid, or its protocol is impure or asymmetric.
     """
@@ -95,12 +74,11 @@ def explore(
         raise ModelError(
             f"model {model.name!r}: only the reference explorer supports rounds=; use paxiom.check"
         )
-    directories = _directories(resume, checkpoint, checkpoint_seconds)
-    with infrequent_gc(), directories as (reader, writer):
-        needs_full_graph = model.temporal_properties or model.after_gst
-        group = Symmetry.of(model) if symmetry and not needs_full_graph else None
-        reason = _unreduced_reason(model) if reduce else ""
-        reduced = reduce and not reason
+    options = Options(**keywords).with_default_memory()
+    chosen = plan(model, options, Explorer.RAY if communicator else Explorer.ENGINE)
+    on_progress, reduced = options.on_progress, chosen.uses(Reduction.PARTIAL_ORDER)
+    with infrequent_gc(), _directories(options) as (reader, writer):
+        group = Symmetry.of(model) if chosen.uses(Reduction.SYMMETRY) else None
         effective_group = group if group and group.order > 1 else None
         start_time = now()
         needed = {
@@ -117,20 +95,15 @@ def explore(
 
         def start() -> Search:
             search = new_search(
-                model, effective_group, workers, reduced=reduced, communicator=communicator
+                model, effective_group, options.workers, reduced=reduced, communicator=communicator
             )
-            search.tables.reduction.unreduced_reason = reason
+            if options.reduce:
+                search.tables.reduction.unreduced_reason = chosen.obstacles[Reduction.PARTIAL_ORDER]
             return search
 
-        memory = max_memory or default_max_memory()
-        limits = SearchLimits(states=max_states, seconds=max_seconds, memory=memory)
-        watchdog = Watchdog(start(), limits, on_progress)
+        watchdog = Watchdog(start(), options, on_progress)
         watchdog.start_time -= seconds_spent
-        is_wanted = not shortest and model.network.delivery is Delivery.DUPLICATING
-        obstacle = covering_obstacle(
-            watchdog.search, has_checkpoints=bool(writer), is_distributed=bool(communicator)
-        )
-        may_cover, gave_up = is_wanted and not obstacle, ""
+        may_cover, gave_up = chosen.uses(Reduction.COVERING), ""
         with ExitStack() as stack:
             stack.callback(lambda: watchdog.search.close())  # noqa: PLW0108 - it may be replaced
             with interruptible(watchdog):
@@ -149,12 +122,12 @@ def explore(
                 if search.stopped and writer and not search.lost_successors:
                     search.stopped = _save(search, writer) or search.stopped
             result = _result(watchdog, compile_seconds, liveness, violation)
-            missed = obstacle if is_wanted and is_large(search) else ""
-            reason = "; ".join(filter(None, (result.unreduced_reason, gave_up, missed)))
-            result = replace(result, unreduced_reason=reason)
+            reason = "; ".join(filter(None, (result.unreduced_reason, gave_up)))
+            result = replace(result, unreduced_reason=reason, plan=chosen)
             if not model.after_gst or result.violation or result.stopped:
                 return result
-            return _check_after_gst(search, result, limits, on_progress, reduce=reduce)
+            reduce = chosen.uses(Reduction.AMPLE_SETS)
+            return _check_after_gst(search, result, options, reduce=reduce)
 
 
 def _check_liveness(watchdog: Watchdog) -> tuple[LivenessResult | None, Violation | None]:
@@ -165,21 +138,14 @@ def _check_liveness(watchdog: Watchdog) -> tuple[LivenessResult | None, Violatio
     search.stopped = watchdog.over_memory(graph_size(search.store))
     if search.stopped:
         return None, None
-    watchdog.limits, watchdog.phase = replace(watchdog.limits, states=None), "liveness"
+    watchdog.limits, watchdog.phase = replace(watchdog.limits, max_states=None), "liveness"
     return check_liveness(search, watchdog)
 
 
-def _check_after_gst(
-    search: Search,
-    result: Result,
-    limits: SearchLimits,
-    on_progress: Callable[[Progress], None] | None,
-    *,
-    reduce: bool,
-) -> Result:
+def _check_after_gst(search: Search, result: Result, options: Options, *, reduce: bool) -> Result:
     """Check the properties that must hold after GST. GST may occur in any reachable state."""
-    if on_progress:
-        on_progress(Progress("after GST"))
+    if options.on_progress:
+        options.on_progress(Progress("after GST"))
     state_numbers: dict[GlobalState, int] = {}
 
     def starts() -> Iterator[GlobalState]:
@@ -191,23 +157,14 @@ def _check_after_gst(
     def path_to(state: GlobalState) -> Trace:
         return trace_of(search, ViolationSite(0, state_numbers[state]))
 
-    return search_after_gst(
-        result,
-        search.model,
-        starts(),
-        path_to,
-        limits.states,
-        limits.seconds,
-        limits.memory,
-        reduce=reduce,
-    )
+    return search_after_gst(result, search.model, starts(), path_to, options, reduce=reduce)
 
 
 @contextmanager
-def _directories(
-    resume: Path | None, checkpoint: Path | None, seconds: float
-) -> Iterator[tuple[Checkpoint | None, Checkpoint | None]]:
+def _directories(options: Options) -> Iterator[tuple[Checkpoint | None, Checkpoint | None]]:
     """Lock and yield the checkpoints to read from and to write to, which may be the same."""
+    resume, checkpoint = (Path(at) if at else None for at in (options.resume, options.checkpoint))
+    seconds = options.checkpoint_seconds
     with ExitStack() as stack:
         reader = stack.enter_context(closing(Checkpoint(resume, seconds))) if resume else None
         writer = reader
@@ -286,27 +243,6 @@ def _run(search: Search, must_stop: Callable[[], str | None], reader: Checkpoint
         search.restart(must_stop)
 
 
-def _unreduced_reason(model: Model) -> str:
-    """Return why partial-order reduction is unsound for this check, or an empty string."""
-    if model.temporal_properties:
-        return f"{model.temporal_properties[0].name!r} is a temporal property"
-    if model.after_gst:
-        return "GST may occur in any state"
-    for prop in model.properties:
-        if prop.subject is Subject.NETWORK:
-            return f"{prop.name!r} reads the whole network, so every step is visible"
-    if not model.network.can_defer_delivery:
-        return f"the bound {model.network.bound!r} counts messages whose delivery would be deferred"
-    return ""
-
-
-def _kept_reason(model: Model) -> str:
-    """Return why a reduced search does not eliminate dead messages, if a property is the cause."""
-    for prop in model.message_properties:
-        return f"dead messages are kept, because {prop.name!r} reads messages in flight"
-    return ""
-
-
 class Interruptible(Protocol):
     """An object that polls its ``interrupted`` flag."""
 
@@ -357,9 +293,7 @@ def _result(
     examples = {
         name: any(each.examples[name] for each in partitions) for name in partitions[0].examples
     }
-    unreduced_reason = tables.reduction.unreduced_reason
     if tables.reduction.enabled:
-        unreduced_reason = unreduced_reason or _kept_reason(model)
         skipped = tables.outcomes.coverage(tables.objects, tables.reduction)
         for counts, extra in zip((actions, pruned), skipped, strict=True):
             counts[: len(extra)] += extra
@@ -381,7 +315,7 @@ def _result(
             if pruned[number]
         },
         reduced=tables.reduction.enabled,
-        unreduced_reason=unreduced_reason,
+        unreduced_reason=tables.reduction.unreduced_reason,
         symmetry=tables.symmetry.order if tables.symmetry else 1,
         machines=search.communicator.count,
         workers=sum(each.workers for each in partitions),

@@ -12,13 +12,13 @@ from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.engine.compiling import COVERING, prepare
 from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.engine.search import Search
+from paxiom.model_check.explore.limits import OutOfMemory
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Result
 
 COMPONENT_WEIGHT = 40  # building a component takes about as long as visiting this many states
 BUDGET = 8_000_000  # states, plus the weight of the components
-MAX_GROUP_ORDER = 1_440  # the covering search lists all images of each orbit
 PAUSED = "paused for the covering search"
 
 
@@ -32,29 +32,7 @@ def is_due(watchdog: Watchdog) -> bool:
     """Whether the search has paused, or has run out of memory, of which the other may need less."""
     search = watchdog.search
     is_open = search.tables.reduction.enabled and not search.violations
-    return search.stopped == PAUSED or (is_open and search.stopped == watchdog.out_of_memory)
-
-
-def covering_obstacle(search: Search, *, has_checkpoints: bool, is_distributed: bool) -> str:
-    """Return why a reduced search cannot hand over to the covering search, or an empty string.
-
-    Temporal properties, action properties of all nodes and GST are not listed here, because they
-    rule out every reduction.
-    """
-    model, symmetry = search.model, search.tables.symmetry
-    if model.network.capacity is not None:
-        reason = f"more messages disable steps under the bound {model.network.bound!r}"
-    elif model.message_properties:
-        reason = f"{model.message_properties[0].name!r} can distinguish messages that no node can"
-    elif has_checkpoints:
-        reason = "it has no checkpoints"
-    elif is_distributed:
-        reason = "it does not run on Ray"
-    elif symmetry and symmetry.order > MAX_GROUP_ORDER:
-        reason = f"the symmetry group has over {MAX_GROUP_ORDER:,} permutations"
-    else:
-        return ""
-    return f"no covering search, because {reason}"
+    return search.stopped == PAUSED or (is_open and isinstance(search.stopped, OutOfMemory))
 
 
 def covered(watchdog: Watchdog, so_far: Result) -> Result | str:

@@ -1,25 +1,17 @@
 """Resource limits and progress reports of a search."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import psutil
 
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.engine.search import Search
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import INTERRUPTED
 
 POLL_SECONDS = 0.15
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class SearchLimits:
-    """The limits at which a search stops; None means unlimited."""
-
-    states: int | None = None
-    seconds: float | None = None
-    memory: int | None = None  # bytes resident
 
 
 class Watchdog:
@@ -28,7 +20,7 @@ class Watchdog:
     def __init__(
         self,
         search: Search,
-        limits: SearchLimits,
+        limits: ResourceLimits,
         on_progress: Callable[[Progress], None] | None,
     ) -> None:
         """Start the clock."""
@@ -43,11 +35,6 @@ class Watchdog:
         """The elapsed time."""
         return now() - self.start_time
 
-    @property
-    def out_of_memory(self) -> str:
-        """The reason to stop at the memory limit."""
-        return f"reached {(self.limits.memory or 0) / 1e9:.2f} GB of memory"
-
     def __call__(self, covering: Progress | None = None) -> str | None:
         """Report progress if it is due, and return the reason to stop, if there is one.
 
@@ -56,10 +43,8 @@ class Watchdog:
         limits, states = self.limits, covering.states if covering else self.search.store.count
         if self.interrupted or self.search.communicator.interrupted:
             return INTERRUPTED
-        if limits.states and states >= limits.states:
-            return f"reached {limits.states:,} states"
-        if limits.seconds and self.seconds > limits.seconds:
-            return f"reached {limits.seconds:g} seconds"
+        if reason := limits.reached(states=states, seconds=self.seconds):
+            return reason
         if self.seconds - self._last_poll < POLL_SECONDS:
             return None
         self._last_poll = self.seconds
@@ -70,17 +55,16 @@ class Watchdog:
 
     def has_room(self, size: int) -> bool:
         """Whether ``size`` more bytes would stay within the memory limit."""
-        return not self.limits.memory or self._resident() + size <= self.limits.memory
+        return not self.limits.reached(memory=self._resident() + size)
 
     def over_memory(self, size: int = 0) -> str | None:
         """Return the reason to stop if ``size`` more bytes would exceed the memory limit.
 
         Before giving up, this method moves the visited set to disk and checks the limit again.
         """
-        if self.has_room(size):
-            return None
-        if self.search.store.on_disk:
-            return self.out_of_memory
+        reason = self.limits.reached(memory=self._resident() + size)
+        if not reason or self.search.store.on_disk:
+            return reason
         self.search.store.move_to_disk()
         return self.over_memory(size)
 

@@ -12,19 +12,6 @@ from itertools import groupby
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.declarations import Deliver
 from paxiom.model_check.semantics.global_state import GlobalState, Transition, observation
-from paxiom.spec.property import Kind, Subject
-
-
-def has_ample_sets(model: Model) -> bool:
-    """Whether the reduction is sound for ``model``.
-
-    A capacity, or a backlog of ignored messages, lets one delivery affect another. An action
-    property of all nodes, or of the history, is also checked on the steps that it cannot observe.
-    """
-    network, steps = model.network, (each for each in model.properties if each.kind is Kind.STEP)
-    is_dependent = network.capacity is not None or (network.keeps_ignored and model.backlog)
-    is_local = all(each.subject is Subject.NODE for each in steps)
-    return model.synchrony is not None and is_local and not is_dependent
 
 
 def ample_set(model: Model, state: GlobalState, steps: Iterable[Transition]) -> list[Transition]:

@@ -17,7 +17,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import Any
 
-from paxiom.model_check.explore.reduction.ample import ample_set, has_ample_sets
+from paxiom.model_check.explore.reduction.ample import ample_set
 from paxiom.model_check.explore.reduction.round_probes import Probes
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
@@ -39,12 +39,12 @@ Images = tuple[tuple[int, int], ...]  # pairs (old round, new round), sorted by 
 class States:
     """The state space of a model; with unbounded rounds, states are normalized.
 
-    ``reduce`` allows the partial-order reduction of :mod:`.ample`.
+    ``reduce`` turns on the partial-order reduction of :mod:`.ample`.
     """
 
     def __init__(self, model: Model, *, reduce: bool = False) -> None:
         self.model, self.rounds = model, model.rounds
-        self._is_reduced = reduce and has_ample_sets(model)
+        self._is_reduced = reduce
         self.starts: dict[GlobalState, GlobalState] = {}  # representative -> original
         self._probes = model.rounds and Probes(model, model.rounds)
         self._normalized: dict[GlobalState, GlobalState] = {}

@@ -7,6 +7,7 @@ import psutil
 
 from paxiom.model_check.explore import result
 from paxiom.model_check.explore.clock import now
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.liveness.check import check_liveness
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation
@@ -16,14 +17,7 @@ from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
 
-# The default limit, as a fraction of physical memory, stops a search before the OOM killer does.
-MAX_MEMORY_FRACTION = 0.9
 MEASURE_EVERY = 1_000  # the new states, or polls, between two measurements of memory use
-
-
-def default_max_memory() -> int:
-    """Return the default limit on resident memory, in bytes."""
-    return int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
 
 
 class _LimitError(Exception):
@@ -48,48 +42,36 @@ class BreadthFirstSearch:
         # and the violating step from that state, if there is one.
         self.violations: list[tuple[int, GlobalState, Transition | None]] = []
         self.start_time, self.stopped = now(), ""
-        self.max_seconds: float | None = None
-        self.max_memory: int | None = None
+        self.limits = ResourceLimits()
         self._polls = self._last_measured = 0
 
-    def _exceeded_limit(self) -> str:
-        """Return the limit on time or memory that has been reached, if any."""
-        if self.max_seconds and now() - self.start_time > self.max_seconds:
-            return f"reached {self.max_seconds:g} seconds"
-        work = len(self.parents) + self._polls
-        if self.max_memory and work >= self._last_measured + MEASURE_EVERY:
-            self._last_measured = work
-            if psutil.Process().memory_info().rss > self.max_memory:
-                return f"reached {self.max_memory / 1e9:.2f} GB of memory"
-        return ""
+    def _reached_limit(self, states: int = 0) -> str:
+        """Return the reason to stop, if any. Memory is measured only now and then."""
+        memory, work = 0, len(self.parents) + self._polls
+        if self.limits.max_memory and work >= self._last_measured + MEASURE_EVERY:
+            memory, self._last_measured = psutil.Process().memory_info().rss, work
+        seconds = now() - self.start_time if self.limits.max_seconds else 0
+        return self.limits.reached(states=states, seconds=seconds, memory=memory) or ""
 
     def poll(self) -> None:
         """End the liveness check if a limit has been reached."""
         self._polls += 1
-        if reason := self._exceeded_limit():
+        if reason := self._reached_limit():
             raise _LimitError(reason)
 
-    def visit_all(
-        self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
-    ) -> None:
+    def visit_all(self, limits: ResourceLimits) -> None:
         """Explore level by level, until a level has a violation or a limit is reached."""
-        self.max_seconds, self.max_memory = max_seconds, max_memory
-
-        def limit_reached() -> str:
-            if max_states and len(self.parents) >= max_states:
-                return f"reached {max_states:,} states"
-            return self._exceeded_limit()
-
+        self.limits = limits
         try:
             for start in self.starts:
-                if self.parents and (reason := limit_reached()):
+                if self.parents and (reason := self._reached_limit(len(self.parents))):
                     self.stopped = reason
                     return
                 self._add_initial(start)
             while self.frontier and not self.violations and not self.stopped:
                 while self.frontier and not self.stopped:
                     self.visit_next()
-                    self.stopped = limit_reached()
+                    self.stopped = self._reached_limit(len(self.parents))
                 self.depth += bool(self.next_level)
                 self.frontier, self.next_level = self.frontier + self.next_level, deque()
                 self.stopped = self.stopped if self.frontier else ""
@@ -165,7 +147,7 @@ class BreadthFirstSearch:
             try:
                 liveness, violation = self.check_liveness()
             except _LimitError as error:
-                self.stopped = str(error)
+                (self.stopped,) = error.args
             except KeyboardInterrupt:
                 self.stopped = result.INTERRUPTED
         stopped = None if violation else self.stopped or None

@@ -23,15 +23,16 @@ import psutil
 from paxiom.impl.protocol import Fairness
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.diagnostics.coverage import with_coverage
+from paxiom.model_check.explore.limits import OutOfMemory
 from paxiom.model_check.explore.liveness.check import Labels, check_labels, combine_results
 from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, fair_sccs
+from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.reference.breadth_first import (
     BreadthFirstSearch,
-    default_max_memory,
 )
 from paxiom.model_check.explore.result import DIRECT, LivenessResult, Result, Violation
+from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.model.environment import Bound, Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.json_values import sort_key, to_json
@@ -65,26 +66,18 @@ MAX_SORT_KEYS = 4096  # how many states' sort keys an ordered search caches
 Move = tuple[int, Any]  # the number of an action instance, and a successor
 
 
-@with_coverage
-def explore(
-    model: Model,
-    *,
-    max_states: int | None = None,
-    max_seconds: float | None = None,
-    max_memory: int | None = None,
-    on_progress: ProgressCallback | None = None,
-) -> Result:
+@with_verdict_checks
+def explore(model: Model, /, **keywords: Any) -> Result:
     """Visit every reachable state of a transition system, until a level has a violation."""
-    max_memory = max_memory or default_max_memory()
-
+    options = Options(**keywords).with_default_memory()
     start_time = now()
 
     def run(*, ordered: bool) -> Result:
-        search = DirectSearch(model, on_progress, ordered=ordered)
+        search = DirectSearch(model, options.on_progress, ordered=ordered)
         search.start_time = start_time  # for both searches
-        search.visit_all(max_states, max_seconds, max_memory)
+        search.visit_all(options)
         if model.temporal_properties:
-            search.require_memory_for_graph(max_memory)
+            search.require_memory_for_graph()
         return search.result()
 
     result = run(ordered=False)
@@ -311,11 +304,15 @@ class DirectSearch(BreadthFirstSearch):
 
     # --- temporal properties -------------------------------------------------------------------
 
-    def require_memory_for_graph(self, max_memory: int) -> None:
-        """Stop the search unless the state graph is likely to fit into ``max_memory`` bytes."""
+    def require_memory_for_graph(self) -> None:
+        """Stop the search unless the state graph is likely to fit into memory."""
         size = LIVENESS_BYTES * (len(self.parents) + sum(self.taken))
-        if not self.stopped and psutil.Process().memory_info().rss + size > max_memory:
-            self.stopped = f"the liveness check would exceed {max_memory / 1e9:.2f} GB of memory"
+        memory = psutil.Process().memory_info().rss + size
+        if not self.stopped and self.limits.reached(memory=memory):
+            gigabytes = (self.limits.max_memory or 0) / 1e9
+            self.stopped = OutOfMemory(
+                f"the liveness check would exceed {gigabytes:.2f} GB of memory"
+            )
 
     def check_liveness(self) -> tuple[LivenessResult | None, Violation | None]:
         """Check the temporal properties, given all states within the bounds."""

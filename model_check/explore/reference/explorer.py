@@ -5,12 +5,14 @@ It is slow but simple, and serves as the test oracle for the engine.
 
 from collections.abc import Callable
 from dataclasses import replace
+from typing import Any
 
-from paxiom.model_check.explore.diagnostics.coverage import with_coverage
-from paxiom.model_check.explore.progress import Progress, ProgressCallback
+from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.reference.gst import search_after_gst
 from paxiom.model_check.explore.result import Result, verdict_of
+from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
@@ -23,31 +25,30 @@ from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind
 
 
-@with_coverage
+@with_verdict_checks
 def explore(
     model: Model,
+    /,
     *,
     after: Trace | None = None,
-    max_states: int | None = None,
-    max_seconds: float | None = None,
-    max_memory: int | None = None,
     reduce: bool = False,
-    on_progress: ProgressCallback | None = None,
     new_search: Callable[..., BreadthFirstSearch] = BreadthFirstSearch,
+    **keywords: Any,
 ) -> Result:
     """Visit every reachable state of ``model`` level by level, until a level has a violation.
 
     The search begins in all initial states, or at the end of the trace ``after``, with which the
     result's traces then begin. ``reduce`` applies only after GST, and ``new_search``
-    only before.
+    only before. ``keywords`` are the other fields of :class:`..plan.Options`.
     """
+    options = Options(reduce=reduce, **keywords)
     search = new_search(model, initial_states(model) if after is None else [after.end])
-    search.visit_all(max_states, max_seconds, max_memory)
+    search.visit_all(options)
     result = search.result() if after is None else _continuing(model, after, search.result())
     if not model.after_gst or result.violation or result.stopped:
         return result
-    if on_progress:
-        on_progress(Progress("after GST"))
+    if options.on_progress:
+        options.on_progress(Progress("after GST"))
     gst_states: dict[GlobalState, GlobalState] = {}
     for each in search.parents:
         if allows_gst(model, each):
@@ -57,10 +58,8 @@ def explore(
         model,
         gst_states,
         lambda each: search.trace_to(gst_states[each]).following(after),
-        max_states,
-        max_seconds,
-        max_memory,
-        reduce=reduce,
+        options,
+        reduce=plan(model, options, Explorer.REFERENCE).uses(Reduction.AMPLE_SETS),
     )
 
 

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from enum import Enum
 
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.result import Phase, Result, verdict_of
 from paxiom.model_check.model.errors import ModelError
@@ -22,16 +23,14 @@ def search_after_gst(
     model: Model,
     gst_states: Iterable[GlobalState],
     trace_to: Callable[[GlobalState], Trace],
-    max_states: int | None,
-    max_seconds: float | None,
-    max_memory: int | None = None,
+    limits: ResourceLimits,
     *,
     reduce: bool,
 ) -> Result:
     """Run the search after GST from ``gst_states``, and merge the results of the two searches.
 
     ``before`` is the result of the first search, and ``trace_to`` returns a trace to a state of
-    that search. ``max_states`` applies to each search separately; the other limits apply to both
+    that search. The limit on states applies to each search separately; the others apply to both
     searches together.
     """
     assert model.after_gst
@@ -42,7 +41,7 @@ def search_after_gst(
         )
     search = BreadthFirstSearch(model.after_gst, gst_states, reduce=reduce)
     search.start_time -= before.seconds
-    search.visit_all(max_states, max_seconds, max_memory)
+    search.visit_all(limits)
     if not (search.parents or search.stopped):
         raise ModelError(
             f"model {model.name!r}: no reachable state has an empty network, so GST never occurs; "
@@ -92,7 +91,7 @@ def _require_known_timers(search: BreadthFirstSearch) -> None:
     if error and search.violations:  # the name may occur in a state that was not yet visited
         limit = len(search.parents) + LOOKAHEAD
         search = BreadthFirstSearch(replace(model, properties=()), search.parents)
-        search.visit_all(limit, None)
+        search.visit_all(ResourceLimits(max_states=limit))
         error = unknown_timer(model, timer_names(model, search.parents))
     if error and not (search.stopped or search.violations):
         raise ModelError(f"model {model.name!r}: {error}")

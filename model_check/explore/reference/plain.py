@@ -10,6 +10,8 @@ from functools import partial
 from itertools import chain, islice, product
 from typing import Any
 
+from paxiom.model_check.explore.limits import OutOfStates, ResourceLimits
+from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
@@ -28,14 +30,17 @@ class _TooLargeError(Exception):
     """The model is one for the engine."""
 
 
-def explore(model: Model, *, symmetry: bool, **options: Any) -> Result | None:
+def explore(model: Model, **keywords: Any) -> Result | None:
     """Search a small model; return None if it is not small, or has more than ``max_states``.
 
-    The search after GST is not limited, since the engine would run the same one. A declared
-    symmetry is not used, but with ``symmetry`` the initial states and handlers must respect it.
+    The search after GST is not limited, since the engine would run the same one. Symmetry is not
+    used, but if the engine would use it, the initial states and handlers must respect it.
     """
+    options = Options(**keywords).with_default_memory()
+    symmetry = plan(model, options, Explorer.ENGINE).uses(Reduction.SYMMETRY)
+    attempt = partial(_Attempt, symmetry=symmetry)
     try:
-        return reference.explore(model, new_search=partial(_Attempt, symmetry=symmetry), **options)
+        return reference.explore(model, new_search=attempt, **vars(options))
     except _TooLargeError:
         return None
 
@@ -52,11 +57,9 @@ class _Attempt(BreadthFirstSearch):
         super()._record_violations(*arguments)
         self._require_small()  # at each step, since one state may have very many
 
-    def visit_all(
-        self, max_states: int | None, max_seconds: float | None, max_memory: int | None = None
-    ) -> None:
-        super().visit_all(max_states, max_seconds, max_memory)
-        if self.stopped and max_states and len(self.parents) >= max_states and not self.violations:
+    def visit_all(self, limits: ResourceLimits) -> None:
+        super().visit_all(limits)
+        if isinstance(self.stopped, OutOfStates) and not self.violations:
             raise _TooLargeError  # with its reductions, the engine may need fewer states
 
     def poll(self) -> None:

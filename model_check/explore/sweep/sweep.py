@@ -26,6 +26,7 @@ from paxiom.model_check.explore.engine.compiling import (
     prepare,
 )
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample, shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Violation
@@ -216,7 +217,7 @@ class Sweep:
         point, seconds = self.space.default, DEFAULT_SHARE * self.budget
         if self._limits.get(point, 0) < seconds and point in self._valid([point]):
             self._limits[point] = seconds
-            yield Trial(point, self._within_budget(seconds), max_memory)
+            yield Trial(point, self._within_budget(seconds, max_memory))
 
     def _searches(self, max_memory: int | None) -> Iterator[Trial]:
         longest = max(3 * MIN_SECONDS, SEARCH_SHARE * self.budget)
@@ -230,7 +231,7 @@ class Sweep:
         if seconds <= 1.5 * self._limits.get(point, 0):
             return None
         self._limits[point] = seconds
-        return Trial(point, self._within_budget(seconds), max_memory)
+        return Trial(point, self._within_budget(seconds, max_memory))
 
     def _walks(self, max_memory: int | None) -> Iterator[Trial]:
         method, seconds = Method.SWARM, WALK_SECONDS * (1 + self.seconds / 60)
@@ -240,11 +241,11 @@ class Sweep:
             model = self.space.valid_model(point)
             if model.has_liveness or not model.rounds:  # uniform walks do not bound their gap
                 self._seed += 1
-                yield Trial(point, self._within_budget(seconds), max_memory, method, self._seed)
+                yield Trial(point, self._within_budget(seconds, max_memory), method, self._seed)
 
-    def _within_budget(self, seconds: float) -> float | None:
+    def _within_budget(self, seconds: float, max_memory: int | None) -> ResourceLimits:
         limit = max(min(seconds, self.budget - self.seconds), 0.01)
-        return None if limit == inf else limit
+        return ResourceLimits(max_seconds=None if limit == inf else limit, max_memory=max_memory)
 
     def _valid(self, points: Iterable[Point]) -> Iterator[Point]:
         """Yield the valid configurations that are not yet exhausted, until the time is up."""
@@ -269,7 +270,7 @@ class Sweep:
         if outcome.counterexample:
             violation = outcome.counterexample.reproduced(model)
             if violation is None:  # no schedule shows that a goal is out of reach, so try again
-                unlimited = replace(trial, max_seconds=None, max_memory=self.max_memory)
+                unlimited = replace(trial, limits=ResourceLimits(max_memory=self.max_memory))
                 result = self.runner.result(unlimited, self._report)
                 violation = result.violation
             if violation is None:  # the second search failed, but the sweep must not pass
@@ -346,8 +347,9 @@ class Sweep:
     def _finds(self, point: Point, seconds: float) -> bool:
         """Search a configuration exhaustively. If there is a violation, keep its counterexample."""
         assert self.violating is not None
+        limits = ResourceLimits(max_seconds=seconds, max_memory=self.max_memory)
         with self.space.naming_errors(point):
-            result = self.runner.result(Trial(point, seconds, self.max_memory), self._report)
+            result = self.runner.result(Trial(point, limits), self._report)
         if result.violation:
             self.violating = point, result.violation
         else:
@@ -365,7 +367,8 @@ class Sweep:
             stopped = self.stopped or (unfinished if missing else None)
             result = self.tally.result(stopped, is_repeat=self.repeat is not None)
             if (point := self.tally.only_undecided) is not None:  # its trace stayed in a worker
-                again = self.runner.result(Trial(point, MIN_SECONDS, None, Method.SWARM))
+                trial = Trial(point, ResourceLimits(max_seconds=MIN_SECONDS), Method.SWARM)
+                again = self.runner.result(trial)
                 result = replace(
                     result, undecided=again.undecided, instance=self.tally.models[point]
                 )

@@ -21,12 +21,12 @@ from paxiom.model_check.explore.clock import counting_cpu, now
 from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import, require_ray
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
+from paxiom.model_check.explore.limits import ResourceLimits, default_max_memory
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
-from paxiom.model_check.explore.reference.breadth_first import default_max_memory
 from paxiom.model_check.explore.rerun import Counterexample
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.fair import why_not_sampled
-from paxiom.model_check.explore.walks.result import WalkLimits
+from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.explore.walks.weighted import weighted_walks
 from paxiom.model_check.model.ranges import Point, Space
@@ -46,11 +46,10 @@ class Method(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """One exploration of a configuration by one method. ``max_memory`` is in bytes."""
+    """One exploration of a configuration by one method."""
 
     point: Point
-    max_seconds: float | None
-    max_memory: int | None
+    limits: ResourceLimits
     method: Method = Method.SEARCH
     seed: int = 0
 
@@ -80,7 +79,7 @@ class Runner:
     def result(self, trial: Trial, on_progress: ProgressCallback | None = None) -> Result:
         """Run a trial on one thread."""
         model = self.space.valid_model(trial.point)
-        limits = {"max_seconds": trial.max_seconds, "max_memory": trial.max_memory}
+        limits = {name: limit for name, limit in vars(trial.limits).items() if limit is not None}
         if trial.method is Method.SEARCH:
             # A sweep has loaded the kernel, so a first attempt in plain Python would save nothing.
             return self.search(
@@ -90,13 +89,7 @@ class Runner:
             safety = tuple(each for each in model.properties if not each.kind.is_temporal)
             model = replace(model, properties=safety, after_gst=None)
         if trial.method is Method.SWARM or model.has_liveness:
-            walks = WalkLimits(
-                walks=sys.maxsize,
-                depth=WALK_STEPS,
-                seed=trial.seed,
-                seconds=trial.max_seconds,
-                memory=trial.max_memory,
-            )
+            walks = Walks(walks=sys.maxsize, depth=WALK_STEPS, seed=trial.seed, **limits)
             return weighted_walks(model, walks, on_progress)
         return simulate(
             model,
@@ -104,9 +97,8 @@ class Runner:
             depth=WALK_STEPS // 2,
             seed=trial.seed,
             workers=1,
-            max_seconds=trial.max_seconds,
-            max_memory=trial.max_memory,
             on_progress=on_progress,
+            **limits,
         )
 
     def outcome(self, trial: Trial, on_progress: ProgressCallback | None = None) -> TrialOutcome:

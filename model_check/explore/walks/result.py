@@ -1,23 +1,23 @@
 """The parameters and the result of a simulation: random walks through a model."""
 
 from dataclasses import dataclass
+from typing import ClassVar
 
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.errors import MAX_COUNT, UserError
 
 MAX_FAULT_ONE_IN = 1_000  # larger weights would need more than 32 random bits per choice
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class WalkLimits:
-    """The parameters of a simulation; if ``seconds`` is None, there is no time limit."""
+@dataclass(frozen=True, kw_only=True)
+class Walks(ResourceLimits):
+    """The parameters of a simulation. It has no limit on states."""
 
     walks: int
     depth: int  # the maximum number of steps in a walk
     seed: int
     fault_one_in: int = 1
-    seconds: float | None = None
-    memory: int | None = None  # bytes resident
 
     def __post_init__(self) -> None:
         """Reject values that are out of range."""
@@ -42,6 +42,8 @@ class RandomWalkResult(Result):
     steps taken, ``depth`` is the length of the longest walk, and ``pruned`` counts the steps that
     each bound pruned.
     """
+
+    is_exhaustive: ClassVar[bool] = False
 
     walks: int  # the number of completed walks
     limit: int  # the maximum length of a walk

@@ -7,14 +7,12 @@ number of workers, unless a time limit or Ctrl-C ends the simulation early.
 import os
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
+from typing import Any
 
 import numpy as np
 import psutil
 
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.diagnostics.confirmation import confirm
-from paxiom.model_check.explore.diagnostics.overrides import Overrides
 from paxiom.model_check.explore.engine.compiling import WALKS, prepare
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.kernel.maps import GOLDEN, mix
@@ -23,7 +21,8 @@ from paxiom.model_check.explore.engine.tables.native import TablesFullError
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
-from paxiom.model_check.explore.walks.result import RandomWalkResult, WalkLimits
+from paxiom.model_check.explore.verdict_checks import with_verdict_checks
+from paxiom.model_check.explore.walks.result import RandomWalkResult, Walks
 from paxiom.model_check.explore.walks.walkers import (
     ViolatingWalk,
     WalkBatch,
@@ -40,7 +39,6 @@ from paxiom.model_check.semantics.global_state import (
     observation,
     violated_by_step,
 )
-from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import replay
 
 UNIFORM_WALKS, FAIR_RUNS, FAULT_ONE_IN = 10_000, 1_000, 20  # the defaults
@@ -60,38 +58,39 @@ def simulate(
     seed: int = 0,
     fault_one_in: int | None = None,
     workers: int | None = None,
-    max_seconds: float | None = None,
-    max_memory: int | None = None,
     on_progress: Callable[[Progress], None] | None = None,
+    **resources: Any,
 ) -> RandomWalkResult:
     """Run random walks; :func:`paxiom.simulate` describes the arguments.
 
     The simulation ends after the first batch of walks that finds a violation, and shrinks the
     shortest violating walk of that batch.
     """
-    limits = WalkLimits(
+    limits = Walks(
         walks=(FAIR_RUNS if model.has_liveness else UNIFORM_WALKS) if walks is None else walks,
         depth=depth,
         seed=seed,
         fault_one_in=FAULT_ONE_IN if fault_one_in is None else fault_one_in,
-        seconds=max_seconds,
-        memory=max_memory,
+        **resources,
     )
     if model.has_liveness:
         if fault_one_in is not None:
             raise UserError("each fair run draws its own rate of faults: omit --fault-one-in")
         return weighted_walks(model, limits, on_progress)
+    return _uniform_walks(model, limits, workers or os.cpu_count() or 1, on_progress)
+
+
+@with_verdict_checks
+def _uniform_walks(
+    model: Model, limits: Walks, workers: int, on_progress: Callable[[Progress], None] | None
+) -> RandomWalkResult:
     start_time = now()
     prepare(lambda: on_progress(Progress("compiling")) if on_progress else None, features=[WALKS])
     compile_seconds = now() - start_time
-    overrides = Overrides(model)
-    with requiring_purity(model, overrides.record):
-        simulator = Simulator(replace(model), limits, workers or os.cpu_count() or 1, on_progress)
-        with interruptible(simulator), simulator.pool:
-            simulator.run()
-    result = simulator.result(compile_seconds)
-    confirm(model, result.violation)
-    return replace(result, overrides=overrides.differed, gaps=overrides.closed_gaps)
+    simulator = Simulator(model, limits, workers, on_progress)
+    with interruptible(simulator), simulator.pool:
+        simulator.run()
+    return simulator.result(compile_seconds)
 
 
 class Simulator:
@@ -100,7 +99,7 @@ class Simulator:
     def __init__(
         self,
         model: Model,
-        limits: WalkLimits,
+        limits: Walks,
         workers: int,
         on_progress: Callable[[Progress], None] | None,
     ) -> None:
@@ -161,10 +160,7 @@ class Simulator:
     def _reason_to_stop(self) -> str | None:
         if self.interrupted:
             return INTERRUPTED
-        if (memory := self.limits.memory) and self._resident > memory:
-            return f"reached {memory / 1e9:.2f} GB of memory"
-        limit = self.limits.seconds
-        return f"reached {limit:g} seconds" if limit and self.seconds > limit else None
+        return self.limits.reached(seconds=self.seconds, memory=self._resident)
 
     def _report(self, batch: WalkBatch) -> None:
         """Report progress if it is due."""

@@ -8,24 +8,23 @@ from random import Random
 import psutil
 
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.diagnostics.coverage import NO_EFFECT
 from paxiom.model_check.explore.diagnostics.gaps import never_pending
-from paxiom.model_check.explore.diagnostics.overrides import Overrides
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
+from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.explore.walks.fair import Evidence, FairRun, FairRuns, require_sampled
-from paxiom.model_check.explore.walks.result import RandomWalkResult, WalkLimits
+from paxiom.model_check.explore.walks.result import RandomWalkResult, Walks
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.purity.hidden_state import requiring_purity
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind
 
 BRANCH_ONE_IN = 4  # a fair run begins at the last state of a walk, and at one in so many others
 
 
+@with_verdict_checks
 def weighted_walks(
-    model: Model, limits: WalkLimits, on_progress: ProgressCallback | None = None
+    model: Model, limits: Walks, on_progress: ProgressCallback | None = None
 ) -> RandomWalkResult:
     """Walk until a property is violated or a limit is reached.
 
@@ -33,25 +32,22 @@ def weighted_walks(
     """
     require_sampled(model)
     walker = _Walker(model, limits, on_progress)
-    with requiring_purity(model, walker.overrides.record):
-        try:
-            walker.run()
-        except KeyboardInterrupt:
-            walker.stopped = INTERRUPTED
+    try:
+        walker.run()
+    except KeyboardInterrupt:
+        walker.stopped = INTERRUPTED
     return walker.result()
 
 
 class _Walker:
-    def __init__(
-        self, model: Model, limits: WalkLimits, on_progress: ProgressCallback | None
-    ) -> None:
+    def __init__(self, model: Model, limits: Walks, on_progress: ProgressCallback | None) -> None:
         self.model, self.limits, self.on_progress = model, limits, on_progress
         self.start_time, self.process, self.fair = now(), psutil.Process(), FairRuns(model)
         self.violation: Violation | None = None
         self.stopped: str | None = None
         self.evidence, self.walks, self.longest = Evidence(), 0, 0
-        self.fingerprints, self.reached, self.closed_gaps = set[int](), set[str](), set[str]()
-        self.actions, self.overrides = Counter[str](), Overrides(model)
+        self.fingerprints, self.reached = set[int](), set[str]()
+        self.actions = Counter[str]()
 
     def run(self) -> None:
         rng = Random(self.limits.seed)  # noqa: S311 - not for cryptography
@@ -59,7 +55,8 @@ class _Walker:
             self.walks += 1
             if self.violation or self.walks == self.limits.walks:
                 return
-            self.stopped = self._exceeded_limit()
+            memory = self.process.memory_info().rss if self.limits.max_memory else 0
+            self.stopped = self.limits.reached(seconds=now() - self.start_time, memory=memory)
             if self.stopped:
                 return
             if self.on_progress:
@@ -75,7 +72,6 @@ class _Walker:
             cursors = [walk.cursor, *walk]
             self._count(walk.cursor.trace)
             self.reached |= walk.reached
-            self.closed_gaps.update(_closed_gaps(self.model, walk.cursor.trace))
             if walk.violation or not self.model.has_liveness:
                 self.violation = walk.violation
                 yield
@@ -98,14 +94,6 @@ class _Walker:
         self.fingerprints.update(hash(step.target) for step in trace.steps)
         self.actions.update(step.outcome.action for step in trace.steps)
         self.longest = max(self.longest, earlier + len(trace))
-
-    def _exceeded_limit(self) -> str | None:
-        seconds, memory = self.limits.seconds, self.limits.memory
-        if seconds and now() - self.start_time > seconds:
-            return f"reached {seconds:g} seconds"
-        if memory and self.process.memory_info().rss > memory:
-            return f"reached {memory / 1e9:.2f} GB of memory"
-        return None
 
     def result(self) -> RandomWalkResult:
         model, reached = self.model, self.reached | self.fair.reached
@@ -137,19 +125,7 @@ class _Walker:
             seed=self.limits.seed,
             examples=examples,
             actions=dict(self.actions),
-            gaps=dict.fromkeys(self.closed_gaps, False) | vacuous | self.overrides.closed_gaps,
-            overrides=self.overrides.differed,
+            gaps=vacuous,
             warnings=() if stopped or self.violation else tuple(x for x in vacuous if vacuous[x]),
             seconds=now() - self.start_time,
         )
-
-
-def _closed_gaps(model: Model, trace: Trace) -> Iterator[str]:
-    """Yield the warning that each message or timer with an effect disproves."""
-    state = trace.initial
-    for step in trace.steps:
-        handler, _, kind = step.outcome.action.partition(" ")
-        is_changed = step.outcome.local != state.locals[model.nodes.index(step.node)]
-        if handler in NO_EFFECT and (is_changed or step.outcome.executed_effects):
-            yield NO_EFFECT[handler].format(kind)
-        state = step.target or state

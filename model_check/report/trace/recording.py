@@ -19,7 +19,7 @@ from paxiom.impl.protocol import Fairness, Send
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.impl.roles import Roles
 from paxiom.impl.transition_system import TransitionSystem
-from paxiom.model_check.explore.diagnostics.confirmation import confirm
+from paxiom.model_check.explore.diagnostics.confirmation import is_confirmed
 from paxiom.model_check.explore.liveness.lasso import failing_group, fairness_constraints
 from paxiom.model_check.explore.rerun import is_within_bounds
 from paxiom.model_check.explore.result import Violation
@@ -50,7 +50,7 @@ from paxiom.model_check.report.trace.format import (
     paxiom_version,
 )
 from paxiom.model_check.report.trace.source_lines import Sources, executed_lines, handler_of
-from paxiom.model_check.semantics.adapter import Adapter, adapters, with_views
+from paxiom.model_check.semantics.adapter import Adapter, with_views
 from paxiom.model_check.semantics.assumptions import assumptions
 from paxiom.model_check.semantics.declarations import (
     Deliver,
@@ -92,8 +92,7 @@ from paxiom.spec.property import Kind, Property, Subject
 
 
 def trace_document(model: Model, violation: Violation, *, shortest: bool = True) -> TraceDocument:
-    """Return a counterexample as a trace document; with adapters, confirm it first."""
-    confirm(model, violation)
+    """Return a counterexample as a trace document."""
     document = _document(model, violation.trace, "VIOLATED", violation, shortest=shortest)
     if model._bounded and not is_within_bounds(model._bounded, violation.trace):
         return msgspec.structs.replace(document, within_bounds=False)
@@ -152,7 +151,7 @@ def _document(
         bound=trace.steps[-1].pruned_by if trace.steps else None,
         gst=trace.gst,
         flight_at_gst=flight_at_gst,
-        confirmed=True if verdict == "VIOLATED" and adapters(model) else UNSET,
+        confirmed=True if violation and is_confirmed(model, violation) else UNSET,
         sources=[*sources.values()],
     )
 

@@ -6,10 +6,9 @@ the correct protocol shows the purpose of the mutated rule.
 
 from dataclasses import dataclass, replace
 
-from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import judge_lasso, verdict_on
 from paxiom.model_check.explore.rerun import Rerun, ScheduledStep, TraceMismatchError, rerun
-from paxiom.model_check.explore.result import Verdict, Violation
+from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.deadlock import checking
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import RAISED, Model
@@ -39,21 +38,6 @@ class ReplayComparison:
     diverges_at: int | None
     replacement: StepRecord | None = None
     changed: str | None = None
-
-
-def replay(model: Model, recorded: TraceDocument) -> Violation | None:
-    """Replay the recorded steps; return the violation if the same property is violated.
-
-    A result of None means that every step was taken and the property held. An exception in a
-    handler ends the trace and is always a violation. The model's bounds apply; to remove them, use
-    :func:`~paxiom.model_check.model.unbounded.unbounded`.
-
-    Raises:
-        TraceMismatchError: A recorded step is not enabled.
-    """
-    result = rerun_exactly(model, recorded)
-    confirm(model, result.violation)
-    return result.violation
 
 
 def rerun_exactly(model: Model, recorded: TraceDocument) -> Rerun:

@@ -9,6 +9,7 @@ import pytest
 
 from paxiom import Verdict
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.sweep.trials import Runner, Trial, local_workers
 from paxiom.model_check.load import import_file
 from paxiom.model_check.model.ranges import Space
@@ -39,7 +40,7 @@ def test_a_worker_has_the_patches_of_the_harness(
     space = Space(partial(import_file(tmp_path / "patching.py").model))
 
     with local_workers(Runner(space, partial(search, reference=True)), 1, None) as workers:
-        outcome = workers.submit(Trial(space.origin, None, None)).result()
+        outcome = workers.submit(Trial(space.origin, ResourceLimits())).result()
 
     assert outcome
     assert outcome.result.verdict is Verdict.PASSED

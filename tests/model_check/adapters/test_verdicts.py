@@ -49,11 +49,11 @@ from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.report.trace.recording import trace_document
-from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.run import Violated
 from paxiom.model_check.semantics.declarations import Lose
 from support.adapted import ADAPTERS, adapted, election, impersonate, no_leader, one_leader
 from support.command import Run, refused, write
+from support.replaying import replay
 from support.resuming import explore_in_stages
 from support.sampling import machine_of, run_machine
 

@@ -14,6 +14,7 @@ import pytest
 
 from paxiom import Model, Vary, check, simulate
 from paxiom.model_check.explore.engine import compiling, explorer
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
@@ -105,7 +106,10 @@ def test_a_worker_of_a_sweep_leaves_compiling_to_its_parent() -> None:
 
     space = Space(model, {})
     with local_workers(Runner(space, search), 1, None) as workers:
-        cold, warm = (workers.submit(Trial(space.origin, each, None)) for each in (1, None))
+        cold, warm = (
+            workers.submit(Trial(space.origin, ResourceLimits(max_seconds=each)))
+            for each in (1, None)
+        )
 
         assert cold.result() is None
         assert warm.result()

@@ -21,6 +21,7 @@ from paxiom.model_check.explore.engine.covering import tables
 from paxiom.model_check.explore.engine.covering.steps import GiveUp
 from paxiom.model_check.explore.engine.covering.witness import Witness
 from paxiom.model_check.explore.engine.tables.handler_cache import HANDLER
+from paxiom.model_check.explore.plan import Reduction
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.rerun import rerun, steps_of
@@ -31,6 +32,7 @@ from paxiom.model_check.report.viewer.find import nearest
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.trace import ReplayError
 from support.adapted import election
+from support.agreement import obstacle
 from support.checkout import SOURCE
 from support.command import SMALL, Run
 from support.covering import calls_of, covering_search, is_by_local_graph
@@ -144,8 +146,7 @@ def test_a_capacity_is_named_as_the_reason_to_fall_back() -> None:
     model = gossip(network=replace(DUPLICATING, capacity=1))
     result = explore(model)
 
-    assert "no covering search" in result.unreduced_reason
-    assert model.network.bound in result.unreduced_reason
+    assert model.network.bound in obstacle(result, Reduction.COVERING)
     assert counts(result) == counts(explore(model, shortest=True))
 
 
@@ -156,14 +157,14 @@ def test_a_search_with_checkpoints_falls_back(tmp_path: Path) -> None:
     resumed = explore(gossip(), resume=tmp_path)
 
     assert first.verdict is Verdict.INCOMPLETE
-    assert resumed.unreduced_reason == "no covering search, because it has no checkpoints"
+    assert obstacle(resumed, Reduction.COVERING) == "it has no checkpoints"
     assert (resumed.covering, resumed.states) == (False, explore(gossip(), shortest=True).states)
 
 
 @at_once
 def test_a_distributed_search_falls_back() -> None:
     for result in explore_partitioned(gossip(), 2):
-        assert result.unreduced_reason == "no covering search, because it does not run on Ray"
+        assert obstacle(result, Reduction.COVERING) == "it does not run on Ray"
         assert (result.covering, result.states) == (False, explore(gossip(), shortest=True).states)
 
 

@@ -47,7 +47,6 @@ from paxiom.model_check.report.export.state_graph import state_graph
 from paxiom.model_check.report.layout import as_text
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import trace_document
-from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.report.viewer.find import nearest
 from paxiom.model_check.report.viewer.session import PathError, Session
@@ -57,6 +56,7 @@ from paxiom.spec.property import Property
 from support.agreement import summary
 from support.explorers import Explore, both_explorers
 from support.partitions import explore_partitioned
+from support.replaying import replay
 from support.resuming import explore_in_stages
 from support.sampling import finished
 from support.traces import as_json, read

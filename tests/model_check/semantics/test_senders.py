@@ -11,11 +11,11 @@ from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.report.trace.causal_analysis import analyse_trace
 from paxiom.model_check.report.trace.recording import trace_document
-from paxiom.model_check.report.trace.replay import replay
 from paxiom.model_check.report.trace.text import headline
 from paxiom.model_check.run import Violated
 from paxiom.spec.property import Subject, always
 from support.explorers import Explore, both_explorers
+from support.replaying import replay
 from support.sampling import machine_of, run_machine
 
 N1, N2, N3 = NODES = node_ids(3)

@@ -22,12 +22,13 @@ from paxiom import (
     Subject,
     Verdict,
 )
-from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.engine.covering import search, tables
 from paxiom.model_check.explore.engine.kernel import covering as kernel
 from paxiom.model_check.explore.engine.limits import Watchdog
+from paxiom.model_check.explore.plan import Reduction
 from paxiom.model_check.model.deadlock import with_deadlock_freedom
 from paxiom.spec.property import Kind
+from support.agreement import obstacle
 from support.covering import (
     assert_same_combinations,
     assert_same_verdict,
@@ -68,7 +69,7 @@ def assert_falls_back(full: Explored, reason: str, *, gives_up: bool = True) -> 
         assert_same_verdict(full, result := check_covering_first(full.model, simulation=False))
 
     assert (bool(started), result.covering) == (gives_up, False)
-    assert reason in result.unreduced_reason
+    assert reason in (result.unreduced_reason or obstacle(result, Reduction.COVERING))
 
 
 # --- learned classes ---------------------------------------------------------------------------
@@ -312,11 +313,11 @@ def test_a_large_closure_is_left_to_the_other_search(monkeypatch: pytest.MonkeyP
 
 
 def test_a_large_group_is_left_to_the_other_search(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(handover, "MAX_GROUP_ORDER", 1)
+    monkeypatch.setattr("paxiom.model_check.explore.plan.MAX_GROUP_ORDER", 1)
     result = check_covering_first(gossip(network=DUPLICATING))
 
     assert (result.verdict, result.covering) == (Verdict.HOLDS, False)
-    assert "the symmetry group has over 1 permutations" in result.unreduced_reason
+    assert "the symmetry group has over 1 permutations" in obstacle(result, Reduction.COVERING)
 
 
 def test_a_capacity_is_respected() -> None:

@@ -9,6 +9,7 @@ import pytest
 from paxiom import Faults, Model, Step, UserError, Vary, Verdict, check, equivalent
 from paxiom.impl.paxos import Paxos
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos, raft_membership
@@ -162,7 +163,11 @@ def test_a_false_declaration_is_a_warning(*, sweep: bool) -> None:
 def test_every_kind_of_trial_compares_the_overrides(method: Method) -> None:
     runner = Runner(Space(partial(small, OneOfTwo)), search)
 
-    result = runner.result(Trial((0,), 0.1 if method is not Method.SEARCH else None, None, method))
+    result = runner.result(
+        Trial(
+            (0,), ResourceLimits(max_seconds=0.1 if method is not Method.SEARCH else None), method
+        )
+    )
 
     assert result.overrides == {"OneOfTwo.timers": True, "SameRule.may_vote": False}
 

@@ -58,7 +58,7 @@ def trials_of(function: Callable[..., Model], workers: int, budget: float) -> li
     def submit(trial: Trial) -> Future[TrialOutcome | None]:
         trials.append(trial)
         future = Future[TrialOutcome | None]()
-        future.set_result(TrialOutcome(stopped, trial.max_seconds or 0, None))
+        future.set_result(TrialOutcome(stopped, trial.limits.max_seconds or 0, None))
         return future
 
     Sweep(Space(function), search, max_seconds=budget)._drive(Workers(workers, None, submit))  # noqa: SLF001
@@ -78,7 +78,7 @@ def test_the_defaults_get_an_early_and_long_search(workers: int) -> None:
 
     (default,) = (each for each in trials[: 2 * workers] if each.point == (3, 0, 0))
     assert default.method is Method.SEARCH
-    assert default.max_seconds == max(each.max_seconds or 0 for each in trials)
+    assert default.limits.max_seconds == max(each.limits.max_seconds or 0 for each in trials)
 
 
 @pytest.mark.parametrize(
@@ -155,7 +155,9 @@ def test_the_result_names_the_values_that_no_trial_had(
 def test_each_worker_spends_the_budget(workers: int) -> None:
     trials = trials_of(functions(WIDE)["model"], workers, 5)
 
-    assert sum(each.max_seconds or 0 for each in trials) == pytest.approx(5 * workers, abs=0.05)
+    assert sum(each.limits.max_seconds or 0 for each in trials) == pytest.approx(
+        5 * workers, abs=0.05
+    )
 
 
 def test_a_busy_machine_does_the_same_work(time: SimpleNamespace) -> None:

@@ -14,6 +14,7 @@ import pytest
 from paxiom import Model, Verdict, check
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine.explorer import interruptible
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.sweep.sweep import Sweep
@@ -299,7 +300,7 @@ def test_a_bug_beyond_every_search_is_found_by_walks_shrunk_and_replayed(paxiom:
 def test_each_method_reports_a_violation_with_its_schedule(method: Method) -> None:
     runner = Runner(Space(partial(functions()["model"], limit=2)), search)
 
-    outcome = runner.outcome(Trial((2, 0), None, None, method))
+    outcome = runner.outcome(Trial((2, 0), ResourceLimits(), method))
 
     assert outcome.counterexample
     assert (outcome.counterexample.name, len(outcome.counterexample.steps)) == ("small", 2)

@@ -6,6 +6,7 @@ from functools import partial
 import pytest
 
 from paxiom.model_check.explore.check import search
+from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.sweep.tally import Tally
 from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
 from paxiom.model_check.model.ranges import Space
@@ -68,7 +69,7 @@ def test_a_warning_fails_strict(paxiom: Run, warning: str, sweep: tuple[str]) ->
 
 @pytest.mark.parametrize("warning", [each for each in WEAK if "tick" not in each])
 def test_a_configuration_to_which_a_warning_cannot_apply_does_not_hide_it(warning: str) -> None:
-    trials = (Trial((index,), None, None) for index in range(2))
+    trials = (Trial((index,), ResourceLimits()) for index in range(2))
 
     (found,) = warnings_after(f"{WEAK[warning]} if top == 2 else counter(top)", *trials)
 
@@ -86,11 +87,13 @@ def test_a_configuration_to_which_a_warning_cannot_apply_does_not_hide_it(warnin
     ],
 )
 def test_an_incomplete_trial_disproves_a_warning(arguments: str, method: Method) -> None:
-    model, small = f"counter(top ** 3, {arguments})", Trial((0,), None, None)
-    large = Trial((1,), 600 if method is Method.SEARCH else 1e-9, None, method)
+    model, small = f"counter(top ** 3, {arguments})", Trial((0,), ResourceLimits())
+    large = Trial(
+        (1,), ResourceLimits(max_seconds=600 if method is Method.SEARCH else 1e-9), method
+    )
     if method is Method.SIMULATION:  # it runs until a limit, so let it end at a violation
         model = f"counter(top ** 3, below(5), {arguments})"
-        large = Trial((1,), None, None, method)
+        large = Trial((1,), ResourceLimits(), method)
 
     assert warnings_after(model, small)
     assert not warnings_after(model, small, large)

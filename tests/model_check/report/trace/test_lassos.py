@@ -21,12 +21,12 @@ from paxiom.model_check.report.export.itf import to_itf
 from paxiom.model_check.report.search import search_report
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.messages import messages_of
-from paxiom.model_check.report.trace.replay import replay
 from support.checkout import SOURCE
 from support.command import Run, write
 from support.fault_free import paxos
 from support.lassos import FOR_EVER
 from support.mutants import mutant_named
+from support.replaying import replay
 from support.scripts import execute
 from support.traces import as_json, read
 

@@ -22,12 +22,12 @@ from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.report.trace.replay import (
     ReplayComparison,
     compare_with_recorded,
-    replay,
     rerun_recorded,
 )
 from support.command import Run, refused
 from support.mutants import mutant_named
 from support.random.protocols import random_models
+from support.replaying import replay
 from support.traces import as_json, read
 from support.zoo_runs import EACH_MUTANT, zoo_run
 

@@ -1,0 +1,55 @@
+"""The limits at which a search or a random walk gives up."""
+
+from dataclasses import dataclass, replace
+from typing import Self
+
+import psutil
+
+# The default limit, as a fraction of physical memory, stops a search before the OOM killer does.
+MAX_MEMORY_FRACTION = 0.9
+
+
+class OutOfStates(str):
+    """The reason to stop at the limit on states."""
+
+    __slots__ = ()
+
+
+class OutOfTime(str):
+    """The reason to stop at the limit on time."""
+
+    __slots__ = ()
+
+
+class OutOfMemory(str):
+    """The reason to stop at the limit on memory."""
+
+    __slots__ = ()
+
+
+@dataclass(frozen=True, kw_only=True)
+class ResourceLimits:
+    """Limits on distinct states, on time, and on resident memory in bytes; None means no limit."""
+
+    max_states: int | None = None
+    max_seconds: float | None = None
+    max_memory: int | None = None
+
+    def reached(self, *, states: int = 0, seconds: float = 0, memory: int = 0) -> str | None:
+        """Return the reason to stop after using this much, if there is one."""
+        if self.max_states and states >= self.max_states:
+            return OutOfStates(f"reached {self.max_states:,} states")
+        if self.max_seconds and seconds > self.max_seconds:
+            return OutOfTime(f"reached {self.max_seconds:g} seconds")
+        if self.max_memory and memory > self.max_memory:
+            return OutOfMemory(f"reached {self.max_memory / 1e9:.2f} GB of memory")
+        return None
+
+    def with_default_memory(self) -> Self:
+        """Return these limits, with one on memory in any case."""
+        return replace(self, max_memory=self.max_memory or default_max_memory())
+
+
+def default_max_memory() -> int:
+    """Return the default limit on resident memory, in bytes."""
+    return int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)

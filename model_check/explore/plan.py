@@ -1,0 +1,189 @@
+"""Decides which explorer searches a model, and with which reductions.
+
+This is the one place to review when two features meet. A search may still give up a reduction for
+something that it finds; its result then says so.
+"""
+
+from dataclasses import dataclass
+from enum import StrEnum
+from math import factorial, prod
+from pathlib import Path
+
+from paxiom.impl.transition_system import TransitionSystem
+from paxiom.model_check.explore.limits import ResourceLimits
+from paxiom.model_check.explore.progress import ProgressCallback
+from paxiom.model_check.model.environment import Delivery
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.model import Model
+from paxiom.spec.property import Kind, Subject
+
+MAX_GROUP_ORDER = 1_440  # the covering search lists all images of each orbit
+
+
+@dataclass(frozen=True, kw_only=True)
+class Options(ResourceLimits):
+    """The options of a search, which :func:`paxiom.check` describes.
+
+    With ``plain_first``, the engine starts only if the reference explorer does not soon finish.
+    """
+
+    symmetry: bool = True
+    reduce: bool = True
+    shortest: bool = False
+    reference: bool = False
+    plain_first: bool = True
+    workers: int | None = None
+    checkpoint: Path | str | None = None
+    checkpoint_seconds: float = 60.0
+    resume: Path | str | None = None
+    ray: str | None = None
+    on_progress: ProgressCallback | None = None
+
+
+class Explorer(StrEnum):
+    """What visits the states."""
+
+    REFERENCE = "the reference explorer"
+    PLAIN = "the first attempt, in plain Python"
+    DIRECT = "the explorer of transition systems"
+    ENGINE = "the engine"
+    RAY = "the engine on Ray"
+
+
+class Reduction(StrEnum):
+    """A way to visit fewer states for the same verdict."""
+
+    SYMMETRY = "symmetry"
+    PARTIAL_ORDER = "partial-order reduction"
+    DEAD_MESSAGES = "dead-message elimination"
+    COVERING = "covering search"
+    AMPLE_SETS = "ample sets after GST"
+
+
+@dataclass(frozen=True)
+class Plan:
+    """An explorer, the reason for it, and for each reduction the reason why it is off, or "".
+
+    With ``plain_first``, the reference explorer first gets a fixed amount of work.
+    """
+
+    explorer: Explorer
+    reason: str
+    obstacles: dict[Reduction, str]
+    plain_first: bool = False
+
+    def uses(self, reduction: Reduction) -> bool:
+        """Whether a reduction is on."""
+        return self.obstacles.get(reduction) == ""
+
+
+def plan(model: Model, options: Options, explorer: Explorer | None = None) -> Plan:
+    """Return the plan of a search, or of one by a given explorer. No code of the model is called.
+
+    Raises:
+        UserError: If the explorer that the model needs lacks one of the options.
+    """
+    preferred, reason = _explorer(model, options)
+    if explorer is None:
+        explorer = preferred
+        _require_supported(model, options, explorer)
+    lacks = "" if explorer in (Explorer.ENGINE, Explorer.RAY) else "this explorer has none"
+    unwanted = "" if options.reduce else "--no-reduction was given"
+    unordered = unwanted or lacks or _against_partial_order(model)
+    obstacles = {
+        Reduction.SYMMETRY: _against_symmetry(model, options) or lacks,
+        Reduction.PARTIAL_ORDER: unordered,
+        Reduction.DEAD_MESSAGES: unordered or _against_dead_messages(model),
+        Reduction.COVERING: unordered or _against_covering(model, options, explorer),
+    }
+    if model.after_gst:
+        unwanted = "--reference was given" if options.reference else unwanted
+        obstacles[Reduction.AMPLE_SETS] = unwanted or _against_ample_sets(model.after_gst)
+    is_single = explorer is Explorer.ENGINE and not (options.checkpoint or options.resume)
+    return Plan(explorer, reason, obstacles, plain_first=is_single and options.plain_first)
+
+
+def _explorer(model: Model, options: Options) -> tuple[Explorer, str]:
+    if options.reference:
+        return Explorer.REFERENCE, "--reference was given"
+    if model.rounds:
+        return Explorer.REFERENCE, "no other supports unbounded rounds"
+    if options.ray is not None:
+        return Explorer.RAY, "--ray was given"
+    if options.checkpoint or options.resume:
+        return Explorer.ENGINE, "no other has checkpoints"
+    if not isinstance(model.protocol, TransitionSystem):
+        return Explorer.ENGINE, "nodes share the results of their handlers"
+    if _against_symmetry(model, options):
+        return Explorer.DIRECT, "no two states share the result of an action"
+    return Explorer.ENGINE, "no other uses symmetry"
+
+
+def _require_supported(model: Model, options: Options, explorer: Explorer) -> None:
+    if explorer is Explorer.REFERENCE and (options.checkpoint or options.resume):
+        raise UserError(f"{model.name} uses the reference explorer, which has no checkpoints")
+    if explorer is Explorer.REFERENCE and options.ray is not None:
+        raise UserError(f"{model.name} uses the reference explorer, which does not run on Ray")
+    if explorer is Explorer.RAY and model.has_liveness:
+        temporal = model.temporal_properties
+        subject = repr(temporal[0].name) if temporal else "the check after GST"
+        raise UserError(f"{subject} needs all states on one machine: leave out --ray")
+
+
+def _needs_every_state(model: Model) -> str:
+    if model.temporal_properties:
+        return f"{model.temporal_properties[0].name!r} is a temporal property"
+    return "GST may occur in any state" if model.after_gst else ""
+
+
+def _against_symmetry(model: Model, options: Options) -> str:
+    if not options.symmetry:
+        return "--no-symmetry was given"
+    return _needs_every_state(model) if model.symmetry else "the model has no symmetry="
+
+
+def _against_partial_order(model: Model) -> str:
+    if reason := _needs_every_state(model):
+        return reason
+    for prop in model.properties:
+        if prop.subject is Subject.NETWORK:
+            return f"{prop.name!r} reads the whole network, so every step is visible"
+    if not model.network.can_defer_delivery:
+        return f"the bound {model.network.bound!r} counts messages whose delivery would be deferred"
+    return ""
+
+
+def _against_dead_messages(model: Model) -> str:
+    readers = model.message_properties
+    return f"{readers[0].name!r} reads messages in flight" if readers else ""
+
+
+def _against_covering(model: Model, options: Options, explorer: Explorer) -> str:
+    if options.shortest:
+        return "--shortest was given"
+    if model.network.delivery is not Delivery.DUPLICATING:
+        return "the network does not duplicate messages"
+    if model.network.capacity is not None:
+        return f"more messages disable steps under the bound {model.network.bound!r}"
+    if model.message_properties:
+        return f"{model.message_properties[0].name!r} can distinguish messages that no node can"
+    if options.checkpoint or options.resume:
+        return "it has no checkpoints"
+    if explorer is Explorer.RAY:
+        return "it does not run on Ray"
+    order = prod(factorial(len(labels)) for labels in model.symmetry_sets)
+    if order > MAX_GROUP_ORDER and not _against_symmetry(model, options):
+        return f"the symmetry group has over {MAX_GROUP_ORDER:,} permutations"
+    return ""
+
+
+def _against_ample_sets(after_gst: Model) -> str:
+    network = after_gst.network
+    if after_gst.synchrony is None:
+        return "the network is not synchronous"
+    if network.capacity is not None or (network.keeps_ignored and after_gst.backlog):
+        return "a capacity or a backlog lets one delivery affect another"
+    for prop in after_gst.properties:
+        if prop.kind is Kind.STEP and prop.subject is not Subject.NODE:
+            return f"{prop.name!r} is also checked on the steps that it cannot observe"
+    return ""

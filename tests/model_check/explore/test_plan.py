@@ -1,0 +1,158 @@
+"""Which explorer runs, and why a reduction is off. No model is searched, but for the last tests."""
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from paxiom import (
+    Delivery,
+    Model,
+    Network,
+    Subject,
+    TransitionSystem,
+    UserError,
+    action,
+    always,
+    check,
+    eventually,
+)
+from paxiom.model_check.explore.limits import OutOfMemory, OutOfStates, OutOfTime, ResourceLimits
+from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
+from paxiom.protocols import paxos, raft, raft_elections
+
+REFERENCE, _, DIRECT, ENGINE, RAY = Explorer
+SYMMETRY, PARTIAL_ORDER, DEAD_MESSAGES, COVERING, AMPLE_SETS = Reduction
+
+
+class Toggle(TransitionSystem[bool]):
+    """A shared variable."""
+
+    def initial(self) -> Any:
+        yield False
+
+    @action
+    def flip(self, state: bool) -> Any:  # noqa: FBT001
+        yield not state
+
+
+def having(model: Model, kind: Any, subject: Subject) -> Model:
+    return replace(model, properties=(replace(kind(subject)(lambda *_: True), name="p"),))
+
+
+def off(reason: str, *reductions: Reduction) -> dict[Reduction, str]:
+    return dict.fromkeys(reductions, reason)
+
+
+RAFT, LIVE = raft(), paxos(liveness=True)
+SHARED = Model(protocol=Toggle(), properties=())
+CAPACITY = Network(delivery=Delivery.DUPLICATING, capacity=1)
+BY_ORDER = PARTIAL_ORDER, DEAD_MESSAGES, COVERING
+
+# The model, the options, the explorer, and a part of the reason for each reduction that is off.
+TABLE: dict[str, tuple[Model, dict[str, Any], Explorer, dict[Reduction, str]]] = {
+    "everything": (RAFT, {}, ENGINE, {}),
+    "no symmetry": (RAFT, {"symmetry": False}, ENGINE, {SYMMETRY: "--no-symmetry"}),
+    "none declared": (replace(RAFT, symmetry=()), {}, ENGINE, {SYMMETRY: "no symmetry="}),
+    "no reduction": (RAFT, {"reduce": False}, ENGINE, off("--no-reduction", *BY_ORDER)),
+    "shortest": (RAFT, {"shortest": True}, ENGINE, {COVERING: "--shortest"}),
+    "checkpoint": (RAFT, {"checkpoint": "x"}, ENGINE, {COVERING: "checkpoints"}),
+    "resume": (RAFT, {"resume": "x"}, ENGINE, {COVERING: "checkpoints"}),
+    "ray": (RAFT, {"ray": ""}, RAY, {COVERING: "Ray"}),
+    "reference": (RAFT, {"reference": True}, REFERENCE, off("has none", SYMMETRY, *BY_ORDER)),
+    "no duplicates": (paxos(), {}, ENGINE, {COVERING: "does not duplicate"}),
+    "capacity": (raft(network=CAPACITY), {}, ENGINE, {COVERING: "disable steps"}),
+    "seven nodes": (raft(nodes=7), {}, ENGINE, {COVERING: "permutations"}),
+    "seven, no symmetry": (raft(nodes=7), {"symmetry": False}, ENGINE, {SYMMETRY: "--no-"}),
+    "messages": (
+        having(RAFT, always, Subject.MESSAGE),
+        {},
+        ENGINE,
+        off("'p'", DEAD_MESSAGES, COVERING),
+    ),
+    "network": (having(RAFT, always, Subject.NETWORK), {}, ENGINE, off("'p' reads", *BY_ORDER)),
+    "temporal": (
+        having(RAFT, eventually, Subject.NODE),
+        {},
+        ENGINE,
+        off("'p' is a temporal", SYMMETRY, *BY_ORDER),
+    ),
+    "shared variables": (
+        SHARED,
+        {},
+        DIRECT,
+        {SYMMETRY: "no symmetry=", **off("has none", *BY_ORDER)},
+    ),
+    "shared variables, checkpoint": (
+        SHARED,
+        {"checkpoint": "x"},
+        ENGINE,
+        {SYMMETRY: "no symmetry=", COVERING: "does not duplicate"},
+    ),
+}
+
+
+@pytest.mark.parametrize("row", TABLE)
+def test_the_plan(row: str) -> None:
+    model, options, explorer, expected = TABLE[row]
+
+    chosen = plan(model, Options(**options))
+
+    assert chosen.explorer is explorer
+    assert {name for name in chosen.obstacles if not chosen.uses(name)} == expected.keys()
+    assert [name for name, part in expected.items() if part not in chosen.obstacles[name]] == []
+    is_single = explorer is ENGINE and not options.keys() & {"checkpoint", "resume"}
+    assert chosen.plain_first is is_single
+
+
+@pytest.mark.parametrize(
+    ("options", "reason"),
+    [({}, ""), ({"reduce": False}, "--no-reduction"), ({"reference": True}, "--reference")],
+)
+def test_unbounded_rounds_keep_only_the_ample_sets(options: dict[str, Any], reason: str) -> None:
+    chosen = plan(LIVE, Options(**options))
+
+    assert [name for name in Reduction if chosen.uses(name)] == ([] if reason else [AMPLE_SETS])
+    assert reason in chosen.obstacles[AMPLE_SETS]
+
+
+@pytest.mark.parametrize(
+    ("model", "options", "problem"),
+    [
+        (raft_elections(), {"checkpoint": "x"}, "has no checkpoints"),
+        (RAFT, {"reference": True, "ray": ""}, "does not run on Ray"),
+        (TABLE["temporal"][0], {"ray": ""}, "'p' needs all states on one machine"),
+    ],
+)
+def test_an_option_that_the_explorer_lacks(model: Model, options: Any, problem: str) -> None:
+    with pytest.raises(UserError, match=problem):
+        plan(model, Options(**options))
+
+
+def test_verbose_prints_the_plan() -> None:
+    report = check(paxos(nodes=2, ballots=1), symmetry=False)
+    text = " ".join(report.text(verbose=True).split())
+
+    assert "plan the engine, unless plain Python soon finishes" in text
+    assert "symmetry: off, because --no-symmetry was given partial-order reduction: on" in text
+    assert "plan" not in str(report)
+
+
+@pytest.mark.usefixtures("plain_first")
+def test_the_plan_of_a_small_model_is_the_one_that_was_followed() -> None:
+    text = " ".join(check(paxos(nodes=1, ballots=1)).text(verbose=True).split())
+
+    assert "plan the first attempt, in plain Python" in text
+    assert "symmetry: off, because this explorer has none" in text
+
+
+@pytest.mark.parametrize(
+    ("used", "kind"),
+    [({"states": 5}, OutOfStates), ({"seconds": 6}, OutOfTime), ({"memory": 6}, OutOfMemory)],
+)
+def test_a_limit_is_known_by_its_class(used: dict[str, int], kind: type) -> None:
+    limits = ResourceLimits(max_states=5, max_seconds=5, max_memory=5)
+
+    assert type(limits.reached(**used)) is kind
+    assert limits.reached(states=4, seconds=5, memory=5) is None
+    assert ResourceLimits().reached(**used) is None
