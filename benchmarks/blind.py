@@ -238,8 +238,8 @@ def main() -> None:
     parser.add_argument("--results", type=Path, default=Path("blind.jsonl"))
     parser.add_argument("--plot", type=Path, help="write the plot to this file")
     args = parser.parse_args()
-    for name in set(args.mutants) - {*GROUPS, *MUTANTS}:
-        parser.error(f"there is no mutant or group {name!r}")
+    if unknown := set(args.mutants) - {*GROUPS, *MUTANTS}:
+        parser.error(f"there is no mutant or group {min(unknown)!r}")
     measured = {(each.mutant, each.method) for each in read(args.results)}
     tasks = [
         (mutant, method, args.seconds)

@@ -138,7 +138,8 @@ def child(run: Run) -> None:
     if run.task == "infer":
         infer(read(WARM_UP, "warm_up"), seconds=None)
     signal.setitimer(signal.ITIMER_PROF, run.limit)
-    for result in infer_text(text, run.seed) if run.task == "infer" else prove_text(text):
+    results = infer_text(text, run.seed) if run.task == "infer" else prove_text(text)
+    for result in results:
         peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
         megabytes = peak >> (20 if sys.platform == "darwin" else 10)
         print(json.dumps(asdict(replace(result, megabytes=megabytes))), flush=True)
@@ -207,7 +208,8 @@ def planned(options: argparse.Namespace) -> Iterator[Run]:
             if task == "infer":
                 yield Run(str(path), task, "paxiom", options.seconds, options.seed)
             elif task == "prove" or can_weaken:
-                for tool in ("paxiom", "mypyvy") if options.mypyvy else ("paxiom",):
+                tools = ("paxiom", "mypyvy") if options.mypyvy else ("paxiom",)
+                for tool in tools:
                     yield Run(str(path), task, tool, options.seconds, 0)
 
 

@@ -88,7 +88,8 @@ class Client(Protocol[Account, Message]):
             for part in parts(self.resources):
                 yield Step(Account(wants=part), (Send(SERVER, ("request", part)),))
         else:
-            for part in parts(state.holds) if timer == "release" else [state.holds]:
+            releasable = parts(state.holds) if timer == "release" else [state.holds]
+            for part in releasable:
                 rest = replace(state, holds=state.holds - part)
                 yield Step(rest, (Send(SERVER, ("release", part)),))
 
@@ -114,8 +115,9 @@ class Allocator(Protocol[Books, Message]):
         accounts, queue = state.accounts, state.queue
         if timer == "enqueue":
             new = [each for each in self.clients if accounts[each].wants and each not in queue]
-            for order in permutations(new) if new else ():
-                yield Step(replace(state, queue=queue + order))
+            if new:
+                for order in permutations(new):
+                    yield Step(replace(state, queue=queue + order))
         else:
             _, client = timer
             held = [account.holds for account in accounts.values()]

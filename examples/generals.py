@@ -40,7 +40,8 @@ def oral(
         told = dict(zip(loyal, orders, strict=True))
         sent = tuple((to, (chain, told[to])) for to in loyal if is_traitor)
         tallies = {tuple(int(told[each] == ATTACK) for each in loyal): sent}  # votes to attack
-        for relayer in lieutenants if m else ():
+        relayers = lieutenants if m else ()
+        for relayer in relayers:
             rest = tuple(each for each in lieutenants if each != relayer)
             relayed = oral(m - 1, (*chain, relayer), rest, told.get(relayer, RETREAT), traitors)
             tallies = {

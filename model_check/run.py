@@ -332,7 +332,7 @@ class Run:
         try:
             outcome = rerun_exactly(run.model, recorded)
         except TraceMismatchError as error:
-            advice = "; if it exceeds the model's bounds, pass bounded=False" * bounded
+            advice = "; if it exceeds the model's bounds, pass bounded=False" if bounded else ""
             raise TraceMismatchError(f"{error}{advice}") from None
         run._selection, run._cursor, run._violation = Selection(), outcome.cursor, outcome.violation
         run._violation = run._violation or run._first_violation(Selection())  # noqa: SLF001
@@ -462,8 +462,8 @@ def confirmed_report(model: Model, violation: Violation) -> Report:
 
 
 def _boots(model: Model, start: Mapping[str, int]) -> list[Outcome]:
-    for node in (each for each in start if each not in model.nodes):
-        raise StepError(f"start= names {node!r}, but the nodes are {', '.join(model.nodes)}")
+    if unknown := [node for node in start if node not in model.nodes]:
+        raise StepError(f"start= names {unknown[0]!r}, but the nodes are {', '.join(model.nodes)}")
     boots = []
     for node in model.nodes:
         offered = {_number(each): each for each in all_boots(model, node)}

@@ -12,7 +12,7 @@ import z3
 from paxiom.proofs.lowering import Lowering
 from paxiom.proofs.obligations import Obligation
 from paxiom.proofs.solving import LIMITS, SatResult, SolverLimits, check_sat, new_solver
-from paxiom.spec.logic.formulas import And, Formula
+from paxiom.spec.logic.formulas import And, Formula, operands
 from paxiom.spec.logic.system import System
 
 # The cvc5 strategies to try in turn, with their resource limits. Each of the two strategies is
@@ -66,7 +66,7 @@ def unsat_core(
         for number, part in enumerate(
             (source, part)
             for source, given in zip(obligation.sources, obligation.given, strict=True)
-            for part in (given.parts if isinstance(given, And) else (given,))
+            for part in operands(And, given)
         )
     }
     for name, (_, part) in parts.items():
@@ -83,7 +83,8 @@ def smtlib(system: System, obligation: Obligation, given: Sequence[Formula] | No
     lowering = Lowering(system)
     constants = lowering.constants(obligation.parameters)
     solver = z3.Solver(ctx=lowering.context)
-    for formula in obligation.given if given is None else given:
+    hypotheses = obligation.given if given is None else given
+    for formula in hypotheses:
         solver.add(lowering.lower(formula, constants))
     solver.add(z3.Not(lowering.lower(obligation.goal, constants)))
     lines = solver.to_smt2().splitlines()

@@ -93,7 +93,8 @@ class Server(Node):
         if self.raft._isLeader() and self.compaction and self.raft.raftLastApplied > 1:
             yield "compaction"
         yield "heartbeat" if self.raft._isLeader() else "election"
-        yield from [] if self.eager else ["tick"]
+        if not self.eager:
+            yield "tick"
 
     def fire(self, timer):
         if timer == "compaction":

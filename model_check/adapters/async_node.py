@@ -92,7 +92,8 @@ class LiveLoop(LiveObject):
     def enabled(self) -> frozenset[Hashable]:
         """Return the timers of the harness, and those of the loop."""
         own = super().enabled()
-        for name in own & self.loop.enabled().keys():
+        if shared := own & self.loop.enabled().keys():
+            name = min(shared, key=repr)
             fail(AdapterError(f"timers() returns {name!r}, which also names a timer of the loop"))
         return own.union(self.loop.enabled())
 

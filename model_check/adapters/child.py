@@ -148,7 +148,7 @@ class Child:
 
 def quoted(line: bytes) -> str:
     """Return the beginning of a line, for an error message."""
-    return line[:MAX_QUOTED].decode(errors="replace") + "..." * (len(line) > MAX_QUOTED)
+    return line[:MAX_QUOTED].decode(errors="replace") + ("..." if len(line) > MAX_QUOTED else "")
 
 
 def _kill_group(leader: int) -> None:

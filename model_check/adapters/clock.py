@@ -41,7 +41,8 @@ class RelativeTime:
     def of(cls, instant: Instant, horizon: float) -> "RelativeTime":
         """Store an instant, as at most ``horizon`` seconds old. An expired deadline stays so."""
         is_deadline = isinstance(instant, Deadline)
-        seconds = max(float(instant) - now.seconds, -horizon - is_deadline * 10**-DIGITS)
+        oldest = -horizon - 10**-DIGITS if is_deadline else -horizon
+        seconds = max(float(instant) - now.seconds, oldest)
         return cls(round(seconds, DIGITS) + 0.0, is_deadline)  # -0.0 + 0.0 is 0.0
 
     def __str__(self) -> str:

@@ -24,8 +24,8 @@ def difference(actual: Any, expected: Any) -> str | None:
         root, new, old = "", actual.state, expected.state
     elif isinstance(actual, Step):
         root, new, old = "effects", actual.effects, expected.effects
-    for change in changes(to_json(old), to_json(new), root):
-        path = change["path"] or "the node"
+    if found := changes(to_json(old), to_json(new), root):
+        change, path = found[0], found[0]["path"] or "the node"
         if "added" in change:
             extra, missing = short(change["added"]), short(change["removed"])
             return f"{path} has {extra} where the search has {missing}"

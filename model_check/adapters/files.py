@@ -85,7 +85,8 @@ class Directory:
         for folder in folders:
             for each in _SCANDIR(f"{self.path}/{folder}"):
                 found.append((name := folder + each.name, each))
-                folders += [f"{name}/"] * each.is_dir(follow_symlinks=False)
+                if each.is_dir(follow_symlinks=False):
+                    folders.append(f"{name}/")
         return sorted(found)
 
     def read(self) -> Files:

@@ -114,7 +114,8 @@ def is_accumulating(code: CodeType, offset: int) -> bool:
     return any(
         loop.offset <= min(offset, each.offset) and max(offset, each.offset) < loop.argval
         for loop in instructions
-        for each in (instructions if loop.opname == "FOR_ITER" else ())
+        if loop.opname == "FOR_ITER"
+        for each in instructions
         if each.opname.startswith(ACCUMULATING)
     )
 

@@ -245,7 +245,7 @@ def _places(machinery: list[Any]) -> str:
     counts = Counter[str]()
     for each in machinery:
         counts.update(each.places() if isinstance(each, Machinery) else [frames.waiting_at(each)])
-    texts = (place + f" ({n})" * (n > 1) for place, n in sorted(counts.items()) if place)
+    texts = (f"{place} ({n})" if n > 1 else place for place, n in sorted(counts.items()) if place)
     return ", ".join(texts) or "nothing"
 
 
@@ -405,7 +405,8 @@ class Freezer:
         freeze = self._freeze
         if issubclass(kind, dict | frozendict):
             parts = list[Any]()
-            for key, x in dict.items(value) if kind is dict else value.items():
+            items = dict.items(value) if kind is dict else value.items()
+            for key, x in items:
                 frozen = key if type(key) in ATOMS else freeze(key, (*path, MEMBER), seen)
                 parts += frozen, x if type(x) in ATOMS else freeze(x, (*path, (frozen,)), seen)
             make = self._dict
@@ -503,9 +504,10 @@ class Freezer:
         for name in omitted:
             own.pop(name, None)
         record, parts = record_class(kind, tuple(own)), self._attributes(own, path, seen)
-        for at, name in enumerate(own if hidden and path[0] == "self" else ()):
-            if name in hidden:
-                parts[at] = self._intern(Opaque, ["...", parts[at]], Opaque)
+        if hidden and path[0] == "self":
+            for at, name in enumerate(own):
+                if name in hidden:
+                    parts[at] = self._intern(Opaque, ["...", parts[at]], Opaque)
         return self._intern(record, parts, lambda x: record(*x))
 
     def thaw(self, value: Any, root: str) -> Any:

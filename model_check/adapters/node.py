@@ -86,10 +86,11 @@ class Run:
         """Return the next choice. Choices are identified by value, as options may be unordered."""
         offered, repeats = dict[Hashable, Option](), dict[Hashable, int]()
         is_iterable = isinstance(options, Iterable) or hasattr(options, "__getitem__")
-        for each in islice(options if is_iterable else (), MAX_RUNS + 1):
-            frozen = self.freeze(each, "self")
-            repeats[frozen] = repeats.get(frozen, 0) + 1
-            offered[frozen, repeats[frozen]] = each
+        if is_iterable:
+            for each in islice(options, MAX_RUNS + 1):
+                frozen = self.freeze(each, "self")
+                repeats[frozen] = repeats.get(frozen, 0) + 1
+                offered[frozen, repeats[frozen]] = each
         if self._used == len(self.choices) < MAX_CHOICES and offered:
             first, *others = sorted(offered, key=lambda each: sort_key(to_json(each)))
             self.untried += [(*self.choices, each) for each in others]

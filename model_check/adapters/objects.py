@@ -116,12 +116,13 @@ class Objects(Replaying[Any]):
         self._live: type[LiveObject] = getattr(self._kind, "__live__", LiveObject)
         self._horizon = self._live.horizon if math.isinf(horizon) else horizon
         self._files = files
-        self.assumptions = (
-            "nodes with equal attributes behave alike",
-            *["the objects in caches= do not affect them"] * bool(self._caches),
-            *[f"past times need not age beyond {self._horizon:g} s"] * math.isfinite(self._horizon),
-            *([directories.ASSUMPTIONS[files], directories.FIRST_BOOT] if files else []),
-        )
+        self.assumptions = ("nodes with equal attributes behave alike",)
+        if self._caches:
+            self.assumptions += ("the objects in caches= do not affect them",)
+        if math.isfinite(self._horizon):
+            self.assumptions += (f"past times need not age beyond {self._horizon:g} s",)
+        if files:
+            self.assumptions += (directories.ASSUMPTIONS[files], directories.FIRST_BOOT)
         self.__setstate__({})
 
     def __setstate__(self, state: dict[str, Any]) -> None:

@@ -357,7 +357,6 @@ def _difference(*lines: bytes) -> str:
     key, first, second = next(each for each in parts if each[1] != each[2])
     at = len(os.path.commonprefix([first, second]))  # noqa: RUF071 - these are not paths
     start, end = max(at - EXCERPT, 0), at + EXCERPT
-    excerpts = (
-        "..." * bool(start) + t[start:end] + "..." * (len(t) > end) for t in (first, second)
-    )
+    head = "..." if start else ""
+    excerpts = (head + t[start:end] + ("..." if len(t) > end else "") for t in (first, second))
     return "\n    ".join([f"the replies differ in {key}:", *excerpts])

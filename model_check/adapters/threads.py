@@ -97,7 +97,8 @@ class Fiber(int, Machinery):
             blocked = stack(self.greenlet.gr_frame)
             is_within = any(frames.is_accumulating(x.f_code, x.f_lasti) for x in blocked)
             step = repr(event) if self._trail else "start"
-            self._has_run, self._trail = False, [*self._trail, step][-MAX_TRAIL:] * is_within
+            self._has_run = False
+            self._trail = [*self._trail, step][-MAX_TRAIL:] if is_within else []
 
     def waits_at(self) -> str:
         """Name its innermost function in the library."""

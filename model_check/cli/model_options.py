@@ -65,9 +65,10 @@ def model_lines(target: Target, width: int) -> Iterator[Text]:
     if callable(target.source):
         hints = type_hints(target.source, include_extras=True)
         helps |= {name: text for name, hint in hints.items() for text in metadata(hint, str)}
-    for paragraph in prose.split("\n\n") if prose else ():
-        yield from wrapped(2, paragraph)
-        yield Text()
+    if prose:
+        for paragraph in prose.split("\n\n"):
+            yield from wrapped(2, paragraph)
+            yield Text()
     if not options:
         yield Text("  It has no options.")
     for option in options:

@@ -210,7 +210,9 @@ def shrink_violation(
             start, before = 0, best
             while start < len(best.trace):
                 edits = [] if is_shortest else [list[ScheduledStep]()]
-                for edit in edits + (_uninterrupted(best.trace.steps[start]) if chunk == 1 else []):
+                if chunk == 1:
+                    edits += _uninterrupted(best.trace.steps[start])
+                for edit in edits:
                     if must_stop():
                         return best
                     candidate = _edited(model, best, slice(start, start + chunk), edit)

@@ -227,7 +227,8 @@ class Model:
         if nodes is None:
             return self.nodes
         selected = list[NodeId]()
-        for name in (nodes,) if isinstance(nodes, str) else nodes:
+        names = (nodes,) if isinstance(nodes, str) else nodes
+        for name in names:
             is_role = name in self.roles and not isinstance(name, NodeId)
             selected += self.roles[name].nodes if is_role else (NodeId(name),)
         return tuple(dict.fromkeys(selected))

@@ -43,8 +43,8 @@ class Selection:
         selection = cls(_find(only, [*known, RAISED]), _find(without, [*known, RAISED]), deadlock)
         if RAISED in selection.without:
             raise UserError(f"{RAISED!r} cannot be left out: an exception ends a behaviour")
-        for name in sorted(selection.only & selection.without):
-            raise UserError(f"the property {name!r} is both selected and left out")
+        if both := selection.only & selection.without:
+            raise UserError(f"the property {min(both)!r} is both selected and left out")
         return replace(selection, only=selection.only | NAMES) if deadlock and only else selection
 
     def left_out(self, model: Model) -> list[str]:

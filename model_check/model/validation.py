@@ -53,7 +53,7 @@ def validate(model: "Model") -> None:
         _properties,
         _history,
     ):
-        for error in rules(model):
+        if error := next(iter(rules(model)), None):
             raise ModelError(f"model {model.name!r}: {error}")
 
 
@@ -170,7 +170,9 @@ def _names(model: "Model") -> Iterator[str]:
             known = ", ".join(map(str, nodes))
             yield f"{what} go to unknown nodes: {unknown}; the nodes are {known}"
     for what, chosen in _selections(model):
-        for name in () if chosen is None or isinstance(chosen, str) else chosen:
+        if chosen is None or isinstance(chosen, str):
+            continue
+        for name in chosen:
             if is_role(name) and name in nodes and model.select(name) != (name,):
                 yield f"{what}=: {name!r} is both a role and a node: rename one of them"
     receivers = [node for each in model.workloads for node in model.select(each.nodes)]

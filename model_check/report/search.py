@@ -165,7 +165,7 @@ def _conclusion(
     if result.inexact:
         return "no violation in a complete search within these bounds and assumptions", ""
     is_liveness = any(each.kind.is_liveness for each in model.all_properties)
-    where = "every reachable state" + " and fair behaviour" * is_liveness
+    where = "every reachable state" + (" and fair behaviour" if is_liveness else "")
     limits = "bounds and assumptions" if summary.assumptions else "bounds"
     properties = count(len(model.all_properties), "property", "properties")
     return f"{properties}, in {where} within these {limits}", ""

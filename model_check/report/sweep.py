@@ -19,7 +19,8 @@ def sweep_rows(sweep: SweepSummary) -> Iterator[Row]:
     """Say what a sweep without a violation covered."""
     yield from range_rows(sweep.ranges)
     yield from _searched("exhausted", sweep.exhausted)
-    yield from _searched("undecided", sweep.undecided) if sweep.undecided else ()
+    if sweep.undecided:
+        yield from _searched("undecided", sweep.undecided)
     yield from _searched("only sampled", sweep.sampled)
     yield "not reached", count(sweep.not_reached, "configuration")
     for name, values in sweep.untried.items():

@@ -84,7 +84,9 @@ def declared_fairness(model: Model) -> dict[str, Fairness]:
 
 def postponed_steps(model: Model, state: GlobalState) -> Iterator[Transition]:
     """Yield a step, without a target, for each way that a postponed event would change a state."""
-    for position, local in enumerate(state.locals) if model.synchrony else ():
+    if not model.synchrony:
+        return
+    for position, local in enumerate(state.locals):
         node, enabled = model.nodes[position], set(events_at(model, state, position))
         for event in local_events(model, local):
             if event not in enabled:

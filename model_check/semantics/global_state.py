@@ -168,8 +168,9 @@ def steps_at(
     ``only`` selects events before their handlers run.
     """
     events = events_at(model, state, position)
-    for event in filter(only, events) if only else events:
-        yield from steps_of_event(model, state, position, event)
+    for event in events:
+        if only is None or only(event):
+            yield from steps_of_event(model, state, position, event)
 
 
 def steps_of_event(
@@ -467,7 +468,9 @@ def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Ha
     """Record messages sent in no particular order; reject a monitor that depends on their order."""
     channels = sorted(sends, key=lambda each: model.nodes.index(cast("Send", each[0].effect).to))
     after = extend_history(model, history, interleaved(channels))
-    for first in range(len(channels)) if runs_user_code(model.monitor.record) else ():
+    if not runs_user_code(model.monitor.record):
+        return after
+    for first in range(len(channels)):
         order = sum((*channels[first:], *channels[:first]), ())
         if (other := extend_history(model, history, order)) != after:
             raise ModelError(

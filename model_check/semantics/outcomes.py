@@ -115,7 +115,8 @@ def local_events(model: Model, local: LocalState) -> Iterator[Event]:
         yield Recover()
     if model.network.resets is not None and local.status is not Status.STOPPED:
         yield from map(Notice, model.nodes)
-        yield from map(Reset, model.nodes if model.network.resets else ())
+        if model.network.resets:
+            yield from map(Reset, model.nodes)
     if local.status is not Status.UP:
         return
     for timer in dict.fromkeys(_timers(model, local)):
@@ -263,17 +264,15 @@ def _node_outcomes(
             )
         case _:
             call, outcome = handler_call_for(model, node, local, event), None
+            if not call:
+                return
             # If the node crashed before it took any step, the restart is its first step.
             restarts = isinstance(event, Recover)
-            if (
-                call
-                and model.faults.byzantine
-                and (restarts or is_in_initial_state(model, node, local))
-            ):
+            if model.faults.byzantine and (restarts or is_in_initial_state(model, node, local)):
                 call = call._replace(budget_ops=(*call.budget_ops, FirstStep()))
-            for outcome in _run(model, node, local, call, once=once) if call else ():
+            for outcome in _run(model, node, local, call, once=once):
                 yield from _split_by_sender(model, event, outcome)
-            if call and outcome is None and isinstance(event, Deliver):
+            if outcome is None and isinstance(event, Deliver):
                 yield from _discards(model, local, event.envelope)
 
 
@@ -572,9 +571,9 @@ def _take(
     if model.monitor.watches_states and is_adapted(model, local):
         watched += _newly_observed(model, node, local, up)
     yield Outcome(call.action, up, sent, seen + watched, call.budget_ops, effects)
-    if call.action == "start":
+    if call.action == "start" or node not in model.fallible:
         return
-    for fault in model.faults.limits if node in model.fallible else ():
+    for fault in model.faults.limits:
         if fault == BYZANTINE:
             continue
         distinct = set()
@@ -614,7 +613,10 @@ def _batches(effects: Iterable[Effect]) -> Iterator[tuple[Effect, ...]]:
     """Yield batches: consecutive messages form one batch, and any other effect is its own batch."""
     for are_sends, group in groupby(effects, lambda each: isinstance(each, Send)):
         batch = tuple(group)
-        yield from [batch] if are_sends else zip(batch)
+        if are_sends:
+            yield batch
+        else:
+            yield from zip(batch)
 
 
 def _channels(batch: Iterable[Effect]) -> dict[NodeId | None, list[Effect]]:
@@ -789,10 +791,11 @@ def _connection_outcomes(
     for outcome in found:
         crashed = peers if outcome.fault else frozenset()
         counts = draining + Counter([*closed, *crashed])
+        closing = [Close(node, crashed)] if crashed else []
         yield outcome._replace(
             local=replace(outcome.local, draining=frozenset(counts.items())),
             sent=(*ends(closed), *outcome.sent, *ends(crashed)),
-            budget_ops=(*budget_ops, *outcome.budget_ops, *[Close(node, crashed)] * bool(crashed)),
+            budget_ops=(*budget_ops, *outcome.budget_ops, *closing),
         )
 
 

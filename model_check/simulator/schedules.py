@@ -144,7 +144,8 @@ def run(
         if not simulation.inject(entry.fault, machine):
             return
         faults.append((world.now, entry.fault, machine.name))
-        for each in machines if entry.fault in EVERYWHERE else [machine]:
+        affected = machines if entry.fault in EVERYWHERE else [machine]
+        for each in affected:
             if each is machine or simulation.inject(entry.fault, each):
                 world.call_at(world.now + entry.seconds * world.random.uniform(0.8, 1), each.heal)
 

@@ -74,7 +74,8 @@ def simulated(
             if hasattr(self, "simulation"):
                 self.simulation.heal()
                 self.simulation.recorder.require_linearizable()
-                for node, error in self.simulation.failures:
+                if self.simulation.failures:
+                    node, error = self.simulation.failures[0]
                     raise AssertionError(f"{node} has stopped") from error
 
     return SimulatedCluster

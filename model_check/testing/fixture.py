@@ -104,10 +104,11 @@ class ModelCheck:
         return f"{self.item.nodeid}{suffix}"
 
     def _check(self, model: Model | ModelFunction, options: dict[str, Any]) -> Report:
-        for name in (each for each in options if each not in OPTIONS):
+        if name := next((name for name in options if name not in OPTIONS), None):
             raise UserError(f"model_check has no option {name}; it has {', '.join(OPTIONS)}")
-        for name in (each for each in QUANTITY_OPTIONS if options.get(each) is not None):
-            options[name] = _parse_quantity(name, options[name])
+        for name in QUANTITY_OPTIONS:
+            if options.get(name) is not None:
+                options[name] = _parse_quantity(name, options[name])
         options.setdefault("workers", None if options.get("reference") else _share_of_cores())
         baseline = self.baseline and Baseline(self.baseline, self.name, self.update)
         if baseline and options.get("sweep"):

@@ -437,8 +437,11 @@ def _name_of_model(machine: type[ProtocolMachine]) -> str | None:
     name = getattr(model, "__name__", "").replace("_", "-")
     if name in MODELS and find(name).source is model:
         return name
+    owners: list[tuple[Any, str]]
     owners = [(each, ".model") for each in machine.__mro__ if getattr(each, "model", None) is model]
-    for owner, attribute in [*owners, *[(model, "")] * inspect.isfunction(model)]:
+    if inspect.isfunction(model):
+        owners.append((model, ""))
+    for owner, attribute in owners:
         file = getattr(sys.modules.get(owner.__module__), "__file__", None)
         if file and "<" not in owner.__qualname__:
             return f"{os.path.relpath(file)}:{owner.__qualname__}{attribute}"

@@ -93,8 +93,8 @@ def _link(name: str, report: Report, *rows: Row, claim: str = "") -> Report:
 
 def _refinement_link(model: Model, system: System, search: Callable[[Model], Report]) -> Report:
     names = {each.name for each in model.properties}
-    for name in (each for each in required(system) if each not in names):
-        raise UserError(f"{model.name} refines {system.name}, but lacks the property {name}")
+    if missing := [name for name in required(system) if name not in names]:
+        raise UserError(f"{model.name} refines {system.name}, but lacks the property {missing[0]}")
     report, protocol = search(model), model.protocol_name
     mapping = "the refinement mapping gives the spec's relations their intended meaning"
     rows = [("assumed", f"{SEARCHED}; {mapping}")]

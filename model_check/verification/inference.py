@@ -56,9 +56,9 @@ def inference_report(
         return _unsafe(name, inference, inference.violation, with_origin)
     source = lemma_source(spec, inference.lemmas)
     snippet = "\n\n".join(filter(None, ("\n".join(source.imports), *source.methods.values())))
-    paste = "paste what follows into the spec" + ", with the imports at the top" * bool(
-        source.imports
-    )
+    paste = "paste what follows into the spec"
+    if source.imports:
+        paste += ", with the imports at the top"
     lemmas = count(len(inference.lemmas), "lemma")
     searched = "searched", f"for {duration(inference.seconds)}, with seed {seed}"
     if not inference:

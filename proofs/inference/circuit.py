@@ -110,7 +110,8 @@ class Circuit(Evaluator):
     def solve(self, assumptions: Sequence[int] = (), conflicts: int | None = None) -> bool | None:
         """Decide satisfiability, or return None after about ``conflicts`` conflicts."""
         literals = _dimacs(assumptions)
-        for _ in count() if conflicts is None else range(0, conflicts, CONFLICTS_PER_CALL):
+        calls = count() if conflicts is None else range(0, conflicts, CONFLICTS_PER_CALL)
+        for _ in calls:
             checkpoint()
             self._solver.conf_budget(CONFLICTS_PER_CALL)
             if (answer := self._solver.solve_limited(literals)) is not None:

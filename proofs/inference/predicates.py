@@ -163,11 +163,12 @@ def _with_distinct_names(formula: Formula) -> Formula:
     copy = rewritten(formula)  # has its own bound variables
     taken = names_in(copy)
     for part in walk(copy):
-        for variable in part.variables if isinstance(part, ForAll | Exists) else ():
-            letter = type(variable).__name__[0].lower()
-            names = chain([letter], (f"{letter}{number}" for number in count(2)))
-            variable.name = next(name for name in names if name not in taken)
-            taken.add(variable.name)
+        if isinstance(part, ForAll | Exists):
+            for variable in part.variables:
+                letter = type(variable).__name__[0].lower()
+                names = chain([letter], (f"{letter}{number}" for number in count(2)))
+                variable.name = next(name for name in names if name not in taken)
+                taken.add(variable.name)
     return copy
 
 

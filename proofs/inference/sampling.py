@@ -123,10 +123,11 @@ class Sampler:
         shape = WORD * self.width // WALKS_PER_RARE_STATE, most, 2
         for draws in self.rng.integers(1 << 30, size=shape).tolist():
             alive = np.full(states.width, TRUE)
-            for symbol, row in draws[: least + draws[0][1] % (most - least + 1)] if tables else ():
-                table = tables[symbol % len(tables)]
-                if (remaining := alive & table[row % len(table)]).any():
-                    alive = remaining
+            if tables:
+                for symbol, row in draws[: least + draws[0][1] % (most - least + 1)]:
+                    table = tables[symbol % len(tables)]
+                    if (remaining := alive & table[row % len(table)]).any():
+                        alive = remaining
             positions = np.resize(np.flatnonzero(alive), WALKS_PER_RARE_STATE)
             origins += first_states(positions, alive[positions])
         start = np.array(origins)

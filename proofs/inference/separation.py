@@ -212,7 +212,9 @@ class Separator:
     def _generalize(self, cube: Cube) -> Cube:
         """Split variables that were the same element of the state only by coincidence."""
         elements = elements_of(cube)
-        for element in elements if len(elements) <= kernels.MAX_VARIABLES else ():
+        if len(elements) > kernels.MAX_VARIABLES:
+            return cube
+        for element in elements:
             fresh = element[0], -len(elements)
             places = [
                 (i, j) for i, f in enumerate(cube) for j, e in enumerate(f.elements) if e == element

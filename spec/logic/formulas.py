@@ -449,15 +449,20 @@ TRUE: Formula = And(())
 FALSE: Formula = Or(())
 
 
+def operands(connective: type[And | Or], formula: Formula) -> tuple[Formula, ...]:
+    """Return the parts that ``connective`` joins in a formula, or else the formula alone."""
+    return formula.parts if isinstance(formula, connective) else (formula,)
+
+
 def conjunction(*parts: Formula) -> Formula:
     """Return the conjunction of formulas."""
-    flat = [each for part in parts for each in (part.parts if isinstance(part, And) else (part,))]
+    flat = [each for part in parts for each in operands(And, part)]
     return flat[0] if len(flat) == 1 else And(tuple(map(_formula, flat)))
 
 
 def disjunction(*parts: Formula) -> Formula:
     """Return the disjunction of formulas."""
-    flat = [each for part in parts for each in (part.parts if isinstance(part, Or) else (part,))]
+    flat = [each for part in parts for each in operands(Or, part)]
     return flat[0] if len(flat) == 1 else Or(tuple(map(_formula, flat)))
 
 

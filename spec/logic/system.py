@@ -335,7 +335,8 @@ class Spec(metaclass=SpecType):
                 )
         with recording() as usage:
             system = self._system()
-        for part, method in usage.dropped():
+        if dropped := usage.dropped():
+            part, method = dropped[0]
             what = f"an update of {part.relation}" if isinstance(part, Update) else "an action"
             raise LogicError(
                 f"{method} builds {what} and drops it. Updates and then(...) change nothing in "

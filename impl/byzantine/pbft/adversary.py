@@ -52,7 +52,8 @@ class Pbft(ViewChanges):
         if self.byzantine_node not in (None, node):
             return
         for view, slot in product(range(self.views), range(1, self.slots + 1)):
-            for request in (*self.initial_requests, *(self.fill_gap() if view else ())):
+            fillers = self.fill_gap() if view else ()
+            for request in (*self.initial_requests, *fillers):
                 if node == self.primary(view) and request is not None:
                     yield PrePrepare(view, slot, request)
                 yield Prepare(view, slot, request)

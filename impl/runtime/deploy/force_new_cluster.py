@@ -58,9 +58,10 @@ async def force_new_cluster(
         del others[config.node]
         for group, server in enumerate(servers):
             statuses = await probe_nodes(others, config, group)
-            for node, status in statuses.items() if group == 0 else ():
-                state = f"has applied {status.applied} entries" if status else "is down"
-                report(f"{node} at {others[node]} {state}")
+            if group == 0:
+                for node, status in statuses.items():
+                    state = f"has applied {status.applied} entries" if status else "is down"
+                    report(f"{node} at {others[node]} {state}")
             require_quorum_loss(
                 old.log, server, {node: each for node, each in statuses.items() if each}
             )

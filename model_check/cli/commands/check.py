@@ -120,7 +120,8 @@ def _reproduction(
     only = ["--property", str(report.violated)] if selection != Selection() else []
     if options.deadlock:
         only.append("--deadlock")
-    words = ["check", name, *only, *["--"] * is_ambiguous, *args]
+    separator = ["--"] if is_ambiguous else []
+    words = ["check", name, *only, *separator, *args]
     if not report.sweep.is_reproduced:
         mutant, _ = split_mutant(args)
         words = ["replay", str(output.trace), name, *(["--mutant", mutant] if mutant else [])]

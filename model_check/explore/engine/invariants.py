@@ -76,7 +76,7 @@ class InvariantChecker:
                 ranks[prop.subject, prop.role].append(rank)
         self._trie, self._property_groups = Trie(), list[PropertyGroup]()
         for (subject, _), subject_ranks in ranks.items():
-            history = (tables.history_slot,) * subject.reads_history
+            history = (tables.history_slot,) if subject.reads_history else ()
             first = self.model.properties[subject_ranks[0]]
             groups = [group + history for group in self.model.groups(first)]
             self._property_groups.append(

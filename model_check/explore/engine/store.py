@@ -187,7 +187,8 @@ class Store:
     def disk(self) -> int:
         """The disk space in use, in bytes."""
         words = sum(8 * self.width * shard.count for shard in self.local_shards if shard.file)
-        return words + self.on_disk * sum(shard.table.nbytes for shard in self.local_shards)
+        tables = sum(shard.table.nbytes for shard in self.local_shards) if self.on_disk else 0
+        return words + tables
 
     @property
     def is_large(self) -> bool:

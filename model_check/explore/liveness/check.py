@@ -104,7 +104,9 @@ def graph_of(
     for number, state in enumerate(global_states):  # the list grows during the loop
         poll()
         steps.append([])
-        for step, after in steps_from(states, state) if number not in beyond else ():
+        if number in beyond:
+            continue
+        for step, after in steps_from(states, state):
             successor = states.normalized(after) if step.pruned_by else states.renamed(after)
             if successor not in numbers:
                 numbers[successor] = len(numbers)

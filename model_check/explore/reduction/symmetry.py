@@ -95,13 +95,14 @@ class Symmetry:
 
         Only the first initial state is checked here. The search checks each one that it visits.
         """
-        for problem in _problems(model):
+        if problem := next(iter(_problems(model)), None):
             raise ModelError(f"model {model.name!r}: {problem}")
         sets = tuple(each for each in model.symmetry_sets if len(each) > 1)
         generators = tuple(Renaming(model.name, moves) for moves in _generators(sets))
         symmetry = cls(model, sets, generators)
-        for adapter in adapters(model) if model.symmetry else ():
-            adapter.use_symmetry(generators)
+        if model.symmetry:
+            for adapter in adapters(model):
+                adapter.use_symmetry(generators)
         for rename in generators:
             for node, peers in model.peers.items():
                 what = f"the nodes that {node} can reach under Network(partitioned=...)"
@@ -158,10 +159,8 @@ class Symmetry:
                     f"not initial. {REMEDY}\n  initial: {state!r}\n  renamed: {renamed!r}"
                 )
             parts = {"locals": "local states", "flight": "in-flight messages", "history": "history"}
-            for part, name in (
-                *(() if has_several_starts(model) else parts.items()),
-                ("budgets", "budgets"),
-            ):
+            compared = {} if has_several_starts(model) else parts
+            for part, name in (*compared.items(), ("budgets", "budgets")):
                 expected, got = getattr(state, part), getattr(renamed, part)
                 if expected != got:
                     self.reject(

@@ -73,7 +73,8 @@ def _statements(trace: TraceDocument) -> Iterator[str]:
         if trace.cycle and trace.cycle.first == number:
             yield "with run.forever():"
             indent = "    "
-            yield from [] if step else ["    pass  # nothing more happens"]
+            if not step:
+                yield "    pass  # nothing more happens"
         if step:
             known = None if is_byzantine else flight
             yield f"{indent}run.{call_of(step, known, is_anonymous=is_anonymous)}"

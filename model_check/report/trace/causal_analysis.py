@@ -112,8 +112,10 @@ def _directly_relevant_steps(document: TraceDocument) -> Iterator[int]:
                 yield step.number
             history = step.history
     for node in document.initial.nodes:
+        if node.node not in read:
+            continue
         observed, last = node.shows, None
-        for step in steps if node.node in read else ():
+        for step in steps:
             if step.node == node.node and step.shows != observed:
                 observed, last = step.shows, step.number
         if last is not None:

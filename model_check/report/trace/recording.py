@@ -616,11 +616,12 @@ def _falsification(model: Model, trace: Trace, prop: Property) -> _Falsification
                 ends = (read[0].source, read[0].to) if is_one else seen
                 positions = tuple(None if end is None else model.nodes.index(end) for end in ends)
                 return _Falsification(positions, arguments, read)
-    for group in () if prop.subject.reads_messages else model.groups(prop):
-        candidates = prop.arguments(tuple(nodes[at] for at in group), after.history)
-        for indexes, arguments in zip((group, group[::-1]), candidates, strict=False):
-            if not evaluate_property(model, prop, *arguments):
-                return _Falsification(indexes, arguments)
+    if not prop.subject.reads_messages:
+        for group in model.groups(prop):
+            candidates = prop.arguments(tuple(nodes[at] for at in group), after.history)
+            for indexes, arguments in zip((group, group[::-1]), candidates, strict=False):
+                if not evaluate_property(model, prop, *arguments):
+                    return _Falsification(indexes, arguments)
     raise ModelError(
         f"{model.name}: {prop.name!r} was violated, but holds when it is evaluated again; "
         "a property must be a pure function of its arguments"

@@ -133,8 +133,9 @@ def executed_lines(
     try:
         with _rerunning(model, step, handler) as run, traced:
             result = run() if run else None
-            for each in result if isinstance(result, Iterator) else ():
-                offers.append((each, len(calls)))
+            if isinstance(result, Iterator):
+                for each in result:
+                    offers.append((each, len(calls)))
     except KeyboardInterrupt:
         raise
     except BaseException as error:  # noqa: BLE001 - the step already says what its handler raised

@@ -411,7 +411,7 @@ def _outcome(step: StepRecord, start: Json = None) -> Iterator[Text]:
             yield Text.assemble(("now: ", DIM), state)
         else:
             differences = changes(start, step.after.state)
-            yield Text("now as at its start" + ", except:" * bool(differences), DIM)
+            yield Text("now as at its start" + (", except:" if differences else ""), DIM)
             yield from map(_change, differences)
 
 

@@ -114,8 +114,8 @@ def _disjoint_quorums(
 ) -> Iterator[str]:
     """Describe the quorums reached in ``steps`` that share no member with ``quorum``."""
     for step in document.steps:
-        for each in step.quorums if step.number in steps else ():
-            if not set(each.members) & set(quorum.members):
+        for each in step.quorums:
+            if step.number in steps and not set(each.members) & set(quorum.members):
                 yield (
                     f"{_quorum(each).capitalize()} that {step.node} reached at step "
                     f"{step.number}, {_set(each.members)}, shares no node with "

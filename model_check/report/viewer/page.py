@@ -45,15 +45,13 @@ class TitledTrace:
 
     def data(self) -> dict[str, Json]:
         """Return the trace and its derived data, for the page's scripts."""
+        constraints = self.document.cycle.constraints if self.document.cycle else ()
         return {
             "title": self.title,
             "document": msgspec.to_builtins(self.document),
             "analysis": msgspec.to_builtins(analyse_trace(self.document)),
             "headlines": [spans_of(headline(step)) for step in self.document.steps],
-            "constraints": [
-                [spans_of(event_text(each)), why_fair(each)]
-                for each in (self.document.cycle.constraints if self.document.cycle else ())
-            ],
+            "constraints": [[spans_of(event_text(each)), why_fair(each)] for each in constraints],
         }
 
 

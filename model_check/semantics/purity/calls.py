@@ -234,7 +234,8 @@ def _require_same_result(
         )
 
     instrumented, rotation.unseeded = runs_user_code(call.function), False
-    for order in orders() if instrumented else [(1, 0)]:
+    tried = orders() if instrumented else [(1, 0)]
+    for order in tried:
         second = repeat(*order, instrumented=instrumented)
         if rotation.unseeded:
             raise ModelError(

@@ -117,8 +117,8 @@ class Bindings:
 
     def change(self) -> str | None:
         """Return an error message if a tracked variable has changed since the snapshot."""
-        for name in self._changed():
-            return impurity_message(self.readers[name], STATE, self.template.format(name))
+        if names := self._changed():
+            return impurity_message(self.readers[names[0]], STATE, self.template.format(names[0]))
         return None
 
     def restore(self) -> None:
@@ -159,7 +159,8 @@ def _variables(owner: Any) -> dict[str, Any]:
         for name, each in vars(cls).items()
         if isinstance(each, MemberDescriptorType)
     ]
-    for name in ["cell_contents"] if isinstance(owner, CellType) else slots:
+    names = ["cell_contents"] if isinstance(owner, CellType) else slots
+    for name in names:
         with suppress(AttributeError, ValueError):  # the slot or cell is still empty
             variables[name] = getattr(owner, name)
     return variables
@@ -388,7 +389,8 @@ def _contents(value: object) -> list[Any]:
 
 def _sources_in(owner: type | ModuleType) -> Iterator[tuple[str, object]]:
     """Yield the attributes of a library's module or class that lead to randomness or time."""
-    for name in dir(owner) if isinstance(owner, type) else [*vars(owner)]:
+    names = dir(owner) if isinstance(owner, type) else [*vars(owner)]
+    for name in names:
         value = getattr(owner, name, None)
         if name in ("random", "datetime", "date") or impurity_of(value):
             yield name, value

@@ -95,12 +95,13 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
                     "it in the body of the class, or of a subclass"
                 )
         methods = system.initial, *(each.method for each in system.actions.values())
-        for method in filter(returns_value, methods):
+        if method := next(filter(returns_value, methods), None):
             raise ModelError(
                 f"{describe(method)} returns a value, which would be ignored: yield it"
             )
-    for observe in filter(always_returns_none, model.observers):
-        reject_empty_observations(model, observe)
+    for observe in model.observers:
+        if always_returns_none(observe):
+            reject_empty_observations(model, observe)
     try:
         with logging_to(log):
             yield log
@@ -121,11 +122,10 @@ def _require_stateless(model: Model, before: Dependencies, log: CallLog) -> None
     after_search = dependencies_of(model).variables if changed else []
     try:
         generator, differing = random.getstate(), _first_differing(calls[::-1])
-        for call, _ in calls if random.getstate() != generator else ():
-            if _uses_random(call) and _uses_random(
-                call
-            ):  # a single change could come from another thread
-                raise ModelError(impurity_message(call.function, RANDOM, "the random module"))
+        if random.getstate() != generator:
+            for call, _ in calls:  # each twice: a single change could come from another thread
+                if _uses_random(call) and _uses_random(call):
+                    raise ModelError(impurity_message(call.function, RANDOM, "the random module"))
         for variable in after_search:
             if change := variable.change():  # a cache would not change when calls are repeated
                 raise ModelError(change)

@@ -292,10 +292,11 @@ def _printable(value: Any) -> Any:
 
 
 def _pop(members: set[Any]) -> Any:
-    for first in rotated_members(members):
-        members.remove(first)
-        return first
-    return members.pop()  # the set is empty, so this raises KeyError
+    if not members:
+        return members.pop()  # raises KeyError
+    first = next(iter(rotated_members(members)))
+    members.remove(first)
+    return first
 
 
 def _hash(value: object) -> int:

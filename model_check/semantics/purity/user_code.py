@@ -155,7 +155,8 @@ def reads_of(code: CodeType) -> Reads:
         names = {name for each in nested_code(code) for name in each.co_names}
         return Reads({(name,) for name in (*names, *code.co_freevars, *code.co_varnames)}, names)
     reader = _Reader(code)
-    for part in [node.body] if isinstance(node, ast.Lambda) else node.body:
+    body = [node.body] if isinstance(node, ast.Lambda) else node.body
+    for part in body:
         reader.visit(part)
     while used := reader.assigned.keys() & {path[0] for path in reader.reads.paths}:
         for value in reader.assigned.pop(min(used)):

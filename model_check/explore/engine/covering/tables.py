@@ -97,7 +97,9 @@ class CoveringTables:
     def begin_pass(self, groups: maps.I64Matrix) -> None:
         """Discard the states and classes, and make silent no operation that has been recorded."""
         t, recorded = self.t, self.recorded()
-        stale = ["classes", "chains", "trie", *["results"] * bool(recorded)]
+        stale = ["classes", "chains", "trie"]
+        if recorded:
+            stale.append("results")
         self.never_silent |= recorded
         for name in stale:
             self._replace(name, np.zeros(4 * INITIAL_SIZE, np.uint64))

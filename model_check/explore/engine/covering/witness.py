@@ -125,7 +125,8 @@ class Witness:
 
     def _take(self, node: int | None, is_goal: Callable[[GlobalState, Transition], bool]) -> None:
         """Take silent steps of a node, or of any one node, and then a step that is a goal."""
-        for each in self._nodes if node is None else [node]:
+        nodes = self._nodes if node is None else [node]
+        for each in nodes:
             for before, path in self._paths(each):
                 if is_goal(before, path[-1]):
                     self._taken += path

@@ -57,7 +57,8 @@ class Evaluations:
         """For each generator, return the function that permutes the nodes of a role."""
         objects = self._objects
         slots = sorted(map(objects.slot_of.__getitem__, self._model.select(role)))
-        slots += [objects.history_slot] * has_history
+        if has_history:
+            slots.append(objects.history_slot)
         return [
             _picker([slots.index(at) for at in sorted(slots, key=to.__getitem__)])
             for to in objects.slot_images

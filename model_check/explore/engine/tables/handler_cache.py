@@ -246,7 +246,10 @@ class HandlerCache:
             events = self.call(local_events, self.model, local)
         else:
             envelope = self._objects.envelopes[event_number]
-            events, losses = [Deliver(envelope)], [Lose(envelope)] * self.model.network.lossy
+            events, losses = (
+                [Deliver(envelope)],
+                [Lose(envelope)] if self.model.network.lossy else [],
+            )
         result, live = HandlerResult([0], node), False
         words = result.words
         for event in events:
@@ -270,7 +273,7 @@ class HandlerCache:
                 elif not (found[0].error or found[0].alternative):
                     result.has_fast_path, result.after = True, found[0].local
                     result.step = Step(found[0].local.state, found[0].executed_effects)
-        words[0] |= LIVE * live
+        words[0] |= LIVE if live else 0
         return result
 
     # Speculation.
@@ -284,7 +287,7 @@ class HandlerCache:
         entries = dict[int, list[int]]()
         for key in keys:
             if key not in self._outcomes.starts and key not in entries:
-                words = [SPECULATIVE | LIVE * self._would_have_effect(key)]
+                words = [SPECULATIVE | LIVE if self._would_have_effect(key) else SPECULATIVE]
                 entries |= dict.fromkeys(self._encoder.orbit(key), words)
         assert self.dead_messages
         self._outcomes.store(entries)

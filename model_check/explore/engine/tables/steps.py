@@ -229,8 +229,9 @@ class Tables:
         """
         for batch in self._interned_initial_states():
             rows = self._components(batch)
-            for row in rows if self.symmetry else ():
-                row[:] = self.canonicalizer.representative(row)
+            if self.symmetry:
+                for row in rows:
+                    row[:] = self.canonicalizer.representative(row)
             yield rows
 
     def _interned_initial_states(self) -> Iterator[list[Interned]]:

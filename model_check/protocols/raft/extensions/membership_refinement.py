@@ -242,10 +242,10 @@ def reachable_configurations(
         current = stack.pop()
         for successor in filter(lambda each: each.voters, map(current.after, changes)):
             joint = len(current.voters ^ successor.voters) > 1
-            for each in (
-                successor,
-                *([replace(successor, outgoing=current.voters)] if joint else []),
-            ):
+            successors = [successor]
+            if joint:
+                successors.append(replace(successor, outgoing=current.voters))
+            for each in successors:
                 if majorities(each) not in reached:
                     reached[majorities(each)] = each
                     stack += [] if each.outgoing else [each]
