@@ -113,7 +113,7 @@ def actions_of(cls: type) -> dict[str, Action]:
     for base in reversed(cls.__mro__):
         members = {name: getattr(member, "action", None) for name, member in vars(base).items()}
         declared = {name: each for name, each in members.items() if isinstance(each, Action)}
-        wrapped = (each for member in vars(base).values() for each in _wrapped_actions(member))
+        wrapped = (inner for member in vars(base).values() for inner in _wrapped_actions(member))
         for each in (*vars(base).get(DECLARED, ()), *wrapped):
             if each not in declared.values():
                 raise TypeError(

@@ -246,13 +246,15 @@ class Target:
         In place of an instance, there may be the reason why there is none.
         """
         given = parse_options(self.label, self.options(), self.args)
-        values = {each: each.default for each in self.options()} | given
+        values = {option: option.default for option in self.options()} | given
         nodes = next((value for each, value in values.items() if each.name == NODES), None)
         if not isinstance(nodes, int):
             return {"the model's own nodes": scope, "more": "it has no option --nodes"}
-        members = [each.name for each in set_sorts(scope.system).values()]
+        members = [sort.name for sort in set_sorts(scope.system).values()]
         unbound = self.source.func if isinstance(self.source, partial) else self.source
-        usual = {each.name: each.default for each in Target("", unbound).options()} | {NODES: nodes}
+        usual = {option.name: option.default for option in Target("", unbound).options()} | {
+            NODES: nodes
+        }
         numbers = {x: n for x, n in values.items() if type(n) is int and n != usual.get(x.name)}
 
         def other(*changes: str) -> Scope | str:
@@ -272,7 +274,9 @@ class Target:
                 if (
                     isinstance(found, Scope)
                     and isinstance(varied, Scope)
-                    and any(found.rigid.get(each) != varied.rigid.get(each) for each in members)
+                    and any(
+                        found.rigid.get(member) != varied.rigid.get(member) for member in members
+                    )
                 ):
                     return f"{option} fixes the quorums"
             return found

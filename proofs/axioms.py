@@ -174,7 +174,7 @@ def _intersection(formula: Formula) -> _Intersection | None:
         *_conjuncts(premise),
         *(each.body if isinstance(each, Not) else each for each in literals),
     )
-    if not all(isinstance(each, Holds) and not each.symbol.name.endswith(LE) for each in atoms):
+    if not all(isinstance(atom, Holds) and not atom.symbol.name.endswith(LE) for atom in atoms):
         return None
     if not all(node in set(free_variables(each)) for each in literals):
         return None
@@ -199,7 +199,7 @@ def _matches(
                 ):
                     if len(set(literals)) == len(claim.literals):
                         pairs = zip(factors, literals, strict=True)
-                        yield goal, {name: each if factors[name] else ~each for name, each in pairs}
+                        yield goal, {name: term if factors[name] else ~term for name, term in pairs}
             case _:
                 pass
 
@@ -284,7 +284,7 @@ def _satisfied(
             for node, voter in enumerate(voters)
         )
 
-    for slack in (each.slack for each in hypotheses):
+    for slack in (hypothesis.slack for hypothesis in hypotheses):
         names = [
             name
             for atom, _ in slack.terms

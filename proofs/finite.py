@@ -228,12 +228,18 @@ class _ModelFinder:
             for name, each in atoms.items()
         }
         tables = {
-            each.name: {
-                row: numbers[each.result][str(value(self.applied(each.name, each.sorts, row)))]
-                for row in self.rows(each.sorts, sizes)
+            symbol.name: {
+                row: numbers[symbol.result][
+                    str(value(self.applied(symbol.name, symbol.sorts, row)))
+                ]
+                for row in self.rows(symbol.sorts, sizes)
             }
-            for each in (*self.system.functions.values(), *self.system.variables.values(), *chosen)
-            if isinstance(each, Function)
+            for symbol in (
+                *self.system.functions.values(),
+                *self.system.variables.values(),
+                *chosen,
+            )
+            if isinstance(symbol, Function)
         }
         for name, table in tables.items():
             true_rows[name] = frozenset((*row, result) for row, result in table.items())

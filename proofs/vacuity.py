@@ -150,8 +150,8 @@ def reach(system: System, name: str, scenario: Scenario, limits: SolverLimits = 
     for action in (system.initial, *(system.actions[step] for step in scenario.steps)):
         unrolled.take(action)
     formulas = (*unrolled.formulas, unrolled.current(scenario.goal))
-    parameters = tuple(each for step in unrolled.steps for each in step.parameters)
-    symbols = tuple(each for step in unrolled.steps for each in step.symbols)
+    parameters = tuple(param for step in unrolled.steps for param in step.parameters)
+    symbols = tuple(symbol for step in unrolled.steps for symbol in step.symbols)
     structure = smallest(
         unrolled.system, formulas, parameters, symbols=symbols, limits=limits, minimize_tuples=False
     )
@@ -200,18 +200,18 @@ class _Unrolled:
     def take(self, action: Action) -> None:
         """Extend the unrolling by one step of ``action``."""
         suffix = f"@{len(self.steps)}"
-        parameters = tuple(type(each)(each.name + suffix) for each in action.parameters)
-        symbols = tuple(immutable_copy(each, each.name + suffix) for each in action.symbols)
+        parameters = tuple(type(param)(param.name + suffix) for param in action.parameters)
+        symbols = tuple(immutable_copy(symbol, symbol.name + suffix) for symbol in action.symbols)
         self.steps.append(Action((), parameters=parameters, symbols=symbols))
         copies = {name: copy(self._state[name]) for name in action.updates}
         for each in copies.values():
             each.name += suffix
         terms: dict[Sort, Sort] = dict(zip(action.parameters, parameters, strict=True))
-        names = self._names | {each.name: each.name + suffix for each in action.symbols}
-        definitions = (definition(copies[name], each) for name, each in action.updates.items())
+        names = self._names | {symbol.name: symbol.name + suffix for symbol in action.symbols}
+        definitions = (definition(copies[name], update) for name, update in action.updates.items())
         for formula in (*action.guards, *definitions):
             self.formulas.append(rewritten(formula, terms=terms, names=names))
-        self._names |= {name: each.name for name, each in copies.items()}
+        self._names |= {name: copy.name for name, copy in copies.items()}
         self.system = replace(
             self.system,
             relations={

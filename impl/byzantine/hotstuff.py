@@ -361,7 +361,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         votes = frozenset(each for each in votes if each[1].time == vote.time) | {(source, vote)}
         if not self.is_certificate((source, *signers)):
             return Step(votes)
-        sends = (broadcast(self.others(node), each) for each in self.messages_enabled_by(vote))
+        sends = (broadcast(self.others(node), sent) for sent in self.messages_enabled_by(vote))
         return Step(votes, tuple(chain.from_iterable(sends)))
 
     def messages_enabled_by(self, vote: Vote) -> Iterator[Message]:

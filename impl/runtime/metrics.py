@@ -59,11 +59,11 @@ def exposition(groups: Sequence[Status], syncs: Histogram) -> str:
 
     describe("paxiom_leads", "gauge", "Whether this node is the leader.")
     sample("paxiom_leads", lambda status: int(status.leader == status.node))
-    for each, text in GAUGES.items():
-        describe(f"paxiom_{each}", "gauge", text)
-        sample(f"paxiom_{each}", attrgetter(each))
-    for each, text in COUNTERS.items():
-        describe(f"paxiom_{each}_total", "counter", text)
-        sample(f"paxiom_{each}_total", attrgetter(each))
+    for gauge, text in GAUGES.items():
+        describe(f"paxiom_{gauge}", "gauge", text)
+        sample(f"paxiom_{gauge}", attrgetter(gauge))
+    for counter, text in COUNTERS.items():
+        describe(f"paxiom_{counter}_total", "counter", text)
+        sample(f"paxiom_{counter}_total", attrgetter(counter))
     describe("paxiom_sync_seconds", "histogram", "How long writes to disk take.")
     return "\n".join([*lines, *syncs.lines("paxiom_sync_seconds"), ""])

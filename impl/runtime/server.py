@@ -232,7 +232,7 @@ class Server:
                 self.peers.send(node, ping)
         for key in [key for key, each in self.waiting.items() if each.time + MAX_WAIT < now]:
             self.complete(NotLeader(*key, self.leader))
-        self.changes = {each: at for each, at in self.changes.items() if now < at + MAX_WAIT}
+        self.changes = {change: at for change, at in self.changes.items() if now < at + MAX_WAIT}
         self.clock.call_at(now + PING_INTERVAL, self.ping)
 
     def replicas(self, nodes: Iterable[NodeId]) -> tuple[NodeId, ...]:

@@ -53,7 +53,7 @@ class Child:
         stack.callback(self._process.kill)  # in case it has left the group
         stack.callback(_kill_group, leader.pid)
         pipes = self._process.stdin, self._process.stdout, self._process.stderr
-        self._in, self._out, self._err = (each.fileno() for each in pipes if each)
+        self._in, self._out, self._err = (pipe.fileno() for pipe in pipes if pipe)
         for each in (self._in, self._err):
             os.set_blocking(each, False)
         self._poll = select.poll()

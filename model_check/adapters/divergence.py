@@ -31,10 +31,10 @@ def locate(kind: type, nodes: list[LiveObject], history: History) -> str:
         if one != other:
             return f"Two executions first differ after {one.before}. "
     handler = "__init__" if history[-1].handler in BOOTS else history[-1].handler
-    for each in (getattr(kind, name, None) for name in (handler, "main", "__init__")):
-        if isinstance(each, FunctionType) and not is_standard(module_of(each)):
-            file, line = Path(each.__code__.co_filename).name, each.__code__.co_firstlineno
-            return f"Look at what {each.__qualname__} ({file}, line {line}) calls. "
+    for method in (getattr(kind, name, None) for name in (handler, "main", "__init__")):
+        if isinstance(method, FunctionType) and not is_standard(module_of(method)):
+            file, line = Path(method.__code__.co_filename).name, method.__code__.co_firstlineno
+            return f"Look at what {method.__qualname__} ({file}, line {line}) calls. "
     return ""
 
 
@@ -47,9 +47,9 @@ def _samples(live: LiveObject, history: History) -> list[_Sample]:
             return None
         if event in ("line", "return"):
             values, seen = list[object](live.current.effects[-1:]), Seen()
-            for each in (result, *frame.f_locals.values()):
+            for value in (result, *frame.f_locals.values()):
                 with suppress(AdapterError):  # in a tuple, so that running tasks are not read
-                    values.append(freezer.freeze((each,), "self", seen))
+                    values.append(freezer.freeze((value,), "self", seen))
             before = places.get(frame) or (samples[-1].place if samples else culprit())
             places[frame] = culprit()
             samples.append(_Sample(before, places[frame], values))

@@ -82,9 +82,9 @@ def routine_parts(routine: object) -> dict[str, Any]:
     # Without those variables, it refers to its code, its cells and its operand stack.
     rest = gc.get_referents(routine)
     identities = [*map(id, rest)]
-    for each in map(id, (frame, variables, *own.values())):
-        if each in identities:
-            del rest[at := identities.index(each)], identities[at]
+    for identity in map(id, (frame, variables, *own.values())):
+        if identity in identities:
+            del rest[at := identities.index(identity)], identities[at]
     while rest and rest[-1] is None:  # the exception that is being handled is None or absent
         rest.pop()
     live = _live_variables(code)[frame.f_lasti]

@@ -150,15 +150,15 @@ class Isolation:
             if not is_standard(module_of(value)) and not issubclass(value, Enum):
                 self._snapshots.append(Snapshot(value.__name__, value, is_namespace=True))
                 parts = [
-                    (f"{value.__name__}.{key}", each)
-                    for key, each in vars(value).items()
-                    if not key.endswith("__") or _has_defaults(each)
+                    (f"{value.__name__}.{key}", attribute)
+                    for key, attribute in vars(value).items()
+                    if not key.endswith("__") or _has_defaults(attribute)
                 ]
                 parts += [(name, each) for each in (*value.__bases__, value.__init__)]
         elif isinstance(value, FunctionType):
             parts = self._watch_function(value)
         elif isinstance(value, MethodType | staticmethod | classmethod | property):
-            parts = [(name, getattr(value, each, None)) for each in METHOD_PARTS]
+            parts = [(name, getattr(value, part, None)) for part in METHOD_PARTS]
         elif isinstance(value, BuiltinMethodType):
             parts = [(name, value.__self__)] if isinstance(value.__self__, CONTAINERS) else []
         elif isinstance(value, MEMOIZED):
@@ -184,8 +184,8 @@ class Isolation:
             if key != "__class__" and cell != CellType():
                 self._snapshots.append(Snapshot(key, cell, is_namespace=True))
                 yield key, cell.cell_contents
-        defaults = (each for each in captured_by(function) if type(each) is not CellType)
-        yield from ((f"a default argument of {name}", each) for each in defaults)
+        defaults = (held for held in captured_by(function) if type(held) is not CellType)
+        yield from ((f"a default argument of {name}", default) for default in defaults)
 
     def _watch_memoized(self, function: Any) -> Iterator[tuple[str, Any]]:
         """Watch the cached results, which all callers share, and arrange to watch later ones."""
@@ -214,7 +214,7 @@ class Isolation:
                 yield from [(f"{name}.{key}", each) for key, each in variables.items()]
         if isinstance(value, dict | list | set | deque):
             members = value.values() if isinstance(value, dict) else value
-            yield from ((f"{name}[...]", each) for each in members)
+            yield from ((f"{name}[...]", member) for member in members)
         elif layout(type(value)).read and not (is_own or isinstance(value, threading.Thread)):
             self._snapshots.append(Snapshot(name, value, is_namespace=True))
             yield from ((f"{name}.{key}", each) for key, each in attributes_of(value).items())

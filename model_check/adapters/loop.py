@@ -152,7 +152,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
 
     def parts(self) -> dict[str, Any]:
         """Return what can wake a task or thread. One that none of it refers to never runs again."""
-        calls = sorted(self.calls.items(), key=lambda each: (str(each[0][0]), each[0][1]))
+        calls = sorted(self.calls.items(), key=lambda item: (str(item[0][0]), item[0][1]))
         timers = [(name, handle.when(), handle) for name, handle in self.timers]
         ready = *self.ready, *self.runnable, *self.paused
         counters = self.has_called, bool(self.failures), frozenset((+self.resets).items())
@@ -228,16 +228,16 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
 
         ``had_turn`` says whether the event has run what had been ready for longest.
         """
-        self.failures += [each.exception() for each in self.handlers if each._log_traceback]
-        self.handlers = [each for each in self.handlers if not each.done()]
-        for each in self.tasks:
-            if isinstance(each._exception, self.expected):
-                each._log_traceback = False
-        self.tasks = [each for each in self.tasks if each._log_traceback or not each.done()]
+        self.failures += [call.exception() for call in self.handlers if call._log_traceback]
+        self.handlers = [call for call in self.handlers if not call.done()]
+        for task in self.tasks:
+            if isinstance(task._exception, self.expected):
+                task._log_traceback = False
+        self.tasks = [task for task in self.tasks if task._log_traceback or not task.done()]
         before, self._turns = self._turns, {}
-        for each in self.tasks:
-            if each._log_traceback:
-                self._turns[each] = before.get(each, 0) + int(had_turn)
+        for task in self.tasks:
+            if task._log_traceback:
+                self._turns[task] = before.get(task, 0) + int(had_turn)
         is_idle = not (self.ready or self.runnable or self.paused)
         for each, turns in self._turns.items():
             if is_idle or turns > MAX_TURNS:
@@ -318,7 +318,7 @@ class Loop(Machinery, _Base):  # type: ignore[misc]
         if frame := library_frame():
             name = frame.f_code.co_name
         else:  # the function of the thread or the task, such as sleep
-            own = takewhile(lambda each: each.f_code is not Loop._call.__code__, callers())
+            own = takewhile(lambda frame: frame.f_code is not Loop._call.__code__, callers())
             name = now.thread.name if now.thread else [*own][-1].f_code.co_name
         self._has_yielded |= when <= now.seconds
         if when < math.inf:

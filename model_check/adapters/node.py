@@ -87,10 +87,10 @@ class Run:
         offered, repeats = dict[Hashable, Option](), dict[Hashable, int]()
         is_iterable = isinstance(options, Iterable) or hasattr(options, "__getitem__")
         if is_iterable:
-            for each in islice(options, MAX_RUNS + 1):
-                frozen = self.freeze(each, "self")
+            for option in islice(options, MAX_RUNS + 1):
+                frozen = self.freeze(option, "self")
                 repeats[frozen] = repeats.get(frozen, 0) + 1
-                offered[frozen, repeats[frozen]] = each
+                offered[frozen, repeats[frozen]] = option
         if self._used == len(self.choices) < MAX_CHOICES and offered:
             first, *others = sorted(offered, key=lambda each: sort_key(to_json(each)))
             self.untried += [(*self.choices, each) for each in others]

@@ -238,9 +238,9 @@ class _Program:
         except HangError as error:
             self._failure = error
             raise
-        for each in replayed:
-            if each.strip() != b"{}" and not isinstance(self.result(child, node, each), Step):
-                raise self.nondeterministic(history, f"a repeated event gave {quoted(each)}")
+        for reply in replayed:
+            if reply.strip() != b"{}" and not isinstance(self.result(child, node, reply), Step):
+                raise self.nondeterministic(history, f"a repeated event gave {quoted(reply)}")
         return line, self.result(child, node, line)
 
     def result(self, child: Child, node: bytes, line: bytes) -> Result:

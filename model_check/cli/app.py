@@ -115,7 +115,7 @@ def _call(command: App | None, args: Sequence[str]) -> object:
     may_clash = flags and {"--", *OPTIONS}.isdisjoint(args)
     own = command.assemble_argument_collection() if command and may_clash else ()
     names = {name for each in own for name in each.names}
-    token = taken_by_command.set([each for each in flags if each in names and "MODEL" in names])
+    token = taken_by_command.set([flag for flag in flags if flag in names and "MODEL" in names])
     try:
         return app(args, exit_on_error=False, print_error=False, result_action="return_value")
     finally:

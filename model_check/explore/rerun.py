@@ -318,7 +318,7 @@ def _same_step(cursor: Cursor, scheduled: ScheduledStep, *, exactly: bool) -> Tr
         return None
     # Unlike ==, repr tells 1 from True, and one order of keys from another.
     distance, step = min(
-        candidates, key=lambda each: (each[0], repr(_json(each[1].event)) != repr(scheduled.event))
+        candidates, key=lambda pair: (pair[0], repr(_json(pair[1].event)) != repr(scheduled.event))
     )
     event_differs, result_differs, alternative_differs, effects_differ = distance
     interrupted = scheduled.fault is not None and not isinstance(step.event, Fail)

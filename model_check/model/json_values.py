@@ -78,7 +78,10 @@ def to_json(value: object) -> Json:
         case tuple() | list() if type(value).__repr__ in (tuple.__repr__, list.__repr__):
             return [to_json(each) for each in value]
         case _ if is_dataclass(value) and not isinstance(value, type):
-            return {**_class_header(value), **_fields(value, [each.name for each in fields(value)])}
+            return {
+                **_class_header(value),
+                **_fields(value, [field.name for field in fields(value)]),
+            }
         case _:
             return {"$repr": _repr(value)}
 
@@ -274,19 +277,19 @@ def changes(before: Json, after: Json, path: str = "") -> list[Change]:
         case {"$": _}, {"$": _} if _has_other_attributes(before, after):
             return _keyed_changes(
                 *(
-                    {f"{path}.{name}".lstrip("."): each[name] for name in _field_names(each)}
-                    for each in (before, after)
+                    {f"{path}.{name}".lstrip("."): side[name] for name in _field_names(side)}
+                    for side in (before, after)
                 )
             )
         case {"$set": list(old)}, {"$set": list(new)}:
             added = [each for each in new if each not in old]
             removed = [each for each in old if each not in new]
             if _by_key(old).keys() == _by_key(new).keys() != set():
-                return _keyed_changes(*(_by_key(each, path) for each in (old, new)))
+                return _keyed_changes(*(_by_key(side, path) for side in (old, new)))
             return [{"path": path, "added": added, "removed": removed}]
         case {"$map": list(old)}, {"$map": list(new)}:
             return _keyed_changes(
-                *({f"{path}[{short(key)}]": each for key, each in pairs} for pairs in (old, new))
+                *({f"{path}[{short(key)}]": item for key, item in pairs} for pairs in (old, new))
             )
         case list(), list() if after[: len(before)] == before:
             return [{"path": path, "added": after[len(before) :], "removed": []}]

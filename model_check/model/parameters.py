@@ -113,7 +113,7 @@ def _reject_unused_names(cls: type[Parameters]) -> None:
     used, pending = set[str](), {"build"}
     while pending:
         used.add(name := pending.pop())
-        for base in (each for each in cls.__mro__ if name in vars(each)):
+        for base in (base for base in cls.__mro__ if name in vars(base)):
             mentioned = _names_in(vars(base)[name])
             pending |= mentioned - used
             if name not in mentioned:  # it does not call the method that it overrides

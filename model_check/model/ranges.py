@@ -409,7 +409,7 @@ def _declared(
 
 def _axes(parameter: str, vary: Vary, options: Sequence[Option]) -> Iterator[Axis]:
     """Yield the axes that a range declares: one for the parameter, or one for each field."""
-    by_field = {each.field: each for each in options if each.parameter == parameter}
+    by_field = {option.field: option for option in options if option.parameter == parameter}
     if not by_field:
         raise UserError(
             f"{parameter} cannot vary, because no command-line option could set it: use an int, "
@@ -431,7 +431,7 @@ def _axes(parameter: str, vary: Vary, options: Sequence[Option]) -> Iterator[Axi
             raise UserError(
                 f"{parameter} has no field {name!r} that can vary{hint}. {HOW_TO_DECLARE}"
             )
-        distinct = [each for index, each in enumerate(settings) if each not in settings[:index]]
+        distinct = [item for index, item in enumerate(settings) if item not in settings[:index]]
         yield Axis(spelling(name or parameter), tuple(distinct), vary.where)
 
 

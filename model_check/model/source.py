@@ -171,7 +171,7 @@ def _named_layers(protocol: Any) -> dict[str, Any]:
     if isinstance(protocol, Roles):
         return dict(protocol.roles)
     values = (
-        {each.name: getattr(protocol, each.name) for each in fields(protocol)}
+        {field.name: getattr(protocol, field.name) for field in fields(protocol)}
         if is_dataclass(protocol)
         else {}
     )

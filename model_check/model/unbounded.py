@@ -43,7 +43,7 @@ def _lifted(model: Model, steps: int) -> Model:
         timer_budgets=frozendict(),
         faults=replace(model.faults, **limits),
         network=replace(model.network, drops=None, resets=resets, capacity=None),
-        requests=tuple(replace(each, per_node=None) for each in model.workloads),
+        requests=tuple(replace(workload, per_node=None) for workload in model.workloads),
     )
     keeps_steps = lifted.discards_ignored or not model.discards_ignored
     return lifted if keeps_steps else replace(lifted, _shows_discards=True)

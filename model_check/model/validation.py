@@ -75,7 +75,7 @@ def _types(model: "Model") -> Iterator[str]:
     is_valid = {
         "network": isinstance(model.network, Network),
         "faults": isinstance(model.faults, Faults),
-        "requests": requests is None or all(isinstance(each, Requests) for each in workloads),
+        "requests": requests is None or all(isinstance(load, Requests) for load in workloads),
         "rounds": isinstance(model.rounds, UnboundedRounds | None),
     }
     for name, valid in is_valid.items():
@@ -150,9 +150,13 @@ def _roles(model: "Model") -> Iterator[str]:
     observed = model.observe if isinstance(model.observe, Mapping) else ()
     references = [
         *((f"{what}=", nodes) for what, nodes in _selections(model) if is_role(nodes)),
-        *(("symmetry=", each) for each in model.symmetry if is_role(each)),
-        *((f"bound {each.name!r}", each.role) for each in model.bounds if each.role is not None),
-        *((f"property {each.name!r}", role) for each in model.properties for role in each.roles),
+        *(("symmetry=", labels) for labels in model.symmetry if is_role(labels)),
+        *(
+            (f"bound {bound.name!r}", bound.role)
+            for bound in model.bounds
+            if bound.role is not None
+        ),
+        *((f"property {prop.name!r}", role) for prop in model.properties for role in prop.roles),
         *(("observe=", each) for each in observed),
     ]
     roles = [*model.roles]
@@ -166,7 +170,7 @@ def _names(model: "Model") -> Iterator[str]:
     """The names of nodes and of properties."""
     nodes, kind = model.nodes, type(model.protocol).__name__
     for what, chosen in _selections(model):
-        if unknown := [each for each in model.select(chosen) if each not in nodes]:
+        if unknown := [node for node in model.select(chosen) if node not in nodes]:
             known = ", ".join(map(str, nodes))
             yield f"{what} go to unknown nodes: {unknown}; the nodes are {known}"
     for what, chosen in _selections(model):

@@ -84,10 +84,10 @@ def instance(system: System, **numbers: int | None) -> Scope:
         )
     functions = {
         name: {
-            row: sum(row) % sizes[each.result]
-            for row in product(*(range(sizes[sort]) for sort in each.sorts))
+            row: sum(row) % sizes[function.result]
+            for row in product(*(range(sizes[sort]) for sort in function.sorts))
         }
-        for name, each in system.functions.items()
+        for name, function in system.functions.items()
     }
     choices = (_assignments(_constants(system, sort), size) for sort, size in sizes.items())
     errors: list[FalseAxiomError] = []
@@ -225,7 +225,7 @@ def interpreted(system: System, text: str) -> Scope:
         given = msgspec.json.decode(text, type=_Interpretation)
     except msgspec.DecodeError as error:
         raise ModelError(f"{where} is invalid: {error}") from None
-    rigid = {name: each for name, each in system.rigid.items() if not name.endswith(LE)}
+    rigid = {name: symbol for name, symbol in system.rigid.items() if not name.endswith(LE)}
     symbols: dict[str, AnySymbol] = {**rigid, **system.functions}
     sorts = {sort.__name__: sort for sort in system.sorts}
     if given.sizes.keys() != sorts.keys() or given.tuples.keys() != symbols.keys():
@@ -239,7 +239,7 @@ def interpreted(system: System, text: str) -> Scope:
         scope = Scope(system, sizes, {x: frozenset(given.tuples[x]) for x in rigid}, graphs)
     except FalseAxiomError as error:
         raise ModelError(str(error)) from None
-    actions = {each.name: each for each in (system.initial, *system.actions.values())}
+    actions = {action.name: action for action in (system.initial, *system.actions.values())}
     choices: dict[str, Choices] = {}
     for name, listed in given.choices.items():
         if name not in actions or not all(

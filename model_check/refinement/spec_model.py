@@ -88,7 +88,7 @@ def _model(protocol: "SpecProtocol", name: str) -> Model:
         observe=lambda state: state,
         assumptions=tuple(describe_instance(scope, protocol.elements)),
         _warnings=system.warnings,
-        expected_actions=tuple(f"fire {each}" for each in system.actions),
+        expected_actions=tuple(f"fire {action}" for action in system.actions),
     )
 
 
@@ -102,12 +102,12 @@ class SpecProtocol(Protocol[Any, Never]):
         self.elements = elements_of(scope)
         system, actions = scope.system, scope.system.actions.values()
         self._state = _record(system.name, system.state)
-        self._symbols = [_Names(self.elements, each) for each in system.state.values()]
+        self._symbols = [_Names(self.elements, symbol) for symbol in system.state.values()]
         self._steps = {
-            each.name: _record(each.name, map(own_name, each.inputs)) for each in actions
+            action.name: _record(action.name, map(own_name, action.inputs)) for action in actions
         }
         self._inputs = {
-            each.name: [_Names(self.elements, x) for x in each.inputs] for each in actions
+            action.name: [_Names(self.elements, x) for x in action.inputs] for action in actions
         }
         self._records: dict[State, Any] = {}
         self._states: dict[Any, State] = {}

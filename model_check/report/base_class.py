@@ -26,7 +26,7 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
 
     ``base_of`` returns the built-in protocol that a class changes, if any.
     """
-    kinds = [type(each) for each in layers(model.protocol)]
+    kinds = [type(layer) for layer in layers(model.protocol)]
     changed = [(kind, base) for kind in kinds if (base := base_of(kind))]
     kind, base = changed[0] if changed else (kinds[0], None)
     steps = report.trace.steps if report.violated and report.trace else []
@@ -35,14 +35,14 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
         return report
     if kind.__name__ not in model.name:
         report = report.replace(name=f"{kind.__name__} ({model.name})")
-    rules = [each.name for each in overrides(kind) if not issubclass(base, each.owner)]
+    rules = [rule.name for rule in overrides(kind) if not issubclass(base, rule.owner)]
     if not report.violated:
         report = report.replace(warnings=(*report.warnings, *_misspelt(kind, base, rules)))
     if not (report.violated and report.trace and rules):
         return report
     restored = f"{base.__name__}.{rules[0]}" if len(rules) == 1 else base.__name__
     number, difference = _difference(model, kind, base, report.trace)
-    differing = _own_line([each for each in steps if each.number == number])
+    differing = _own_line([step for step in steps if step.number == number])
     override = differing or location_of_rules(kind, Path.cwd())
     replaced = f" in place of {Path(override.file).name}:{override.line}" if override else ""
     return report.replace(
@@ -53,9 +53,9 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
 
 def _misspelt(kind: type, base: type, rules: Sequence[str]) -> Iterator[str]:
     """Warn about a new method that the subclass never mentions, if it was meant as an override."""
-    added = [each for each in kind.__mro__ if not issubclass(base, each)]
+    added = [owner for owner in kind.__mro__ if not issubclass(base, owner)]
     methods = {name: x for each in added for name, x in vars(each).items() if isfunction(x)}
-    mentioned = {name for each in methods.values() for name in each.__code__.co_names}
+    mentioned = {name for method in methods.values() for name in method.__code__.co_names}
     for name in methods:
         if not (name.startswith("_") or name in mentioned or hasattr(base, name)):
             hint = suggestion(name, dir(base))

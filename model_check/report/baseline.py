@@ -134,7 +134,7 @@ def _entry(report: Report) -> Entry:
         return Entry(paxiom_version(), claim, {EXHAUSTED: exhausted, "reached": reached})
     assert report.counts
     counts = {name: getattr(report.counts, name) for name in COUNT_FIELDS}
-    verdicts = {each.name: each.verdict.name for each in report.parts}
+    verdicts = {part.name: part.verdict.name for part in report.parts}
     model = msgspec.to_builtins(report.model)
     model["assumptions"].pop("audit", None)  # the number of checks is not part of the claim
     return Entry(

@@ -60,11 +60,11 @@ def _suite(suite: Report) -> ET.Element:
     properties = ET.SubElement(element, "properties")
     for name, value in metadata(suite).items():
         ET.SubElement(properties, "property", name=plain_lines(name), value=plain_lines(value))
-    element.extend([_case(suite, each) for each in suite.parts or (suite,)])
+    element.extend([_case(suite, part) for part in suite.parts or (suite,)])
     for name, path in TOTALS.items():
         element.set(name, str(len(element.findall(path))))
     if suite.warnings:
-        text = "\n".join(f"warning: {each}" for each in suite.warnings)
+        text = "\n".join(f"warning: {warning}" for warning in suite.warnings)
         ET.SubElement(element, "system-out").text = plain_lines(text)
     return element
 

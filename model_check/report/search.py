@@ -164,7 +164,7 @@ def _conclusion(
         return f"no violation in {walks}; nothing is claimed about the states not visited", ""
     if result.inexact:
         return "no violation in a complete search within these bounds and assumptions", ""
-    is_liveness = any(each.kind.is_liveness for each in model.all_properties)
+    is_liveness = any(prop.kind.is_liveness for prop in model.all_properties)
     where = "every reachable state" + (" and fair behaviour" if is_liveness else "")
     limits = "bounds and assumptions" if summary.assumptions else "bounds"
     properties = count(len(model.all_properties), "property", "properties")

@@ -60,9 +60,9 @@ def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[s
             weak.append("noticing a broken connection")
         if model.faults.allow_recovery:
             (weak if phase.fair_restarts else unfair).append("restarts")
-        for each in phase.workloads:
-            repeated = phase.synchrony is not None and not each.per_node
-            to = f" to {' and '.join(phase.select(each.nodes))}" if phase.workloads[1:] else ""
+        for workload in phase.workloads:
+            repeated = phase.synchrony is not None and not workload.per_node
+            to = f" to {' and '.join(phase.select(workload.nodes))}" if phase.workloads[1:] else ""
             (weak if repeated else unfair).append(f"client requests{to}")
         optional = {
             "faults": phase.faults.limits,
@@ -75,7 +75,9 @@ def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[s
         groups = {"weak": weak, "strong": list[str](), "none": unfair, "as declared": list[str]()}
         for strength, name in _timer_fairness(phase, timers):
             groups[strength].append(name)
-        listed = (f"{each} for {', '.join(names)}" for each, names in groups.items() if names)
+        listed = (
+            f"{strength} for {', '.join(names)}" for strength, names in groups.items() if names
+        )
         yield prefix + "; ".join(listed)
         if phase.rounds:
             yield "modulo rounds"

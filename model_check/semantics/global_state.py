@@ -495,7 +495,7 @@ def state_at_gst(model: Model, state: GlobalState) -> GlobalState:
     """Return the initial state of ``model.after_gst`` if GST occurs in ``state``."""
     assert model.after_gst
     ops_after_gst = {op for op, _ in initial_budgets(model.after_gst).left}
-    left = frozenset(each for each in state.budgets.left if each[0] in ops_after_gst)
+    left = frozenset(budget for budget in state.budgets.left if budget[0] in ops_after_gst)
     history = state.history if model.after_gst.has_monitor else None
     must_arrive = (each for each in state.flight if not isinstance(each[0], OptionalEnvelope))
     flight = frozenset(() if model.empty_at_gst else must_arrive)

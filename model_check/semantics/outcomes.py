@@ -539,8 +539,8 @@ def _run(
         step = checked_step(model, local.role, describe_call, each)
         if model.faults.byzantine:
             _require_sent_to_all(model, node, describe_call, step.effects)
-        sends = (Emitted(node, each) for each in step.effects if isinstance(each, Send))
-        keeps_order = ordered and any(is_watched(model, each) for each in sends)
+        sends = (Emitted(node, effect) for effect in step.effects if isinstance(effect, Send))
+        keeps_order = ordered and any(is_watched(model, send) for send in sends)
         effects = step.effects if keeps_order else sort_concurrent(model.nodes, step.effects)
         step = step if effects is step.effects else Step(step.state, effects)
         if not isinstance(result, Choice):
@@ -654,13 +654,15 @@ def partial_effects(effects: tuple[Effect, ...]) -> Iterator[tuple[Effect, ...]]
     for batch in _batches(effects):
         yield before
         if len(batch) > 1:
-            receivers = [each.to if isinstance(each, Send) else None for each in batch]
+            receivers = [effect.to if isinstance(effect, Send) else None for effect in batch]
             channels = [
                 [index for index, to in enumerate(receivers) if to == receiver]
                 for receiver in _channels(batch)
             ]
-            prefixes = ([each[:length] for length in range(len(each) + 1)] for each in channels)
-            selections = sorted(sorted(chain(*each)) for each in product(*prefixes))
+            prefixes = (
+                [channel[:length] for length in range(len(channel) + 1)] for channel in channels
+            )
+            selections = sorted(sorted(chain(*selection)) for selection in product(*prefixes))
             for indexes in sorted(selections, key=len)[1:-1]:
                 yield (*before, *[batch[index] for index in indexes])
         before += batch
@@ -876,15 +878,15 @@ def _require_sent_to_all(
     already sent it to all other nodes.
     """
     receivers = defaultdict[Hashable, set[NodeId]](set)
-    for each in effects:
-        if isinstance(each, Send) and isinstance(each.message, model.broadcast_types):
-            receivers[each.message].add(each.to)
+    for effect in effects:
+        if isinstance(effect, Send) and isinstance(effect.message, model.broadcast_types):
+            receivers[effect.message].add(effect.to)
     for message, reached in receivers.items():
         if missing := sorted(set(model.protocol.others(node)) - reached):
             owner = next(
-                each
-                for each in model.protocols
-                if isinstance(message, getattr(each, "broadcast_types", ()))
+                protocol
+                for protocol in model.protocols
+                if isinstance(message, getattr(protocol, "broadcast_types", ()))
             )
             raise ModelError(
                 f"{describe_call()}: {kind_name(message)} is not sent to {', '.join(missing)}: "

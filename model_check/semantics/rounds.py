@@ -80,9 +80,7 @@ def _is_annotated(marker: str, hint: Any) -> bool:
 @cache
 def _hints_of_fields(kind: Any) -> dict[str, Any]:
     """Return the fields of a dataclass or named tuple with their hints; other types have none."""
-    names = (
-        [each.name for each in fields(kind)] if is_dataclass(kind) else getattr(kind, "_fields", ())
-    )
+    names = [f.name for f in fields(kind)] if is_dataclass(kind) else getattr(kind, "_fields", ())
     namespace = {
         each.__name__: each
         for each in (*vars(kind).values(), *kind.__mro__)

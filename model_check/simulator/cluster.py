@@ -187,7 +187,7 @@ class Machine:
         if content is None:
             content = self.simulation.world.random.choice(self.disk.versions or [b""])
         sequence = self.read(content).sequence
-        peers = [each for each in self.simulation.machines.values() if each.process]
+        peers = [machine for machine in self.simulation.machines.values() if machine.process]
         if any(each.peer_sequences.get((self.name, 0), 0) > sequence for each in peers):
             self.restored = sequence
             self.restart_with(content, RolledBackError)

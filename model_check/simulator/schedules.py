@@ -145,9 +145,9 @@ def run(
             return
         faults.append((world.now, entry.fault, machine.name))
         affected = machines if entry.fault in EVERYWHERE else [machine]
-        for each in affected:
-            if each is machine or simulation.inject(entry.fault, each):
-                world.call_at(world.now + entry.seconds * world.random.uniform(0.8, 1), each.heal)
+        for target in affected:
+            if target is machine or simulation.inject(entry.fault, target):
+                world.call_at(world.now + entry.seconds * world.random.uniform(0.8, 1), target.heal)
 
     entries = schedule(cluster.service, seed) if entries is None else entries
     for each in entries:
@@ -164,5 +164,5 @@ def run(
     simulation.heal()
     recorder = simulation.recorder
     return SimulationResult(
-        simulation, faults, recorder.check(), [recorder.calls[each] for each in final]
+        simulation, faults, recorder.check(), [recorder.calls[call] for call in final]
     )

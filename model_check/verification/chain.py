@@ -65,7 +65,7 @@ def chain_report(
         if abstraction := _abstraction_of(system):
             yield _abstraction_link(system, abstraction, options, on_progress)
         if unrefined and unrefined.properties:
-            names = ", ".join(each.name for each in unrefined.all_properties)
+            names = ", ".join(prop.name for prop in unrefined.all_properties)
             claim = f"{unrefined.protocol_name} satisfies {names}."
             title = "the model's own properties hold"
             yield _link(title, search(unrefined), ("assumed", SEARCHED), claim=claim)
@@ -73,7 +73,7 @@ def chain_report(
     numbered = enumerate(links(), start=1)
     chain = all_of(name, (link.replace(name=f"link {n}, {link.name}") for n, link in numbered))
     if not chain:
-        failed = next(each for each in chain.parts if each.verdict is chain.verdict)
+        failed = next(link for link in chain.parts if link.verdict is chain.verdict)
         return chain.replace(summary=f"{failed.name}: {failed.summary}")
     model = chain.parts[0].model
     assert model is not None
@@ -92,14 +92,14 @@ def _link(name: str, report: Report, *rows: Row, claim: str = "") -> Report:
 
 
 def _refinement_link(model: Model, system: System, search: Callable[[Model], Report]) -> Report:
-    names = {each.name for each in model.properties}
+    names = {prop.name for prop in model.properties}
     if missing := [name for name in required(system) if name not in names]:
         raise UserError(f"{model.name} refines {system.name}, but lacks the property {missing[0]}")
     report, protocol = search(model), model.protocol_name
     mapping = "the refinement mapping gives the spec's relations their intended meaning"
     rows = [("assumed", f"{SEARCHED}; {mapping}")]
-    vacuous = {each.name for each in report.parts if each.verdict is Verdict.VACUOUS}
-    if empty := [each for each in must_be_non_empty(system) if non_empty_name(each) in vacuous]:
+    vacuous = {part.name for part in report.parts if part.verdict is Verdict.VACUOUS}
+    if empty := [name for name in must_be_non_empty(system) if non_empty_name(name) in vacuous]:
         advice = f"the monitor does not record them for {protocol} ({OUTPUT_HINT})"
         rows.append(
             ("empty", f"in every state: {', '.join(empty)}. The bounds are too small, or {advice}.")
@@ -127,7 +127,7 @@ def _axioms_link(
     system: System, sizes: Sizes, options: Options, on_progress: ProgressCallback
 ) -> Report:
     """Check that each axiom is an instance of its theorem, and prove that theorem."""
-    scopes = {size: each for size, each in sizes.items() if isinstance(each, Scope)}
+    scopes = {size: scope for size, scope in sizes.items() if isinstance(scope, Scope)}
 
     def axioms() -> Iterator[Report]:
         yield from (_axiom(system, scopes, name, options) for name in system.axioms)
@@ -141,7 +141,7 @@ def _axioms_link(
         "at other sizes than in link 1, the code uses these quorums; the theorems' hypotheses also "
         f"hold at the sizes that were not checked; {proofs.SOLVERS}"
     )
-    unproved = ", ".join(each.name for each in report.parts if not each)
+    unproved = ", ".join(part.name for part in report.parts if not part)
     return _link(
         "the axioms of the spec hold",
         report.replace(summary=f"not established: {unproved}" if unproved else ""),

@@ -75,12 +75,12 @@ def inference_report(
             stopped=stopped,
             seconds=inference.seconds,
         )
-    names = (each.replace("_", " ") for each in source.methods)
+    names = (method.replace("_", " ") for method in source.methods)
     invariants = {**spec.system.invariants, **dict(zip(names, inference.lemmas, strict=True))}
     system = replace(spec.system, invariants=invariants)
     report = spec_report(name, system, options, on_progress, audit=audit)
     found = f"{lemmas}; to keep them, {paste}" if report else lemmas
-    rows = (each for each in report.rows if each[0] != "try")  # which suggests inference
+    rows = (row for row in report.rows if row[0] != "try")  # which suggests inference
     return report.replace(
         rows=(*rows, ("inferred", found if snippet else "no lemma: it is already inductive")),
         details=(*report.details, searched),

@@ -87,12 +87,12 @@ def spec_report(
     if blamed:  # initial() is at fault, so counterexamples may lie in instances without a behaviour
         parts = (x.replace(verdict=Verdict.VACUOUS) if _is_refuted(x) else x for x in report.parts)
         report = report.replace(parts=tuple(parts), verdict=Verdict.VACUOUS)
-    guards = (f"the guard of initial() {text(each)}" for each in system.initial.guards)
+    guards = (f"the guard of initial() {text(guard)}" for guard in system.initial.guards)
     rows = [
         ("actions", ", ".join(system.actions)),
         ("assumed", "; ".join(["the axioms", *guards, INDUCTION, SOLVERS])),
     ]
-    if not all(each.outcome is ProofOutcome.PROVED for each in proofs):
+    if not all(proof.outcome is ProofOutcome.PROVED for proof in proofs):
         command = f"paxiom prove {shlex.quote(name)} --infer"
         rows.append(("try", f"{command} searches for the missing invariants, or for a bug"))
     report = report.replace(rows=tuple(rows), warnings=tuple(warnings))
@@ -124,10 +124,10 @@ def _summarized(report: Report, proofs: list[Proof], total: int, options: Option
         f"{sum(map(bool, proofs))} of {count(total, 'obligation')} proved {by_solvers(options)}"
     )
     if all(proofs) and not report:  # the other failures have to be named
-        first = next(each for each in report.parts if each.verdict is report.verdict)
+        first = next(part for part in report.parts if part.verdict is report.verdict)
         summary += f", but {first.name.removeprefix(POSSIBLE)}: {first.summary}"
     rows = report.rows
-    if cyclic := next((each for each in proofs if each.cycle), None):
+    if cyclic := next((proof for proof in proofs if proof.cycle), None):
         cycle = ", ".join(map(str, cyclic.cycle))
         rows += (("not in EPR", f"for example {cyclic.obligation.name}: {cycle}"),)
     details = [("decidable", f"{sum(not x.cycle for x in proofs)} of {total:,} in EPR")]

@@ -99,8 +99,10 @@ class Sampler:
         self._circuit = circuit = Circuit(system, sizes)
         circuit.tables |= circuit.declare(system.initial.inputs)
         circuit.require(circuit.literal(conjunction(*system.initial.guards)))
-        cells = sum(prod(shape_of(each, sizes)) for each in all_symbols(system).values())
-        rows = [prod(sizes[type(p)] for p in each.parameters) for each in system.actions.values()]
+        cells = sum(prod(shape_of(symbol, sizes)) for symbol in all_symbols(system).values())
+        rows = [
+            prod(sizes[type(p)] for p in action.parameters) for action in system.actions.values()
+        ]
         width = min(WORDS_PER_STEP // max(cells, 1), WORDS_PER_ACTION // max(rows, default=1))
         self.width = min(max(width, MIN_WIDTH), MAX_WIDTH)
 

@@ -259,7 +259,7 @@ class Search:
     # --- lemmas --------------------------------------------------------------------------------
 
     def _search(self, level: Level) -> StopReason | None:
-        self._samples[:] = [each for each in self._samples if each not in self._assumed]
+        self._samples[:] = [sample for sample in self._samples if sample not in self._assumed]
         self._assumed.clear()
         separator = None
         while True:
@@ -354,7 +354,7 @@ class Search:
         lemmas = {text(each): each for each in self._attempted}  # the report may not list them
         attempted = replace(self.system, invariants={**self.system.invariants, **lemmas})
         systems = (self.system, attempted) if lemmas else (self.system,)
-        cycles = (cycle(system, each) for system in systems for each in obligations(system))
+        cycles = (cycle(system, goal) for system in systems for goal in obligations(system))
         return next(filter(None, cycles), ())
 
     def prove_candidates(self) -> None:

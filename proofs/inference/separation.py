@@ -90,7 +90,7 @@ class Sample:
         for row, fact in zip(facts, ordered, strict=True):
             row[PREDICATE], row[SIGN] = predicates.index(fact.predicate), -fact.negated
             row[ARITY] = len(fact.elements)
-            row[ARGUMENTS:][: row[ARITY]] = [elements.index(each) for each in fact.elements]
+            row[ARGUMENTS:][: row[ARITY]] = [elements.index(element) for element in fact.elements]
         blocks = Blocks.of([self._table(each) for each in predicates])
         sizes = np.tile(_sizes_of(elements, self.states.sizes), (self.states.width, 1))
         matches = kernels.find_matches(facts, *blocks, sizes, limit, seed)
@@ -114,7 +114,7 @@ def distinct(
     """Keep the first of any predicates that agree on random states."""
     symbols = all_symbols(system)
     tables: Tables = {
-        k: random_table(each, sizes, FINGERPRINT_WIDTH, rng) for k, each in symbols.items()
+        k: random_table(symbol, sizes, FINGERPRINT_WIDTH, rng) for k, symbol in symbols.items()
     }
     noise = States(sizes, tables, FINGERPRINT_WIDTH)
     kept: dict[object, Predicate] = {}
@@ -171,14 +171,14 @@ class Separator:
     def _facts(self, state: States, elements: list[Element], edges: Edges | None) -> Table:
         """Return the facts of a state, cheapest first, as the kernels expect them."""
         alternations = dict.fromkeys(each.edges for each in self.predicates)
-        allowed = {each for each in alternations if edges is None or is_stratified(edges, each)}
+        allowed = {edge for edge in alternations if edges is None or is_stratified(edges, edge)}
         columns = ARGUMENTS + max(len(each.variables) for each in self.predicates)
         parts = []
         for number, predicate in enumerate(self.predicates):
             if predicate.edges not in allowed:
                 continue
             table = state.table(predicate.body, predicate.variables)[..., 0]
-            offsets = [elements.index((type(each), 0)) for each in predicate.variables]
+            offsets = [elements.index((type(variable), 0)) for variable in predicate.variables]
             for value, cost in zip((TRUE, FALSE), predicate.costs, strict=True):
                 if cost is not None:
                     cells = np.argwhere(table == value)

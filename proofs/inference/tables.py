@@ -93,10 +93,10 @@ def _tables_of(system: System) -> Iterator[tuple[Sequence[type[Sort]], int]]:
         for part in (part for formula in formulas for part in walk(formula)):
             yield [type(each) for each in dict.fromkeys(free_variables(part, fixed))]
 
-    yield from ((each.columns, MAX_CELLS) for each in all_symbols(system).values())
+    yield from ((symbol.columns, MAX_CELLS) for symbol in all_symbols(system).values())
     for action in (system.initial, *system.actions.values()):
-        updates = axes((each.body for each in action.updates.values()), action.parameters)
-        symbols = (each.columns for each in action.symbols)
+        updates = axes((update.body for update in action.updates.values()), action.parameters)
+        symbols = (symbol.columns for symbol in action.symbols)
         parameters = [type(each) for each in action.parameters]
         yield from ((x, MAX_CELLS) for x in (parameters, *symbols, *axes(action.guards), *updates))
     properties = (*system.axioms.values(), *system.inductive.values())

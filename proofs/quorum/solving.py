@@ -47,7 +47,7 @@ class Regions:
             for each in self.all
             if statement.weighted
         }
-        self.numbers = {each: z3.Int(each, context) for each in statement.numbers}
+        self.numbers = {number: z3.Int(number, context) for number in statement.numbers}
 
     def label(self, region: Region) -> str:
         """Return the names of the sets that a region lies in."""

@@ -136,7 +136,7 @@ class Compiler:
     def _loops(self, variables: Terms, parts: Sequence[Formula]) -> str:
         """Return the code that loops over the values of ``variables`` satisfying all ``parts``."""
         code, remaining = " for _ in (0,)", list(parts)
-        unbound: Unbound = {id(each): each for each in variables}
+        unbound: Unbound = {id(variable): variable for variable in variables}
         while True:
             ready = [
                 each for each in remaining if not _unbound_among(free_variables(each), unbound)

@@ -130,15 +130,15 @@ def _letters(spec: Spec) -> Counter[tuple[Place, str]]:
     uses: list[tuple[Place, Sort]] = [(type(each), each) for each in parameters]
     for formula in (*system.inductive.values(), *guards):
         uses += _places(formula)
-    return Counter((place, each.name) for place, each in uses if len(each.name) == 1)
+    return Counter((place, use.name) for place, use in uses if len(use.name) == 1)
 
 
 def _places(formula: Formula) -> Iterator[tuple[Place, Sort]]:
     """Yield the variables of a formula with their sorts, and with their places in atoms."""
-    yield from ((type(each), each) for each in _bound_in(formula))
-    for atom in (each for each in walk(formula) if isinstance(each, Holds)):
+    yield from ((type(variable), variable) for variable in _bound_in(formula))
+    for atom in (part for part in walk(formula) if isinstance(part, Holds)):
         terms = enumerate(atom.terms)
-        yield from (((atom.symbol.name, at), each) for at, each in terms if each.arguments is None)
+        yield from (((atom.symbol.name, at), term) for at, term in terms if term.arguments is None)
 
 
 def _bound_in(formula: Formula) -> list[Sort]:
@@ -149,7 +149,7 @@ def _bound_in(formula: Formula) -> list[Sort]:
 def _numbered(sort: type[Sort], number: int, letters: list[str], taken: set[str]) -> list[str]:
     """Name variables of a sort after one of its letters or after the sort: n1, n2 and so on."""
     word = re.sub("(?<=[a-z])(?=[A-Z])", "_", sort.__name__).lower()
-    stem = next((each for each in (*letters, word[0]) if each not in taken), word)
+    stem = next((letter for letter in (*letters, word[0]) if letter not in taken), word)
     separator = "_" if stem[-1].isdigit() else ""
     names = [f"{stem}{separator}{at}" for at in range(1, number + 1)] if number > 1 else [stem]
     return [_unused(each, taken) for each in names]
@@ -278,14 +278,14 @@ class _Writer:
         self.names, reserved = {}, {"self", *map(self.file.name_of, sorts), *self.file.globals}
 
         def fit(variable: Sort, letter: str) -> int:
-            atoms = (at for at, each in places if each is variable and isinstance(at, tuple))
+            atoms = (at for at, place in places if place is variable and isinstance(at, tuple))
             return sum(self.letters[place, letter] for place in atoms)
 
         for sort in sorts:
             own = [each for each in variables if type(each) is sort]
             taken = {*reserved, *self.names.values()}
             letters = [name for (place, name), _ in self.letters.most_common() if place is sort]
-            free = [each for each in letters if each not in taken]
+            free = [letter for letter in letters if letter not in taken]
             if len(free) < len(own):
                 self.names.update(zip(own, _numbered(sort, len(own), free, taken), strict=True))
                 continue

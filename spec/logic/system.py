@@ -379,7 +379,7 @@ class Spec(metaclass=SpecType):
             sorts=tuple(sorts),
             relations={each.name: each for each in named if isinstance(each, Relation)},
             rigid={each.name: each for each in named if isinstance(each, Rigid)}
-            | {each.name: each for each in map(order_of, ordered)},
+            | {order.name: order for order in map(order_of, ordered)},
             functions={each.name: each for each in functions if not isinstance(each, Variable)},
             axioms=orders | axioms,
             initial=self._initial(),
@@ -503,11 +503,11 @@ class Spec(metaclass=SpecType):
         # Keep the order of declaration. Undeclared symbols come last, and are rejected later.
         updates = {name: updates[name] for name in vars(self) if name in updates} | updates
         action = self._completed("initial", Action(given.guards, updates, INITIALLY), inputs)
-        for each in vocabulary(conjunction(*action.guards)):
-            if isinstance(each, tuple) and each[0] in empty:
+        for symbol in vocabulary(conjunction(*action.guards)):
+            if isinstance(symbol, tuple) and symbol[0] in empty:
                 raise LogicError(
-                    f"{where} constrains {each[0]}, which starts empty because it has no update: "
-                    f"add self.{each[0]}.arbitrary() to then(...)"
+                    f"{where} constrains {symbol[0]}, which starts empty because it has no update: "
+                    f"add self.{symbol[0]}.arbitrary() to then(...)"
                 )
         return replace(action, guards=tuple(map(action.after, action.guards)))
 

@@ -68,7 +68,7 @@ def uncalled(spec: type, usage: Usage) -> Iterator[tuple[str, set[str]]]:
     members = [(owner, *each) for owner in spec.__mro__ for each in vars(owner).items()]
     mentions = {id(member): _names_in(member) for *_, member in members}
     used = {
-        each for _, name, member in members for each in mentions[id(member)] - {name}
+        caller for _, name, member in members for caller in mentions[id(member)] - {name}
     } - BUILDERS
     for owner, name, member in members:
         is_spare = owner.__module__.startswith("paxiom.") or name.startswith("_") or name in used

@@ -88,7 +88,7 @@ def raft_replica(
     """
     return RaftReplica(
         term,
-        tuple(Entry(*each) for each in log),
+        tuple(Entry(*entry) for entry in log),
         commit,
         commit if applied is None else applied,
         frozenset(PeerProgress(*each) for each in progress) if leads else None,

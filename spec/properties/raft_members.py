@@ -67,7 +67,7 @@ class MemberReplica(raft.RaftReplica):
         The node must be a voter, or have been one until a change that it does not know to be
         committed.
         """
-        is_committed = not any(isinstance(each, ConfigEntry) for each in self.log[self.commit :])
+        is_committed = not any(isinstance(entry, ConfigEntry) for entry in self.log[self.commit :])
         in_force = self.configurations[-1 if is_committed else -2 :]
         return (
             any(self.node in voters for each in in_force for voters in each.voters)

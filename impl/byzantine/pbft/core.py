@@ -362,7 +362,7 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
             commits = entry.commits | {replica.id}
             entry = replace(entry, phase=Phase.PREPARED, prepares=frozenset(), commits=commits)
             proof = Prepared(entry.view, entry.slot, entry.request)
-            others = frozenset(each for each in replica.prepared if each.slot != entry.slot)
+            others = frozenset(cert for cert in replica.prepared if cert.slot != entry.slot)
             replica = replace(replica, prepared=others | {proof})
             commit = Commit(entry.view, entry.slot, entry.request)
             effects = self.send_to_others(replica, commit)
@@ -428,9 +428,9 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
             restored.state,
             stable=stable,
             log=frozenset(each for each in replica.log if each.slot > stable.slot),
-            prepared=frozenset(each for each in replica.prepared if each.slot > stable.slot),
+            prepared=frozenset(cert for cert in replica.prepared if cert.slot > stable.slot),
             checkpoints=frozenset(
-                each for each in replica.checkpoints if each[1].slot > stable.slot
+                checkpoint for checkpoint in replica.checkpoints if checkpoint[1].slot > stable.slot
             ),
         )
         return Step(after, restored.effects)

@@ -202,7 +202,7 @@ class ViewChanges(NormalCase):
 
     def enter_view(self, replica: Replica, message: NewView) -> Step[Replica]:
         """Adopt the latest checkpoint, and accept all proposals (PBFT 4.4)."""
-        stable: Stable = max((each.stable for _, each in message.reports), key=lambda s: s.slot)
+        stable: Stable = max((report.stable for _, report in message.reports), key=lambda s: s.slot)
         adopted = self.adopt(replica, stable)
         after = replace(in_view(adopted.state, message.view), active=True, log=frozenset())
         effects = list(adopted.effects)

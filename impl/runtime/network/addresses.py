@@ -71,7 +71,7 @@ def certified_name(transport: Any) -> str | None:
     """
     if not (certificate := transport.get_extra_info("peercert")):
         return None
-    name = dict(pair for each in certificate["subject"] for pair in each).get("commonName")
+    name = dict(pair for part in certificate["subject"] for pair in part).get("commonName")
     authorities = transport.get_extra_info("sslcontext").get_ca_certs()
-    is_direct = any(each["subject"] == certificate["issuer"] for each in authorities)
+    is_direct = any(ca["subject"] == certificate["issuer"] for ca in authorities)
     return name if is_direct else f"{name} (issued by a CA that is not in ca.pem)"

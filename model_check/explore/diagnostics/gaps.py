@@ -31,7 +31,7 @@ def gaps_in(model: Model, result: Result) -> Iterator[Gap]:
     """Yield the gaps that the actions and the temporal properties of a result show."""
     is_empty = all(prop.kind is Kind.REACHABLE for prop in model.all_properties)
     yield Gap("there is no property to check: only exceptions in handlers were checked", is_empty)
-    yield from (Gap(each, is_open=True) for each in model._warnings)
+    yield from (Gap(warning, is_open=True) for warning in model._warnings)
     actions = result.actions
     for fault in model.faults.limits:
         happened = fault.label in actions or any(at.endswith(f", {fault.label}") for at in actions)
@@ -40,7 +40,7 @@ def gaps_in(model: Model, result: Result) -> Iterator[Gap]:
     if model.faults.allow_recovery:
         yield Gap("no node ever restarted after a crash", "recover" not in actions)
     if model.network.lossy:
-        is_lost = any(each.startswith("lose ") for each in actions)
+        is_lost = any(action.startswith("lose ") for action in actions)
         yield Gap("the network may lose messages, but none was ever lost", not is_lost)
     for name in (*model.expected_actions, *actions):  # another configuration may expect one
         yield Gap(f"expected action never taken: {name}", name not in actions)

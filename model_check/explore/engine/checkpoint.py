@@ -149,7 +149,7 @@ class Checkpoint:
                 for s in search.store.shards
             ],
             "capacity": search.capacity,
-            "deferred": [each.tolist() for each in search.deferred_items()],
+            "deferred": [item.tolist() for item in search.deferred_items()],
             "message_subjects": _message_subjects(search.model),
             "depth": search.depth,
             "length": search.length,

@@ -98,13 +98,13 @@ class MessageChecker:
             (len(self._tables.objects.envelopes) + 1, len(distinct), len(distinct)),
         )
         _, firsts, inverse = np.unique(keys, return_index=True, return_inverse=True)
-        columns = (each[firsts].tolist() for each in (envelopes, senders, receivers))
+        columns = (array[firsts].tolist() for array in (envelopes, senders, receivers))
         projections = []
         for nodes, envelope, *ends in zip(observed[rows[firsts]].tolist(), *columns, strict=True):
             read = [each if slot in ends else None for slot, each in enumerate(nodes)]
             projections.append(Projection(tuple(read), (envelope,)))
         for rank in ranks:
-            violated = np.array([self._is_violated(rank, each) for each in projections], np.bool_)
+            violated = np.array([self._is_violated(rank, row) for row in projections], np.bool_)
             yield from ((rank, row) for row in np.unique(rows[violated[inverse]]).tolist())
 
     def _is_violated(self, rank: int, projection: Projection) -> bool:

@@ -145,7 +145,7 @@ def compose_state(tables: Tables, numbers: list[int], inboxes: list[list[int]]) 
 
 
 def _messages_in_flight(tables: Tables, inboxes: list[list[int]]) -> Flight:
-    envelopes = [tables.objects.envelopes[each] for inbox in inboxes for each in inbox]
+    envelopes = [tables.objects.envelopes[number] for inbox in inboxes for number in inbox]
     if tables.model.network.delivery is not Delivery.FIFO:
         return frozenset(Counter(envelopes).items())
     pairs = dict.fromkeys((each.source, each.to) for each in envelopes)

@@ -97,7 +97,7 @@ class Symmetry:
         """
         if problem := next(iter(_problems(model)), None):
             raise ModelError(f"model {model.name!r}: {problem}")
-        sets = tuple(each for each in model.symmetry_sets if len(each) > 1)
+        sets = tuple(labels for labels in model.symmetry_sets if len(labels) > 1)
         generators = tuple(Renaming(model.name, moves) for moves in _generators(sets))
         symmetry = cls(model, sets, generators)
         if model.symmetry:

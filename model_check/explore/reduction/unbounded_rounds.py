@@ -172,15 +172,15 @@ class States:
         assert self.rounds
         lowest, images = self._lowest(state), []
         previous = image = 0
-        for each in sorted(self._rounds(state) - {0}):
-            gap = each - previous
-            closes_gap = lowest is None or each <= lowest
+        for number in sorted(self._rounds(state) - {0}):
+            gap = number - previous
+            closes_gap = lowest is None or number <= lowest
             image += (gap - 1) % self.rounds.period + 1 if closes_gap else gap
-            previous = each
-            images.append((each, image))
+            previous = number
+            images.append((number, image))
 
         def renamed(part: Any) -> Any:
-            key = part, tuple(each for each in images if each[0] in self._rounds_in(part))
+            key = part, tuple(image for image in images if image[0] in self._rounds_in(part))
             if key not in self._renamed:
                 renumbered = with_rounds(part, dict(((0, 0), *images)).__getitem__)
                 self._renamed[key] = canonical(self.model, renumbered)

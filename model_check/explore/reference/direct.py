@@ -199,7 +199,7 @@ class DirectSearch(BreadthFirstSearch):
                 within = (after for _, after in checked if not self.exceeded_bound(after))
                 calls += [(prop, prop.predicate, state, after) for after in within]
             elif prop.kind is not Kind.ALWAYS:
-                calls += [(prop, each, state) for each in (prop.predicate, prop.after) if each]
+                calls += [(prop, test, state) for test in (prop.predicate, prop.after) if test]
         self.audited_calls += len(self.calls) + len(self.invariants) + len(checked) + len(calls)
         if set(checked) != set(self.moves(state)) or any(
             self.holds(*call) != self._checked_holds(*call) for call in calls
@@ -331,14 +331,16 @@ class DirectSearch(BreadthFirstSearch):
 
         def trace(behaviour: Behaviour) -> Trace:
             path = (*behaviour.stem, *(behaviour.cycle or ()))
-            start, *targets = (states[each] for each in (*(at for at, _ in path), behaviour.end))
+            start, *targets = (
+                states[number] for number in (*(at for at, _ in path), behaviour.end)
+            )
             numbers = (cast("int", action) for _, action in path)
             replayed = self.replay(start, zip(numbers, targets, strict=True))
             is_lasso = behaviour.cycle is not None
             return replace(replayed, cycle_start=len(behaviour.stem) if is_lasso else None)
 
         results = [
-            (prop, check_labels(graph, prop, [labels(prop, each) for each in states]))
+            (prop, check_labels(graph, prop, [labels(prop, state) for state in states]))
             for prop in self.model.temporal_properties
         ]
         # Without a bound, every finite behaviour can be extended to a fair one.

@@ -88,8 +88,8 @@ class Tally:
         )
         examples = {
             name: name in self.reached
-            for name, each in self.properties.items()
-            if each.kind is Kind.REACHABLE
+            for name, prop in self.properties.items()
+            if prop.kind is Kind.REACHABLE
         }
         is_finished = not (summary.not_reached or self.sampled or self.undecided)
         if not (stopped or is_finished or is_repeat):
@@ -102,7 +102,7 @@ class Tally:
         verdict = Verdict.VACUOUS if is_finished and not all(examples.values()) else Verdict.PASSED
         gaps = [text for text, is_open in self.gaps.items() if is_open]
         if is_repeat and not is_finished:  # the original's sampling may have closed the others
-            gaps = [each for each in gaps if each.endswith(VACUOUS)]
+            gaps = [gap for gap in gaps if gap.endswith(VACUOUS)]
         audits = [each.audit_checks for each in self._results if each.audit_checks is not None]
         return SweepResult(
             model=model.name,

@@ -220,9 +220,9 @@ class Schedule:
         sent = [envelope for each in (step, *taken) for envelope in each.outcome.sent]
         for envelope in step.outcome.sent:  # a message that is sent again is no longer a duplicate
             self.known[self.model.nodes.index(envelope.to)].pop(Deliver(envelope), None)
-        receivers = (self.model.nodes.index(each.to) for each in sent)
-        for each in sorted({index, *receivers}):
-            self.candidates[each] = self._candidates(each)
+        receivers = (self.model.nodes.index(envelope.to) for envelope in sent)
+        for position in sorted({index, *receivers}):
+            self.candidates[position] = self._candidates(position)
         return True
 
     def _fault(self) -> Fault | None:

@@ -143,7 +143,7 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
         if step is None:
             return None
         replicas[to] = step.state
-        sent: list[Any] = [each.message for each in step.effects if isinstance(each, Send)]
+        sent: list[Any] = [effect.message for effect in step.effects if isinstance(effect, Send)]
         return sent[0] if sent else None
 
     def deliver_to_leader(messages: Iterable[tuple[NodeId, Message]]) -> Message | None:
@@ -163,12 +163,12 @@ def run_view(protocol: HotStuff, before: ViewState, schedule: ViewSchedule) -> V
             for each in replicas
             if not is_late or received.get(each, certificates) >= certificates
         ]
-        votes = [(each, vote) for each in recipients if (vote := deliver(each, leader, message))]
+        votes = [(to, vote) for to in recipients if (vote := deliver(to, leader, message))]
         message = deliver_to_leader(votes)
         if votes and not message:
             is_late = True
             message = deliver_to_leader(
-                (each, votes[0][1]) for each in protocol.nodes if each not in replicas
+                (node, votes[0][1]) for node in protocol.nodes if node not in replicas
             )
         certificates += 1
     return (

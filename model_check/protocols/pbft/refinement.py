@@ -62,7 +62,7 @@ class PbftMapping(Monitor):
             case Emitted(effect=Send(_, Prepare(view, slot, value))):
                 return facts | {Fact("prepare", (node, view, slot, value))}
             case Emitted(effect=Send(_, NewView(view, _, proposals))):
-                return facts | {Fact("prepare", (node, view, *each)) for each in proposals}
+                return facts | {Fact("prepare", (node, view, *proposal)) for proposal in proposals}
             case Emitted(effect=Send(_, Commit(view, slot, value))):
                 return facts | {Fact("commit", (node, view, slot, value))}
             case Emitted(effect=Send(_, ViewChange(view))):

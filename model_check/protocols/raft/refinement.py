@@ -114,7 +114,7 @@ class RaftMapping(RaftMappingBase):
                     facts |= {Fact("acked", (node, entry.term, index))}
                 else:
                     facts |= {Fact("left", (leader, entry.term))}
-        kept = (each for each in facts if each.relation != "log" or each.arguments[0] != node)
+        kept = (fact for fact in facts if fact.relation != "log" or fact.arguments[0] != node)
         return frozenset(kept) | {
             Fact("log", (node, at, *entry_arguments(each))) for at, each in log.items()
         }

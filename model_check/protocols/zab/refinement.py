@@ -100,7 +100,7 @@ class ZabMapping(Monitor):
         facts = facts.union(*(appended(node, view, at, each) for at, each in entries.items()))
         promised_view = self.view(facts, stable.promised)
         return frozenset(
-            each for each in facts if not is_lost(each, node, promised_view, view, len(entries))
+            fact for fact in facts if not is_lost(fact, node, promised_view, view, len(entries))
         )
 
     def start_epoch(
@@ -112,7 +112,7 @@ class ZabMapping(Monitor):
         """
         first = self.first_view(epoch)
         view = first + self.leaders.index(node)
-        promised = (each for each in self.nodes if Fact("seen", (each, first)) in facts)
+        promised = (node for node in self.nodes if Fact("seen", (node, first)) in facts)
         return started(view, log).union(*(entered_view(each, view) for each in promised))
 
 

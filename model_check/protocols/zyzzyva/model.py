@@ -72,7 +72,7 @@ class Clients(Monitor):
     ) -> ClientKnowledge:
         """Add a response. If it completes a request, discard that request's other responses."""
         request = view_and_request(response).request
-        if request in {view_and_request(each).request for each in knowledge.completed}:
+        if request in {view_and_request(completed).request for completed in knowledge.completed}:
             return knowledge
         responses = knowledge.responses | {(node, response)}
         if sum(each == response for _, each in responses) < self.threshold[type(response)]:

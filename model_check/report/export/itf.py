@@ -32,7 +32,7 @@ def to_itf(trace: TraceDocument) -> dict[str, Json]:
     summary = f"{plain(trace.property.name)} is violated" if trace.property else "a trace"
     if ending_text := ending(trace):
         summary += f", {plain(ending_text)}"
-    nodes: dict[str, LocalRecord] = {each.node: each for each in trace.initial.nodes}
+    nodes: dict[str, LocalRecord] = {node.node: node for node in trace.initial.nodes}
     in_order = trace.model.network.delivery is Delivery.FIFO
 
     def state(
@@ -85,7 +85,7 @@ def expression(value: Json) -> Json:
         case {"$set": list(members)}:
             return {"#set": [expression(each) for each in members]}
         case {"$map": list(pairs)} if all(isinstance(p, list) and len(p) == 2 for p in pairs):  # noqa: PLR2004 - pairs
-            return {"#map": [[expression(key), expression(each)] for key, each in pairs]}
+            return {"#map": [[expression(key), expression(item)] for key, item in pairs]}
         case {"$int": str(digits)} if HEXADECIMAL.fullmatch(digits):
             return {"#bigint": str(int(digits, 16))}
         case {"$": str(name), **fields}:

@@ -41,7 +41,7 @@ def _lines(document: TraceDocument, analysis: CausalAnalysis, *, all_steps: bool
     for node, name in names.items():
         yield f"    participant {name} as {_text(node)}"
     arrivals = {end.step: (message, end) for message in analysis.messages for end in message.ends}
-    untaken = [each for each in analysis.messages if all_steps and not each.ends]
+    untaken = [message for message in analysis.messages if all_steps and not message.ends]
 
     def after(number: int) -> Iterator[str]:
         for each in untaken:

@@ -89,7 +89,7 @@ def _message(message: Json, flight: Sequence[Json]) -> list[str]:
             each[0] if isinstance(each, list) and each else each for each in (message, *rivals)
         ]
         is_tagged = isinstance(heads[0], str) and heads[0].isidentifier()
-        is_unique = all(short(each) != heads[0] for each in heads[1:])
+        is_unique = all(short(head) != heads[0] for head in heads[1:])
         return [literal(heads[0]) if is_tagged and is_unique else _distinct(message, rivals)]
     rivals, fields = [each for each in rivals if message_class(each) == kind], []
     for name, value in message.items():

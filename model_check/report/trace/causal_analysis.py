@@ -63,7 +63,7 @@ def _analyse(document: TraceDocument) -> CausalAnalysis:
     else:
         relevant = set(causes)
     return CausalAnalysis(
-        nodes=tuple(each.node for each in document.initial.nodes),
+        nodes=tuple(node.node for node in document.initial.nodes),
         messages=messages,
         causal_steps=tuple(
             CausalStep(

@@ -23,7 +23,7 @@ def causes_of(document: TraceDocument, messages: tuple[Message, ...]) -> dict[in
     message_at = {end.step: message for message in messages for end in message.ends}
     is_fifo = document.model.network.delivery is Delivery.FIFO
     predecessors = _predecessor_ends(messages) if is_fifo else {}
-    contents = {each.node: _content(each) for each in document.initial.nodes}
+    contents = {node.node: _content(node) for node in document.initial.nodes}
     last_change: dict[str, int] = {}
     by_step: dict[int, set[int]] = {}
     for step in document.steps:

@@ -44,9 +44,11 @@ def _differences(step: StepRecord, replayed: StepRecord) -> list[str]:
         [each for each in old if each not in new], "does not send", "does not emit"
     )
     for name in ("state", "disk"):
-        before, after = (getattr(each.after, name, None) for each in (step, replayed))
+        before, after = (getattr(record.after, name, None) for record in (step, replayed))
         differences += map(_change, changes(before, after, name))
-    orders = [", ".join(plain(str(each.get("$"))) for each in effects) for effects in (new, old)]
+    orders = [
+        ", ".join(plain(str(effect.get("$"))) for effect in effects) for effects in (new, old)
+    ]
     return differences or [f"the order is {orders[0]}, not {orders[1]}"]
 
 

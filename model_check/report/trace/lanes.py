@@ -48,14 +48,14 @@ class Lanes:
 
     def __init__(self, document: TraceDocument, width: int, glyphs: Glyphs) -> None:
         """Assign a lane to each node; ``fits`` is False if too little width is left for text."""
-        nodes = [each.node for each in document.initial.nodes]
-        actors = [each.node for each in document.steps]
-        senders = [each.source for each in document.steps if each.source]
+        nodes = [node.node for node in document.initial.nodes]
+        actors = [step.node for step in document.steps]
+        senders = [step.source for step in document.steps if step.source]
         self.columns = {
             name: at for at, name in enumerate(dict.fromkeys([*nodes, *actors, *senders]))
         }
         self.names = [plain(name) for name in self.columns]
-        self.up = {each.node: each.status is Status.UP for each in document.initial.nodes}
+        self.up = {node.node: node.status is Status.UP for node in document.initial.nodes}
         self.glyphs = glyphs
         self.digits = len(str(len(document.steps)))
         name_width = max((len(name) for name in self.names), default=0) + 2

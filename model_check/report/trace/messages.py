@@ -65,9 +65,9 @@ def messages_of(document: TraceDocument) -> tuple[tuple[Message, ...], list[Step
     """Find all messages of a trace, and which of them each step received and sent."""
     model, cycle = document.model, document.cycle
     network = _Network(model.network.delivery)
-    for each in document.initial.flight:
-        for _ in range(each.copies):
-            network.send(0, each.source, each.to, each.message)
+    for entry in document.initial.flight:
+        for _ in range(entry.copies):
+            network.send(0, entry.source, entry.to, entry.message)
     by_step, at_cycle_start = [], []
     for taken, step in enumerate([*document.steps, None]):
         if taken == document.gst and model.network_after_gst and document.flight_at_gst is not None:
@@ -206,7 +206,7 @@ def _apply_step(network: _Network, model: ModelSummary, step: StepRecord) -> Ste
         route = _route(step.source, step.node, step.message)
         # After a loss, a duplicate may still be in flight. If so, keep tracking the message.
         if outcome == "lost" and not network.in_flight[route]:
-            remaining = (_route(each.source, each.to, each.message) for each in step.flight)
+            remaining = (_route(entry.source, entry.to, entry.message) for entry in step.flight)
             if route in remaining:
                 network.in_flight[route].append(network.messages[number - 1])
     sent = dict.fromkeys(network.send(step.number, *each) for each in _sends(model, step))

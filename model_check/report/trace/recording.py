@@ -177,22 +177,22 @@ def summary_of(model: Model, timers: Mapping[str, Fairness] | None = None) -> Mo
         name=model.name,
         protocol=model.protocol_name,
         roles=[
-            RoleSummary(name=name, protocol=type(each).__name__, nodes=to_json(each.nodes))
-            for name, each in model.roles.items()
+            RoleSummary(name=name, protocol=type(protocol).__name__, nodes=to_json(protocol.nodes))
+            for name, protocol in model.roles.items()
         ],
         nodes=to_json(model.nodes),
         network=_network(model),
         network_after_gst=_network(model.after_gst) if model.after_gst else None,
-        faults={each.plural: getattr(model.faults, each.plural) for each in FAULTS},
+        faults={fault.plural: getattr(model.faults, fault.plural) for fault in FAULTS},
         fallible=to_json(model.fallible) if model.faults.nodes else None,
         skew=model.skew,
         requests=[
             RequestsSummary(
-                nodes=to_json(model.select(each.nodes)),
-                commands=to_json(each.commands),
-                per_node=each.per_node,
+                nodes=to_json(model.select(workload.nodes)),
+                commands=to_json(workload.commands),
+                per_node=workload.per_node,
             )
-            for each in model.workloads
+            for workload in model.workloads
         ],
         scope=list(model.assumptions),
         bounds=list(model.bound_names),
@@ -286,11 +286,11 @@ def record(
 def _without_undelivered(trace: Trace) -> Trace:
     """Omit the messages that Byzantine nodes send but that are never delivered."""
     outcomes = [step.outcome for step in trace.steps]
-    byzantine = [each for each in outcomes if each.local.status is Status.BYZANTINE]
+    byzantine = [outcome for outcome in outcomes if outcome.local.status is Status.BYZANTINE]
     if not byzantine:
         return trace
     honest = {envelope for envelope, _ in trace.initial.flight}
-    honest.update(*(each.sent for each in outcomes if each not in byzantine))
+    honest.update(*(outcome.sent for outcome in outcomes if outcome not in byzantine))
     delivered = {step.event.envelope for step in trace.steps if isinstance(step.event, Deliver)}
     undelivered = {envelope for each in byzantine for envelope in each.sent} - honest - delivered
     steps = []

@@ -70,18 +70,18 @@ def rerun_recorded(model: Model, recorded: TraceDocument, *, exactly: bool = Tru
         raise TraceMismatchError(f"{model.name} has no property {name!r}")
     steps = [
         ScheduledStep(
-            each.node,
-            each.event,
-            each.fault,
-            each.effects,
-            each.alternative,
-            each.after and each.after.state,
+            step.node,
+            step.event,
+            step.fault,
+            step.effects,
+            step.alternative,
+            step.after and step.after.state,
         )
-        for each in recorded.steps
+        for step in recorded.steps
     ]
     start = [
-        ScheduledStep(each.node, None, alternative=each.alternative, state=each.state)
-        for each in recorded.initial.nodes
+        ScheduledStep(node.node, None, alternative=node.alternative, state=node.state)
+        for node in recorded.initial.nodes
     ]
     result = rerun(model, steps, name, exactly=exactly, gst=recorded.gst, start=start)
     prop = next((prop for prop in model.all_properties if prop.name == name), None)

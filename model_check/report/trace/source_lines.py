@@ -134,8 +134,8 @@ def executed_lines(
         with _rerunning(model, step, handler) as run, traced:
             result = run() if run else None
             if isinstance(result, Iterator):
-                for each in result:
-                    offers.append((each, len(calls)))
+                for offer in result:
+                    offers.append((offer, len(calls)))
     except KeyboardInterrupt:
         raise
     except BaseException as error:  # noqa: BLE001 - the step already says what its handler raised
@@ -180,7 +180,7 @@ def _stretch(model: Model, step: Transition, offers: list[tuple[Any, int]]) -> t
 
 def _work(call: _Call) -> tuple[bool, int]:
     """Rank a library above a harness, whose module has a Node class; then by lines executed."""
-    classes = (each for each in call.frame.f_globals.values() if isinstance(each, type))
+    classes = (value for value in call.frame.f_globals.values() if isinstance(value, type))
     return not any(hasattr(each, "__live__") for each in classes), len(call.lines)
 
 
@@ -195,9 +195,9 @@ def _deciding(model: Model, step: Transition, calls: list[_Call]) -> _Call:
     active = [x for at, x in enumerate(calls) if not any(map(x.delegates_to, calls[:at]))]
     chosen = [each for each in active if each.is_own] or active
     rules = {
-        f"{each.owner.__qualname__}.{each.name}"
+        f"{rule.owner.__qualname__}.{rule.name}"
         for layer in layers(model.protocol_of(step.node))
-        for each in overrides(type(layer))
+        for rule in overrides(type(layer))
     }
     overriding = [x for x in chosen if x.is_own and x.frame.f_code.co_qualname in rules]
     making = [

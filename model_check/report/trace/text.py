@@ -198,7 +198,7 @@ def _lane_lines(
     document: TraceDocument, analysis: CausalAnalysis, lanes: Lanes, view: View
 ) -> Iterator[Text]:
     """Draw the relevant steps beside their lanes."""
-    chosen = (each for each in document.initial.nodes if each.alternative)
+    chosen = (node for node in document.initial.nodes if node.alternative)
     yield from _starts(chosen, _margin(document), lanes.width)
     yield from _flight(document, _margin(document), lanes.width)
     yield from lanes.heading()
@@ -206,11 +206,11 @@ def _lane_lines(
         zip(document.steps, analysis.causal_steps, strict=True),
         _notes(document, analysis),
     )
-    prop, starts = document.property, {each.node: each.state for each in document.initial.nodes}
+    prop, starts = document.property, {node.node: node.state for node in document.initial.nodes}
     all_sends = view.detail is Detail.ALL or not prop
     all_sends |= bool(prop and (prop.kind.is_temporal or prop.subject.reads_messages))
     for is_relevant, group in groupby(
-        pairs, key=lambda each: each[1].relevant or view.detail is Detail.ALL
+        pairs, key=lambda pair: pair[1].relevant or view.detail is Detail.ALL
     ):
         if is_relevant:
             for step, _ in group:
@@ -501,7 +501,7 @@ def why_fair(constraint: FairnessRecord) -> str:
 
 
 def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:
-    states = {each.node: each.state for each in document.initial.nodes}
+    states = {node.node: node.state for node in document.initial.nodes}
     states |= {step.node: step.after.state for step in document.steps if step.after}
     for each in document.evidence:
         name = (plain(each.of), "" if each.of == "history" else NODE_STYLE)

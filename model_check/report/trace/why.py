@@ -153,20 +153,20 @@ def _found_quorum(
     node, number, received = step.node, step.number, step.message
     last_crash = max(
         (
-            each.number
-            for each in document.steps[: number - 1]
-            if each.node == node and each.after and each.after.status is not Status.UP
+            earlier.number
+            for earlier in document.steps[: number - 1]
+            if earlier.node == node and earlier.after and earlier.after.status is not Status.UP
         ),
         default=0,
     )
     quorum, messages_from = step.quorums[-1], {}
     for member in quorum.members:
         candidates = [
-            (each.body == received, end.step, each)
-            for each in messages
-            if (each.source, each.to) == (member, node)
-            and message_class(each.body) == message_class(received)
-            for end in each.ends
+            (message.body == received, end.step, message)
+            for message in messages
+            if (message.source, message.to) == (member, node)
+            and message_class(message.body) == message_class(received)
+            for end in message.ends
             if last_crash < end.step <= number and end.outcome == "delivered"
         ]
         if candidates:

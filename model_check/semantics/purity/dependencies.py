@@ -234,7 +234,7 @@ class Dependencies:
                 self._unread += ((name, *each) for each in _sources_in(value))
         else:
             if module_of(value) in ("builtins", "functools"):
-                wrapped = (getattr(value, each, None) for each in WRAPPED)
+                wrapped = (getattr(value, attribute, None) for attribute in WRAPPED)
                 parts += [each for each in wrapped if not isinstance(each, ModuleType)]
             elif callable(value):
                 parts.append(getattr_static(value, "__wrapped__", None))
@@ -248,7 +248,7 @@ class Dependencies:
         if isinstance(value, type):
             self._visit_class(value)
             self._pending += (
-                (getattr(value, each, None), name, None) for each in sorted(CONSTRUCTORS)
+                (getattr(value, method, None), name, None) for method in sorted(CONSTRUCTORS)
             )
             return
         name = name or getattr(value, "__name__", type(value).__name__)

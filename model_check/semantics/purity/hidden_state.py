@@ -88,13 +88,13 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
     if before.sources:
         raise ModelError(before.sources[0])
     if isinstance(system := model.protocol, TransitionSystem):
-        for name, each in actions_of(type(system)).items():
-            if name not in system.actions or system.actions[name].method != each.method:
+        for name, action in actions_of(type(system)).items():
+            if name not in system.actions or system.actions[name].method != action.method:
                 raise ModelError(
                     f"{type(system).__name__}.{name} was set after the class was defined: declare "
                     "it in the body of the class, or of a subclass"
                 )
-        methods = system.initial, *(each.method for each in system.actions.values())
+        methods = system.initial, *(action.method for action in system.actions.values())
         if method := next(filter(returns_value, methods), None):
             raise ModelError(
                 f"{describe(method)} returns a value, which would be ignored: yield it"
@@ -106,7 +106,7 @@ def requiring_purity(model: Model, listener: Listener | None = None) -> Iterator
         with logging_to(log):
             yield log
     except Exception as error:  # hidden state may have caused the error, so check for it
-        if not isinstance(error, ModelError) or any(each.change() for each in before.variables):
+        if not isinstance(error, ModelError) or any(var.change() for var in before.variables):
             _require_stateless(model, before, log)
         raise
     _require_stateless(model, before, log)

@@ -184,7 +184,7 @@ class _Reader(ast.NodeVisitor):
     def __init__(self, code: CodeType) -> None:
         self.reads = Reads()
         self.local_names = {
-            n for each in nested_code(code) for n in each.co_varnames + each.co_cellvars
+            n for nested in nested_code(code) for n in nested.co_varnames + nested.co_cellvars
         }
         # Whether a user-defined function is a logger depends on its body, not on its name.
         functions = [

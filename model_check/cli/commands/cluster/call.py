@@ -129,7 +129,7 @@ def parse_operation(text: str, classes: Mapping[str, Any]) -> Any:
     def value(node: ast.expr) -> Any:
         match node:
             case ast.Call(ast.Name(name)) if name in classes:
-                keywords = {each.arg or "": value(each.value) for each in node.keywords}
+                keywords = {keyword.arg or "": value(keyword.value) for keyword in node.keywords}
                 return classes[name](*map(value, node.args), **keywords)
             case ast.Attribute(ast.Name(name), member) if name in classes:
                 return classes[name][member]

@@ -129,7 +129,7 @@ class MembershipMapping(RaftMappingBase):
         if Fact("leader", (node, term)) in facts:
             return facts
         end = unique(facts, "campaigned", node, term)
-        voters = frozenset(each for each in self.nodes if Fact("vote", (each, term, node)) in facts)
+        voters = frozenset(n for n in self.nodes if Fact("vote", (n, term, node)) in facts)
         return facts | {
             Fact("leader", (node, term)),
             Fact("term_end", (term, end)),
@@ -142,7 +142,7 @@ class MembershipMapping(RaftMappingBase):
 
         Nothing changes if a committed entry from ``term`` or an earlier term already covers it.
         """
-        committed_positions = (each for (each,) in tuples(facts, "committed") if each[0] <= term)
+        committed_positions = (at for (at,) in tuples(facts, "committed") if at[0] <= term)
         if any(Fact("contains", (each, position)) in facts for each in committed_positions):
             return facts
         after = self.commit_next(facts, term, position)
@@ -167,12 +167,12 @@ class MembershipMapping(RaftMappingBase):
     def record_commit(self, facts: Facts, position: Position) -> Facts:
         """Record that an entry is committed, and which nodes acknowledged it."""
         earlier_positions = [each for each in self.positions if each < position]
-        later_terms = [each for each in self.terms if each > position[0]]
+        later_terms = [t for t in self.terms if t > position[0]]
         passed = [(each, term) for each in earlier_positions for term in later_terms]
         bound = ((node, *each) for node in acknowledgers(facts, position) for each in passed)
         return facts | {
             Fact("committed", (position,)),
-            *(Fact("settled", (each,)) for each in related(facts, "contains", position)),
+            *(Fact("settled", (at,)) for at in related(facts, "contains", position)),
             *(Fact("passed", each) for each in passed),
             *(Fact("bound", each) for each in bound),
         }
@@ -187,7 +187,7 @@ def acked(facts: Facts, node: NodeId, up_to: Position) -> Facts:
     The acknowledgement also covers the earlier entries of the same term.
     """
     term, index = up_to
-    entries = (each for each, same in tuples(facts, "contains") if each == same and each[0] == term)
+    entries = (at for at, same in tuples(facts, "contains") if at == same and at[0] == term)
     return frozenset(Fact("acked", (node, each)) for each in entries if each[1] <= index)
 
 
