@@ -11,7 +11,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore
-from paxiom.model_check.simulator.cluster import Simulation
+from paxiom.model_check.simulator.cluster import Simulator
 
 SEEDS = 200
 P99 = 0.020  # seconds: the 99th percentile of the message delay
@@ -24,9 +24,9 @@ TIMEOUTS = {
 }
 
 
-def simulation(config: Cluster, seed: int) -> Simulation:
+def simulation(config: Cluster, seed: int) -> Simulator:
     """Return a cluster that has just elected its first leader."""
-    simulated = Simulation(config, seed, clients=0)
+    simulated = Simulator(config, seed, clients=0)
     simulated.delay = P99 / log(100)
     for machine in simulated.machines.values():
         machine.disk.seconds = SYNC

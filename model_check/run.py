@@ -10,7 +10,7 @@ from typing import Any, Self, TypedDict, Unpack
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Send
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
-from paxiom.model_check.explore.liveness.lasso import judge_lasso
+from paxiom.model_check.explore.liveness.lasso import check_lasso
 from paxiom.model_check.explore.rerun import TraceMismatchError, violation_at
 from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Fault, Status
@@ -234,7 +234,7 @@ class Run:
         yield
         __tracebackhide__ = True
         lasso = replace(self._cursor.trace, cycle_start=first)
-        problem, violation = judge_lasso(self.model, lasso, self._selection.is_chosen)
+        problem, violation = check_lasso(self.model, lasso, self._selection.is_chosen)
         if problem:
             self._refuse(problem)
         self._fail(violation)

@@ -28,7 +28,7 @@ def abstraction_obligations(system: System, abstraction: Abstraction) -> Iterato
         yield Obligation(
             name=f"{action.name}: a step of {abstraction.abstract.name}, or stuttering",
             given=tuple(given.values()),
-            goal=abstraction.simulation(action),
+            goal=abstraction.step_refines(action),
             parameters=action.parameters,
             action=action.name,
             sources=tuple(given),

@@ -63,9 +63,9 @@ class LiveLoop(LiveObject):
 
     @classmethod
     @contextmanager
-    def simulation(cls) -> Iterator[None]:
+    def patched(cls) -> Iterator[None]:
         """Also replace threads, locks and the clock."""
-        with super().simulation(), threads.PATCHES.applied():
+        with super().patched(), threads.PATCHES.applied():
             yield
 
     @contextmanager

@@ -158,7 +158,7 @@ class LiveObject(LiveNode):
         return ""
 
     @classmethod
-    def simulation(cls) -> AbstractContextManager[object]:
+    def patched(cls) -> AbstractContextManager[object]:
         """Replace what these nodes must not get from the standard library, within a block."""
         return PATCHES.applied()
 
@@ -167,7 +167,7 @@ class LiveObject(LiveNode):
         """Make this the running node within a block; at its end, raise what it did wrong."""
         outer = now.node, now.seconds, now.error
         mounted = self.directory.mounted() if self.directory else nullcontext()
-        with supervised(), without_gc(), self.simulation(), mounted:
+        with supervised(), without_gc(), self.patched(), mounted:
             try:
                 now.node, now.seconds, now.error = self, self.seconds, None
                 yield
@@ -183,7 +183,7 @@ class LiveObject(LiveNode):
     @contextmanager
     def lifetime(self) -> Iterator[None]:
         """Be active within a block, and then close."""
-        with supervised(), without_gc(), self.simulation(), closing(self), self.active():
+        with supervised(), without_gc(), self.patched(), closing(self), self.active():
             yield
 
     def replay(self, history: Iterable[Event]) -> None:

@@ -270,7 +270,7 @@ class Objects(Replaying[Any]):
     def _compute(self, state: Any, event: Event) -> Results:
         history = self._history(state)
         guard = self._isolation.guarding(event.__str__)  # it must not see the patches come and go
-        with supervised(), self._live.simulation(), guard:
+        with supervised(), self._live.patched(), guard:
             results = explore(event, partial(self._execute, history, is_first=True))
             if self._is_sampled():
                 self._require_determinism(history, event, results)

@@ -30,7 +30,7 @@ ENTRIES = {"LiveObject.run", "Isolation.profiled", "Objects._execute"}
 
 
 class Now(threading.local):
-    """The state of the simulation in one real thread.
+    """The state of the adapters in one real thread.
 
     Attributes:
         node: The LiveObject that is running, if any.

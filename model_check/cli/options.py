@@ -67,7 +67,7 @@ Workers = Annotated[
 
 @Parameter(name="*")
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Selection:
+class PropertyOptions:
     """Which properties to check."""
 
     properties: Annotated[tuple[str, ...], Parameter(name="--property"), SEARCH] = ()
@@ -77,7 +77,7 @@ class Selection:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Limits:
+class LimitOptions:
     """Options common to exhaustive searches and simulations."""
 
     workers: Annotated[Workers | None, SEARCH] = None
@@ -87,7 +87,7 @@ class Limits:
 
 @Parameter(name="*")
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SearchOptions(Limits):
+class SearchOptions(LimitOptions):
     """Options of an exhaustive search."""
 
     max_states: Annotated[Quantity | None, LIMITS] = None

@@ -13,7 +13,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from paxiom.impl.names import NodeId
-from paxiom.model_check.explore.liveness.lasso import judge_lasso
+from paxiom.model_check.explore.liveness.lasso import check_lasso
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.environment import BYZANTINE
@@ -159,7 +159,7 @@ class Counterexample(NamedTuple):
         found = result.violation
         if self.cycle_start is not None and not found:
             first = sum(number <= self.cycle_start for number in result.taken)
-            _, found = judge_lasso(
+            _, found = check_lasso(
                 model, replace(result.trace, cycle_start=first), self.name.__eq__
             )
         is_same = found and found.name == self.name and _is_searched(model, found.trace)

@@ -67,7 +67,7 @@ from paxiom.model_check.semantics.declarations import (
 )
 from paxiom.model_check.semantics.purity.calls import (
     MAX_ALTERNATIVES,
-    Choice,
+    Alternatives,
     Invocation,
     call_pure,
     call_user_code,
@@ -513,7 +513,7 @@ def _run(
         nonlocal ordered
         ordered = False
         steps = [_without_send_order(model, node, each) for each in offered(result)]
-        return frozenset(steps) if isinstance(result, Choice) else steps
+        return frozenset(steps) if isinstance(result, Alternatives) else steps
 
     try:
         result = call_pure(
@@ -543,7 +543,7 @@ def _run(
         keeps_order = ordered and any(is_watched(model, send) for send in sends)
         effects = step.effects if keeps_order else sort_concurrent(model.nodes, step.effects)
         step = step if effects is step.effects else Step(step.state, effects)
-        if not isinstance(result, Choice):
+        if not isinstance(result, Alternatives):
             yield from _take(model, node, local, call, step, ordered=keeps_order)
             return
         steps[step] = keeps_order

@@ -1,1 +1,1 @@
-"""Deterministic simulation: the real runtime code on simulated clocks, networks and disks."""
+"""Deterministic simulator: the real runtime code on simulated clocks, networks and disks."""

@@ -13,22 +13,22 @@ from paxiom.impl.runtime.server import Server
 from paxiom.model_check.simulator.world import Process
 
 if TYPE_CHECKING:
-    from paxiom.model_check.simulator.cluster import Machine, Simulation
+    from paxiom.model_check.simulator.cluster import Machine, Simulator
 
 
 def reraise(error: Exception) -> NoReturn:
-    """End the simulation: an exception in a client is a bug, whatever faults were injected."""
+    """End the simulator: an exception in a client is a bug, whatever faults were injected."""
     raise error
 
 
 class SimulatedClient:
     """A client of one consensus group, on a simulated network where addresses are node names."""
 
-    def __init__(self, simulation: "Simulation", name: str, group: int) -> None:
-        self.simulation, self.name, self.group = simulation, name, group
+    def __init__(self, simulator: "Simulator", name: str, group: int) -> None:
+        self.simulator, self.name, self.group = simulator, name, group
         self.connections: dict[str, SimulatedConnection] = {}
-        clock, random = Process(simulation.world, 0, 1, reraise), simulation.world.random
-        nodes = simulation.cluster.log.nodes
+        clock, random = Process(simulator.world, 0, 1, reraise), simulator.world.random
+        nodes = simulator.cluster.log.nodes
         self.core = ClientCore(nodes, clock, self, lambda: f"{random.getrandbits(48):012x}")
 
     @property
@@ -39,15 +39,15 @@ class SimulatedClient:
     def connect(self, address: str) -> None:
         """Open a connection."""
         connection = self.connections[address] = SimulatedConnection(
-            self, self.simulation.machines[NodeId(address)]
+            self, self.simulator.machines[NodeId(address)]
         )
-        self.simulation.transmit(self.name, address, None, connection.accept, is_reliable=True)
+        self.simulator.transmit(self.name, address, None, connection.accept, is_reliable=True)
 
     def send(self, address: str, message: Hashable) -> None:
         """Send a request or a probe."""
         connection = self.connections[address]
         arrive = partial(connection.machine.do, partial(connection.handle, message), self.group)
-        if not self.simulation.transmit(self.name, address, message, arrive):
+        if not self.simulator.transmit(self.name, address, message, arrive):
             connection.close()
 
     def close(self, address: str) -> None:
@@ -73,12 +73,12 @@ class SimulatedConnection:
     def welcome(self, server: Server) -> None:
         """Complete the handshake."""
         members = tuple((node, str(node)) for node, _ in server.driver.members)
-        self.respond(Welcome(self.client.simulation.cluster.name, members))
+        self.respond(Welcome(self.client.simulator.cluster.name, members))
 
     def handle(self, message: Hashable, server: Server) -> None:
         """Pass a request to the server, or answer a probe, as the real ``GroupHandler`` does."""
         if self.is_open and isinstance(message, Request):
-            operation = self.client.simulation.cluster.codec.encode(message.operation)
+            operation = self.client.simulator.cluster.codec.encode(message.operation)
             server.request(message, self, len(operation) + len(message.client))
         elif self.is_open:
             self.respond(Status(server.node, server.leader, *(0,) * 11))  # no counter is read
@@ -86,9 +86,9 @@ class SimulatedConnection:
     def respond(self, message: Hashable) -> None:
         """Send a message to the client."""
         endpoints, arrive = (self.machine.name, self.client.name), partial(self.receive, message)
-        simulation, is_reliable = self.client.simulation, isinstance(message, Welcome)
-        if not simulation.transmit(*endpoints, message, arrive, is_reliable=is_reliable):
-            simulation.world.call_at(simulation.world.now, self.close)  # after the server's step
+        simulator, is_reliable = self.client.simulator, isinstance(message, Welcome)
+        if not simulator.transmit(*endpoints, message, arrive, is_reliable=is_reliable):
+            simulator.world.call_at(simulator.world.now, self.close)  # after the server's step
 
     def receive(self, message: Hashable) -> None:
         """Pass a message to the client's core."""
@@ -101,4 +101,4 @@ class SimulatedConnection:
             self.is_open, client, node = False, self.client, self.machine.name
             self.machine.do(lambda server: server.disconnect(self), client.group)
             reset = partial(client.core.disconnected, node, "connection reset")
-            client.simulation.transmit(node, client.name, None, reset, is_reliable=True)
+            client.simulator.transmit(node, client.name, None, reset, is_reliable=True)

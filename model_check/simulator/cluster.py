@@ -50,9 +50,9 @@ class Machine:
 
     servers: list[Server]
 
-    def __init__(self, simulation: "Simulation", name: NodeId) -> None:
-        self.simulation, self.name = simulation, name
-        self.disk = SimulatedDisk(simulation.world, simulation.sync)
+    def __init__(self, simulator: "Simulator", name: NodeId) -> None:
+        self.simulator, self.name = simulator, name
+        self.disk = SimulatedDisk(simulator.world, simulator.sync)
         self.process: Process | None = None
         self.connections: list[SimulatedConnection] = []
         self.intact: bytes | None = None
@@ -65,7 +65,7 @@ class Machine:
     def start(self) -> None:
         """Start the node, unless it is already running."""
         if not self.process:
-            world = self.simulation.world
+            world = self.simulator.world
             rate = world.random.uniform(1 - DRIFT, 1 + DRIFT)
             self.process = Process(world, world.random.uniform(0, 1_000), rate, self.end)
             self.disk.process, self.peer_sequences = self.process, {}
@@ -74,7 +74,7 @@ class Machine:
     def boot(self) -> None:
         """Recover the node from its disk."""
         assert self.process
-        cluster, random = self.simulation.cluster, self.simulation.world.random
+        cluster, random = self.simulator.cluster, self.simulator.world.random
         self.journal = ShortJournal(self.disk, cluster.codec, random)
         journals = journals_of(self.journal, self.process, cluster.groups)
         self.servers = [self.serve(group, each) for group, each in enumerate(journals)]
@@ -82,15 +82,15 @@ class Machine:
     def serve(self, group: int, journal: Journal | GroupJournal) -> Server:
         """Create the node's server for one consensus group."""
         assert self.process
-        cluster = self.simulation.cluster
-        server = self.simulation.server(
+        cluster = self.simulator.cluster
+        server = self.simulator.server(
             cluster.replicated,
             self.name,
             cluster.timing,
             clock=self.process,
             network=SimulatedNetwork(self, group),
             journal=journal,
-            random=self.simulation.world.random,
+            random=self.simulator.world.random,
             respond=lambda connection, response: connection and connection.respond(response),
         )
         server.driver.perform = partial(self.perform, group, server.driver.perform)
@@ -100,13 +100,13 @@ class Machine:
         """Record that the node has stopped with an error."""
         self.cut_power()
         if not isinstance(error, (OSError, *self.expected)):
-            self.simulation.failures.append((self.name, error))
+            self.simulator.failures.append((self.name, error))
 
     def read(self, content: bytes) -> Journal:
         """Return the write-ahead log that the node would recover from ``content``."""
         disk = copy(self.disk)
         disk.content = content
-        return ShortJournal(disk, self.simulation.cluster.codec, Random(0))  # noqa: S311 - unused
+        return ShortJournal(disk, self.simulator.cluster.codec, Random(0))  # noqa: S311 - unused
 
     def do(self, action: Callable[[Server], object], group: int = 0) -> None:
         """Run ``action`` on the node's server, if the node is up."""
@@ -116,14 +116,14 @@ class Machine:
     def perform(self, group: int, perform: Callable[[Effect], object], effect: Effect) -> None:
         """Execute an effect, and record elections."""
         if isinstance(effect, Lead):
-            election = Election(self.simulation.world.now, self.name, effect.term, group)
-            self.simulation.elections.append(election)
+            election = Election(self.simulator.world.now, self.name, effect.term, group)
+            self.simulator.elections.append(election)
         perform(effect)
 
     def send(self, to: NodeId, message: Any, group: int) -> None:
         """Send a message to another node."""
         arrive = partial(self.deliver, to, message, group, self.restored)
-        self.simulation.transmit(self.name, to, message, arrive)
+        self.simulator.transmit(self.name, to, message, arrive)
 
     def deliver(self, to: NodeId, message: Any, group: int, restored: int | None) -> None:
         """Pass a message to a peer.
@@ -131,7 +131,7 @@ class Machine:
         If this node's disk was rolled back, the message is dropped unless the peer can detect the
         rollback; see :meth:`restore_disk`.
         """
-        peer = self.simulation.machines[to]
+        peer = self.simulator.machines[to]
 
         def receive(server: Server) -> None:
             synced = peer.peer_sequences.get((self.name, group), 0)
@@ -165,14 +165,14 @@ class Machine:
         self.cut_power()
         self.repair_disk()
         if bits := 8 * self.read(self.disk.content).size:
-            random = self.simulation.world.random
+            random = self.simulator.world.random
             bit = -random.randint(1, random.choice([bits, 256])) if bit is None else bit
             content, (byte, shift) = bytearray(self.disk.content), divmod(bit % bits, 8)
             content[byte] ^= 1 << shift
             self.restart_with(bytes(content), DamagedJournalError)
             if self.process:
                 error = AssertionError("the node started with a corrupt write-ahead log")
-                self.simulation.failures.append((self.name, error))
+                self.simulator.failures.append((self.name, error))
 
     def restore_disk(self, content: bytes | None = None) -> None:
         """Restart from an old copy of the disk (by default, a random one).
@@ -185,9 +185,9 @@ class Machine:
         self.cut_power()
         self.repair_disk()
         if content is None:
-            content = self.simulation.world.random.choice(self.disk.versions or [b""])
+            content = self.simulator.world.random.choice(self.disk.versions or [b""])
         sequence = self.read(content).sequence
-        peers = [machine for machine in self.simulation.machines.values() if machine.process]
+        peers = [machine for machine in self.simulator.machines.values() if machine.process]
         if any(each.peer_sequences.get((self.name, 0), 0) > sequence for each in peers):
             self.restored = sequence
             self.restart_with(content, RolledBackError)
@@ -219,14 +219,14 @@ class Machine:
 
     def slow_links(self) -> None:
         """Limit the bandwidth and raise the latency, to and from all nodes and clients."""
-        simulation = self.simulation
-        link = SlowLink(simulation.log_uniform(*BANDWIDTH), simulation.log_uniform(*LATENCY))
-        for other in (*simulation.machines, *(each[0].name for each in simulation.clients)):
-            simulation.slow |= {(self.name, other): copy(link), (other, self.name): copy(link)}
+        simulator = self.simulator
+        link = SlowLink(simulator.log_uniform(*BANDWIDTH), simulator.log_uniform(*LATENCY))
+        for other in (*simulator.machines, *(each[0].name for each in simulator.clients)):
+            simulator.slow |= {(self.name, other): copy(link), (other, self.name): copy(link)}
 
     def expire_sessions(self) -> None:
         """Advance all wall clocks by more than a session's lifetime, and reset the connections."""
-        self.simulation.world.epoch += LIFETIME + 2 * SKEW
+        self.simulator.world.epoch += LIFETIME + 2 * SKEW
         self.reset_connections()
 
     def pause(self) -> None:
@@ -236,11 +236,11 @@ class Machine:
 
     def drop_inbound(self) -> None:
         """Drop all messages from other nodes: a one-way partition."""
-        self.simulation.cuts |= {(node, self.name) for node in self.simulation.machines}
+        self.simulator.cuts |= {(node, self.name) for node in self.simulator.machines}
 
     def drop_outbound(self) -> None:
         """Drop all messages to other nodes: a one-way partition."""
-        self.simulation.cuts |= {(self.name, node) for node in self.simulation.machines}
+        self.simulator.cuts |= {(self.name, node) for node in self.simulator.machines}
 
     def isolate(self) -> None:
         """Partition the node from the others; clients still reach it."""
@@ -262,11 +262,11 @@ class Machine:
     def skew_clock(self) -> None:
         """Skew the wall clock by up to two hours."""
         if self.process:
-            self.process.clock_offset = self.simulation.world.random.uniform(-SKEW, SKEW)
+            self.process.clock_offset = self.simulator.world.random.uniform(-SKEW, SKEW)
 
     def disturb_network(self) -> None:
         """Drop and delay many messages throughout the network."""
-        self.simulation.is_disturbed = True
+        self.simulator.is_disturbed = True
 
     @property
     def keeps_log(self) -> bool:
@@ -278,13 +278,13 @@ class Machine:
 
     def heal(self) -> None:
         """End this machine's faults and those of the network."""
-        simulation, disk = self.simulation, self.disk
+        simulator, disk = self.simulator, self.disk
         disk.is_slow = disk.is_full = disk.is_broken = False
         disk.replaced = None
         self.repair_disk()
-        simulation.slow = {at: link for at, link in simulation.slow.items() if self.name not in at}
-        simulation.is_disturbed = False
-        simulation.cuts = {each for each in simulation.cuts if self.name not in each}
+        simulator.slow = {at: link for at, link in simulator.slow.items() if self.name not in at}
+        simulator.is_disturbed = False
+        simulator.cuts = {each for each in simulator.cuts if self.name not in each}
         if self.process:
             self.process.clock_offset = 0
             self.process.resume()
@@ -303,7 +303,7 @@ class SimulatedNetwork:
         self.machine.send(to, message, self.group)
 
 
-class Simulation:
+class Simulator:
     """Simulates ``cluster``, deterministically for each ``seed``.
 
     ``server`` is the class of its servers.

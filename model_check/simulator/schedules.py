@@ -11,7 +11,7 @@ from paxiom.impl.runtime.cluster import Cluster
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Service, read_only
 from paxiom.impl.services.kv import Get, KeyValueStore
-from paxiom.model_check.simulator.cluster import EVERYWHERE, FAULTS, STEP, TIMEOUT, Simulation
+from paxiom.model_check.simulator.cluster import EVERYWHERE, FAULTS, STEP, TIMEOUT, Simulator
 from paxiom.model_check.simulator.workloads import KEYS, calls_of
 from paxiom.spec.properties.histories import LinearizabilityResult, Recorded, overlap
 
@@ -80,13 +80,13 @@ def schedule(service: Service, seed: int) -> Schedule:
 
 
 @dataclass(frozen=True, slots=True)
-class SimulationResult:
-    """A finished simulation, with its faults and the result of checking its history.
+class SimulatorResult:
+    """A finished simulator, with its faults and the result of checking its history.
 
     ``final`` holds the calls made after all faults had ended.
     """
 
-    simulation: Simulation
+    simulator: Simulator
     faults: list[tuple[float, str, NodeId]]
     linearizability: LinearizabilityResult
     final: list[Recorded]
@@ -106,14 +106,14 @@ class SimulationResult:
     @property
     def has_failed(self) -> bool:
         """Whether the history is not linearizable, a node has failed, or the cluster is stuck."""
-        return bool(self.linearizability.violation or self.simulation.failures or self.is_stuck)
+        return bool(self.linearizability.violation or self.simulator.failures or self.is_stuck)
 
     @property
     def has_failover_and_concurrency(self) -> bool:
         """Whether the run had a failover and concurrent conflicting calls."""
-        simulation = self.simulation
-        return len(simulation.elections) > simulation.cluster.groups and overlap(
-            simulation.recorder.calls.values()
+        simulator = self.simulator
+        return len(simulator.elections) > simulator.cluster.groups and overlap(
+            simulator.recorder.calls.values()
         )
 
 
@@ -122,31 +122,31 @@ def run(
     seed: int,
     entries: Schedule | None = None,
     server: type[Server] = Server,
-    simulation_class: type[Simulation] = Simulation,
-) -> SimulationResult:
+    simulator_class: type[Simulator] = Simulator,
+) -> SimulatorResult:
     """Run the schedule of a seed, or the given ``entries``."""
-    simulation = simulation_class(cluster, seed, clients=CLIENTS, server=server)
-    world, machines = simulation.world, list(simulation.machines.values())
+    simulator = simulator_class(cluster, seed, clients=CLIENTS, server=server)
+    world, machines = simulator.world, list(simulator.machines.values())
     faults: list[tuple[float, str, NodeId]] = []
     final: list[int] = []  # the recorder's numbers for the final calls
 
     def call(entry: ScheduledCall) -> None:
-        if simulation.is_free(entry.client):
+        if simulator.is_free(entry.client):
             is_final = entry.at >= SECONDS + RECOVERY
             if is_final:
-                final.append(len(simulation.recorder.times))
-            simulation.call(entry.client, entry.operation, FINAL_TIMEOUT if is_final else TIMEOUT)
+                final.append(len(simulator.recorder.times))
+            simulator.call(entry.client, entry.operation, FINAL_TIMEOUT if is_final else TIMEOUT)
         else:
             world.call_at(world.now + RETRY_DELAY, partial(call, entry))
 
     def inject_fault(entry: FaultEvent) -> None:
-        machine = simulation.leader if entry.node is None else machines[entry.node % len(machines)]
-        if not simulation.inject(entry.fault, machine):
+        machine = simulator.leader if entry.node is None else machines[entry.node % len(machines)]
+        if not simulator.inject(entry.fault, machine):
             return
         faults.append((world.now, entry.fault, machine.name))
         affected = machines if entry.fault in EVERYWHERE else [machine]
         for target in affected:
-            if target is machine or simulation.inject(entry.fault, target):
+            if target is machine or simulator.inject(entry.fault, target):
                 world.call_at(world.now + entry.seconds * world.random.uniform(0.8, 1), target.heal)
 
     entries = schedule(cluster.service, seed) if entries is None else entries
@@ -154,15 +154,13 @@ def run(
         if isinstance(each, ScheduledCall):
             world.call_at(each.at, partial(call, each))
         else:
-            world.call_at(
-                each.at, partial(simulation.at_next_response, partial(inject_fault, each))
-            )
+            world.call_at(each.at, partial(simulator.at_next_response, partial(inject_fault, each)))
     world.run(min(SECONDS, RECOVERY + max((each.at for each in entries), default=0)))
-    simulation.heal()
-    while len(simulation.recorder.calls) < sum(isinstance(each, ScheduledCall) for each in entries):
+    simulator.heal()
+    while len(simulator.recorder.calls) < sum(isinstance(each, ScheduledCall) for each in entries):
         world.run(STEP)
-    simulation.heal()
-    recorder = simulation.recorder
-    return SimulationResult(
-        simulation, faults, recorder.check(), [recorder.calls[call] for call in final]
+    simulator.heal()
+    recorder = simulator.recorder
+    return SimulatorResult(
+        simulator, faults, recorder.check(), [recorder.calls[call] for call in final]
     )

@@ -10,7 +10,7 @@ from paxiom.impl.runtime.cluster import Cluster, hints_of
 from paxiom.impl.runtime.deploy import presets
 from paxiom.impl.runtime.server import Server
 from paxiom.impl.service import Service
-from paxiom.model_check.simulator.cluster import FAULTS, Simulation
+from paxiom.model_check.simulator.cluster import FAULTS, Simulator
 
 CLIENTS, NODES = 3, 3
 
@@ -48,34 +48,34 @@ def simulated(
 
         @initialize(seed=st.integers(0, 1_000))
         def start(self, seed: int) -> None:
-            self.simulation = Simulation(target, seed, clients=CLIENTS, server=server)
-            self.simulation.wait_for_leaders()
+            self.simulator = Simulator(target, seed, clients=CLIENTS, server=server)
+            self.simulator.wait_for_leaders()
 
         @rule(client=st.integers(0, CLIENTS - 1), operation=strategy)
         def call(self, client: int, operation: Any) -> None:
-            self.simulation.call(client, operation)
+            self.simulator.call(client, operation)
 
         @rule(fault=st.sampled_from(list(FAULTS)), node=st.none() | nodes)
         def inject_fault(self, fault: str, node: NodeId | None) -> None:
             """Inject a fault at ``node``, or at the leader if ``node`` is None."""
-            machines = self.simulation.machines
-            self.simulation.inject(fault, machines[node] if node else self.simulation.leader)
+            machines = self.simulator.machines
+            self.simulator.inject(fault, machines[node] if node else self.simulator.leader)
 
         @rule(node=nodes)
         def repair(self, node: NodeId) -> None:
-            self.simulation.machines[node].heal()
+            self.simulator.machines[node].heal()
 
         @rule(seconds=st.sampled_from([0.001, 0.01, 0.1, 1, 3]))
         def wait(self, seconds: float) -> None:
-            self.simulation.world.run(seconds)
+            self.simulator.world.run(seconds)
 
         def teardown(self) -> None:
             """Heal all faults, wait for pending calls, and check the history."""
-            if hasattr(self, "simulation"):
-                self.simulation.heal()
-                self.simulation.recorder.require_linearizable()
-                if self.simulation.failures:
-                    node, error = self.simulation.failures[0]
+            if hasattr(self, "simulator"):
+                self.simulator.heal()
+                self.simulator.recorder.require_linearizable()
+                if self.simulator.failures:
+                    node, error = self.simulator.failures[0]
                     raise AssertionError(f"{node} has stopped") from error
 
     return SimulatedCluster

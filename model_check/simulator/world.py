@@ -12,13 +12,13 @@ from paxiom.impl.runtime.ports import Done
 
 Action = Callable[[], object]
 
-EPOCH = 1_800_000_000.0  # the Unix time at which a simulation begins
+EPOCH = 1_800_000_000.0  # the Unix time at which the simulator starts
 TICK = 1e-6  # seconds added to a deadline, to compensate for rounding
 STALL = 3.0  # extra seconds per write on a slow disk
 
 
 class World:
-    """The event queue of a discrete-event simulation.
+    """The event queue of a discrete-event simulator.
 
     Time advances only between actions. ``random`` is the only source of nondeterminism.
     """

@@ -6,7 +6,7 @@ import numpy as np
 
 from paxiom.proofs.inference.circuit import Circuit, values
 from paxiom.proofs.inference.tables import Sizes, Table, Tables
-from paxiom.proofs.inference.traces import Choice, Schedule, scope_of
+from paxiom.proofs.inference.traces import ActionInstance, Schedule, scope_of
 from paxiom.spec.logic.formulas import Function, conjunction
 from paxiom.spec.logic.system import Action, System
 
@@ -53,7 +53,7 @@ class Unrolling(Circuit):
         steps = [(self.system.initial, self._initial)]
         steps += [(a, choices) for a, taken, choices in self._steps if np.all(values(model, taken))]
         decoded = [
-            Choice.decode(action, {key: values(model, t) for key, t in choices.items()}, 0)
+            ActionInstance.decode(action, {key: values(model, t) for key, t in choices.items()}, 0)
             for action, choices in steps
         ]
         return Schedule(scope_of(self.system, self.decode(model), 0), tuple(decoded))

@@ -65,14 +65,14 @@ class Instance(Circuit):
             self._queries[goal, action] = query
         return self._queries[goal, action]
 
-    def _shared(self, role: str, variables: Terms) -> Tables:
+    def _shared(self, purpose: str, variables: Terms) -> Tables:
         """Return Skolem constants. Queries reuse them, and so share gates and learned clauses."""
         tables: Tables = {}
         seen = Counter[type[Sort]]()
         for variable in variables:
             sort = type(variable)
             seen[sort] += 1
-            if (key := (role, sort, seen[sort])) not in self._constants:
+            if (key := (purpose, sort, seen[sort])) not in self._constants:
                 self._constants[key] = self.fresh((self.sizes[sort],), one_hot=True)
             tables[variable] = self._constants[key]
         return tables

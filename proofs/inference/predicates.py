@@ -99,7 +99,7 @@ class Fact(NamedTuple):
 
     @property
     def cost(self) -> int:
-        """The cost of the predicate in this role."""
+        """The cost of the predicate in this use."""
         cost = self.predicate.costs[self.negated]
         assert cost is not None
         return cost

@@ -27,7 +27,7 @@ from paxiom.proofs.inference.tables import (
     random_table,
     shape_of,
 )
-from paxiom.proofs.inference.traces import Choice, Schedule, scope_of
+from paxiom.proofs.inference.traces import ActionInstance, Schedule, scope_of
 from paxiom.spec.logic.formulas import And, ForAll, Formula, Function, Ordered, Terms, conjunction
 from paxiom.spec.logic.system import Action, System
 
@@ -72,12 +72,12 @@ class Walks:
         """Return the steps to a state, if the first ancestors began in initial states."""
         snapshot, walk = divmod(number, len(self.states) // len(self.lengths))
         steps = [
-            Choice.decode(move.action, move.choices, walk)
+            ActionInstance.decode(move.action, move.choices, walk)
             for move in self.moves[: self.lengths[snapshot]]
             if bits_at(move.taken, walk)
         ]
         if not self.parents:
-            initial = Choice.decode(system.initial, self.states.tables, walk)
+            initial = ActionInstance.decode(system.initial, self.states.tables, walk)
             return Schedule(scope_of(system, self.states, walk), (initial, *steps))
         origin = int(self.origins[walk])
         for parent in self.parents:

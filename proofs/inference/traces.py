@@ -14,14 +14,14 @@ from paxiom.spec.logic.structure import Compiled, Inputs, Scope, State
 from paxiom.spec.logic.system import Action, System
 
 
-class Choice(NamedTuple):
+class ActionInstance(NamedTuple):
     """An action, with values for its inputs."""
 
     action: Action
     inputs: Inputs
 
     @classmethod
-    def decode(cls, action: Action, tables: Tables, number: int) -> "Choice":
+    def decode(cls, action: Action, tables: Tables, number: int) -> "ActionInstance":
         """Read the values from one state of the tables."""
         elements = (min(rows_at(tables[each], number))[0] for each in action.parameters)
         return cls(action, (*elements, *(rows_at(tables[s.name], number) for s in action.symbols)))
@@ -48,9 +48,9 @@ class Schedule:
     """The choices of a trace, beginning with those of the initial action."""
 
     scope: Scope
-    choices: tuple[Choice, ...]
+    choices: tuple[ActionInstance, ...]
 
-    def extended(self, choices: Iterable[Choice]) -> "Schedule":
+    def extended(self, choices: Iterable[ActionInstance]) -> "Schedule":
         """Append steps."""
         return replace(self, choices=(*self.choices, *choices))
 
@@ -81,10 +81,10 @@ class Schedule:
         return self.scope.compiled(self.scope.system.inductive[name])
 
     def _until_violation(
-        self, choices: Iterable[Choice], holds: Compiled
-    ) -> list[tuple[Choice, State]] | None:
+        self, choices: Iterable[ActionInstance], holds: Compiled
+    ) -> list[tuple[ActionInstance, State]] | None:
         """Return the steps up to the first violation, skipping those that are not enabled."""
-        taken: list[tuple[Choice, State]] = []
+        taken: list[tuple[ActionInstance, State]] = []
         for choice in choices:
             state = choice.apply(self.scope, taken[-1][1] if taken else self.scope.blank)
             if state is not None:
@@ -105,5 +105,5 @@ def counterexample_of(
         o for o in obligations(system) if o.action == name and system.inductive[o.formula] is goal
     )
     state = tuple(rows_at(states.tables[key], 0) for key in system.state)
-    choice = Choice.decode(action, states.tables, 0)
+    choice = ActionInstance.decode(action, states.tables, 0)
     return Counterexample(scope_of(system, states, 0), state, obligation, choice.inputs)

@@ -93,7 +93,7 @@ class Abstraction:
                         "declare it as immutable too, with the corresponding sorts"
                     )
 
-    def simulation(self, action: Action) -> Formula:
+    def step_refines(self, action: Action) -> Formula:
         """Return the formula "``action`` maps to a step of ``abstract``, or stutters"."""
         after = {x.relation: rewritten_update(x, updates=action.updates) for x in self.relations}
         stutters = self._is_step(Action(()), (), after)

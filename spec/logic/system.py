@@ -59,8 +59,8 @@ from paxiom.spec.logic.formulas import (
     mismatch,
     order_of,
 )
+from paxiom.spec.logic.marks import Method, SpecType, marked, methods, require_no_shadowing
 from paxiom.spec.logic.rewriting import free_variables, rewritten, vocabulary
-from paxiom.spec.logic.roles import Method, SpecType, marked, methods, require_no_shadowing
 from paxiom.spec.logic.usage import BUILDERS, Part, Usage, recorded_methods, recording, uncalled
 from paxiom.spec.logic.wellformed import require_unique, require_well_formed
 
@@ -398,7 +398,7 @@ class Spec(metaclass=SpecType):
         """Reject a method that nothing calls if it builds an action, and warn of any other."""
         spec = type(self)
         for name, mentioned in uncalled(spec, usage):
-            problem = f"{spec.__name__}.{name} is ignored, because it has no role and is not called"
+            problem = f"{spec.__name__}.{name} is ignored: it has no decorator and is not called"
             otherwise = "If it is a spare helper, start its name with _"
             if not mentioned.isdisjoint(BUILDERS):
                 raise LogicError(f"{problem}: mark it @action, or name it initial. {otherwise}")
@@ -425,10 +425,10 @@ class Spec(metaclass=SpecType):
         return inputs
 
     def _formulas(
-        self, role: str, kind: type[ForAll] | type[Exists] = ForAll
+        self, mark: str, kind: type[ForAll] | type[Exists] = ForAll
     ) -> dict[str, Formula]:
         formulas: dict[str, Formula] = {}
-        for name in methods(type(self), role):
+        for name in methods(type(self), mark):
             variables = cast("Terms", tuple(self._inputs(name).values()))
             body = self._checked(name, getattr(self, name)(*variables), variables)
             formulas[name.replace("_", " ")] = kind(variables, body) if variables else body

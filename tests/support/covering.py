@@ -30,16 +30,16 @@ Combination = tuple[Hashable, ...]  # a local state for each node, and then the 
 
 
 def check_covering_first(
-    model: Model, *, simulation: bool | None = None, budget: int = 0, **options: Any
+    model: Model, *, preorder: bool | None = None, budget: int = 0, **options: Any
 ) -> Result:
     """Check a copy of a model, by default without any budget for the breadth-first search.
 
-    ``simulation`` says whether to build the local graph at once or never; None leaves it open.
+    ``preorder`` says whether to build the local graph at once or never; None leaves it open.
     """
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(handover, "BUDGET", budget)
-        if simulation is not None:
-            patch.setattr(CoveringSearch, "allowed_calls", lambda _: search.MAX_CALLS * simulation)
+        if preorder is not None:
+            patch.setattr(CoveringSearch, "allowed_calls", lambda _: search.MAX_CALLS * preorder)
         return engine.explore(replace(model), workers=1, **options)
 
 
@@ -88,7 +88,7 @@ def claim_of(passes: Passes) -> Claim:
     """Return what the last pass has stored and assumed, in the model's own values."""
     tables, objects = passes.tables, passes.steps.objects
     nodes, families = range(objects.history_slot), defaultdict[int, list[int]](list)
-    for local, (family, _) in sorted(passes.simulation.items()):
+    for local, (family, _) in sorted(passes.preorder.items()):
         families[family].append(local)
     chosen = defaultdict[int, dict[Hashable, Envelope | None]](lambda: {b"": None})
 
@@ -103,7 +103,7 @@ def claim_of(passes: Passes) -> Claim:
         return chosen[number].setdefault(future, envelope)
 
     def simulated(node: int, local: LocalState) -> list[Any]:
-        family, mask = passes.simulation.get(number := objects.local(node, local), (-1, 0))
+        family, mask = passes.preorder.get(number := objects.local(node, local), (-1, 0))
         below = (x for at, x in enumerate(families[family]) if mask >> at & 1 and x != number)
         return [objects.locals[each][1] for each in below]
 
@@ -188,7 +188,7 @@ def assert_same_combinations(full: Explored, **options: Any) -> tuple[set[Combin
     """The combinations are the reference's; with simulation, only as far as they are observed."""
     found, passes = combinations(full.model, **options)
     expected = {(*state.locals, state.history) for state in full.states}
-    if passes.simulation:
+    if passes.preorder:
         assert found <= expected
         assert observed(full.model, found) == observed(full.model, expected)
     else:

@@ -16,8 +16,8 @@ from paxiom.model_check.cli.options import (
     CI,
     SEARCH,
     ModelArgs,
+    PropertyOptions,
     SearchOptions,
-    Selection,
     require_model,
     require_writable,
 )
@@ -54,7 +54,7 @@ class CheckOptions(SearchOptions):
 
 def check(
     *model: ModelArgs,
-    selection: Selection = Selection(),
+    selection: PropertyOptions = PropertyOptions(),
     options: CheckOptions = CheckOptions(),
     output: Output = Output(),
     baseline: Annotated[Path | None, CI] = None,
@@ -98,7 +98,7 @@ def check(
     return code
 
 
-def _scope(selection: Selection, options: CheckOptions) -> list[str]:
+def _scope(selection: PropertyOptions, options: CheckOptions) -> list[str]:
     """Return the command's own options that change what is claimed."""
     words = [word for name in selection.properties for word in ("--property", name)]
     words += [word for name in selection.without for word in ("--without", name)]
@@ -110,14 +110,14 @@ def _scope(selection: Selection, options: CheckOptions) -> list[str]:
 
 
 def _reproduction(
-    name: str, report: Report, selection: Selection, options: CheckOptions, output: Output
+    name: str, report: Report, selection: PropertyOptions, options: CheckOptions, output: Output
 ) -> str:
     """Return the command that shows the violation that a sweep found."""
     assert report.sweep
     args = shlex.split(report.sweep.violating or "")
     own = {flag for each in app["check"].assemble_argument_collection() for flag in each.names}
     is_ambiguous = any(arg.partition("=")[0] in own for arg in args)  # as with a model's --workers
-    only = ["--property", str(report.violated)] if selection != Selection() else []
+    only = ["--property", str(report.violated)] if selection != PropertyOptions() else []
     if options.deadlock:
         only.append("--deadlock")
     separator = ["--"] if is_ambiguous else []

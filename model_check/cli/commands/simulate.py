@@ -8,10 +8,10 @@ from cyclopts import Parameter
 from paxiom.model_check import api
 from paxiom.model_check.cli.options import (
     SEARCH,
-    Limits,
+    LimitOptions,
     ModelArgs,
+    PropertyOptions,
     Quantity,
-    Selection,
     require_model,
     within,
 )
@@ -21,7 +21,7 @@ from paxiom.model_check.model.errors import MAX_COUNT
 
 @Parameter(name="*")
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SimulationOptions(Limits):
+class SimulationOptions(LimitOptions):
     """Options of a simulation."""
 
     walks: Annotated[Quantity | None, SEARCH] = None
@@ -39,7 +39,7 @@ class SimulationOptions(Limits):
 
 def simulate(
     *model: ModelArgs,
-    selection: Selection = Selection(),
+    selection: PropertyOptions = PropertyOptions(),
     options: SimulationOptions = SimulationOptions(),
     output: Output = Output(),
 ) -> int:

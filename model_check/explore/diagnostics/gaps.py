@@ -12,7 +12,7 @@ VACUOUS = "it holds vacuously"
 
 
 class Gap(NamedTuple):
-    """A warning that could apply to a model. If the gap is not open, the search disproved it.
+    """A possible warning about a model. It applies only if ``is_open``.
 
     ``text`` is the same in every configuration, so that a sweep can combine its trials.
     """

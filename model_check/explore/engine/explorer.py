@@ -189,7 +189,7 @@ def _search(
     # must compute equal tables, which a time limit does not ensure.
     search.memory_limit = watchdog.over_memory if is_alone else None
     search.stopped = PAUSED if pauses and is_large(search) else None
-    with search.tables.handlers.guesses.watched() if is_alone else nullcontext():
+    with search.tables.handlers.speculator.watched() if is_alone else nullcontext():
         try:
             _run(search, must_stop, reader)
             while search.violations and search.stopped == PAUSED:  # found as the level was left

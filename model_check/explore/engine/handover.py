@@ -49,7 +49,7 @@ def covered(watchdog: Watchdog, so_far: Result) -> Result | str:
         states_before_covering=so_far.states,
     )
     try:
-        with watchdog.search.tables.handlers.guesses.watched():
+        with watchdog.search.tables.handlers.speculator.watched():
             result = search.CoveringSearch(watchdog, so_far).run()
     except steps.GiveUp as reason:
         return f"the covering search gave up: {reason}"

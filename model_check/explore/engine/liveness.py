@@ -17,19 +17,19 @@ from paxiom.model_check.explore.engine.state_graph import (
     OUTSIDE,
     START,
     StateGraph,
-    StateLabels,
     StoppedError,
+    Valuations,
 )
 from paxiom.model_check.explore.engine.tracing import global_state_of
 from paxiom.model_check.explore.liveness.check import (
-    Labels,
+    Valuation,
     combine_results,
     corruptions,
     fairness_action,
     groups_of,
-    labels_of,
     steps_from,
     trace_of,
+    valuation_of,
     worst,
 )
 from paxiom.model_check.explore.liveness.graph import Behaviour, GraphResult
@@ -128,37 +128,37 @@ class _LivenessChecker:
         return worst([self._check_group(prop, group) for group in groups])
 
     def _check_group(self, prop: Property, group: tuple[int, ...]) -> GraphResult:
-        labels = self._label(prop, group, self.graph)
+        values = self._evaluate(prop, group, self.graph)
         match prop.kind:
             case Kind.EVENTUALLY:
                 starts = self.graph.initial.tolist()
                 if setup := corruptions(self.model):
                     starts = [*replace(self.graph.explicit, initial=(*starts,), setup=setup).starts]
-                labels[starts] |= START
-                result = state_graph.leads_to(self.graph_after_setup, labels)
+                values[starts] |= START
+                result = state_graph.leads_to(self.graph_after_setup, values)
             case Kind.ALWAYS_EVENTUALLY | Kind.LEADS_TO:
-                result = state_graph.leads_to(self.graph_after_setup, labels)
+                result = state_graph.leads_to(self.graph_after_setup, values)
             case Kind.EVENTUALLY_ALWAYS:
-                result = state_graph.eventually_always(self.graph, labels)
+                result = state_graph.eventually_always(self.graph, values)
             case Kind.STAYS_REACHABLE:
-                # Keep this label from the full graph: a step that makes no progress can also
+                # Keep this bit from the full graph: a step that makes no progress can also
                 # lead to a START outside the bounds.
-                labels &= state_graph.PRUNED_TO_START
-                labels |= self._label(prop, group, self.progress_graph)
-                result = state_graph.stays_reachable(self.progress_graph, labels)
+                values &= state_graph.PRUNED_TO_START
+                values |= self._evaluate(prop, group, self.progress_graph)
+                result = state_graph.stays_reachable(self.progress_graph, values)
             case _:
-                result = state_graph.at_terminal_states(self.graph, labels, self.terminal)
+                result = state_graph.at_terminal_states(self.graph, values, self.terminal)
         if result.behaviour is not None and result.behaviour.end == OUTSIDE:
             return replace(result, behaviour=self._with_last_step(result.behaviour, prop, group))
         return result
 
-    def _label(self, prop: Property, group: tuple[int, ...], graph: StateGraph) -> StateLabels:
-        """Label all states, evaluating ``prop`` once per distinct observation of ``group``."""
+    def _evaluate(self, prop: Property, group: tuple[int, ...], graph: StateGraph) -> Valuations:
+        """Evaluate ``prop`` in all states, once per distinct observation of ``group``."""
         tables, store = self.tables, self.search.store
         slots = [*group, *([tables.history_slot] if prop.subject.reads_history else [])]
         trie = Trie()
         root = trie.new_root()
-        labels, miss = np.zeros(graph.count, np.uint8), np.empty(len(slots), np.uint32)
+        values, miss = np.zeros(graph.count, np.uint8), np.empty(len(slots), np.uint32)
         at = 0
         while at < graph.count:
             end = min(at + state_graph.POLL_STATES, graph.count)
@@ -175,7 +175,7 @@ class _LivenessChecker:
                 ),
                 self.pruned(graph),
                 tables.objects.observation_of,
-                labels,
+                values,
                 np.empty(store.slots, np.uint32),
             )
             if at < end:
@@ -184,16 +184,12 @@ class _LivenessChecker:
                     tuple(observations[: len(group)]),
                     observations[-1] if len(observations) > len(group) else None,
                 )
-                state_labels = labels_of(self.model, prop, *arguments)
-                value = (
-                    GOAL * state_labels.goal
-                    | START * state_labels.start
-                    | EXEMPT * state_labels.down
-                )
+                valuation = valuation_of(self.model, prop, *arguments)
+                value = GOAL * valuation.goal | START * valuation.start | EXEMPT * valuation.down
                 trie.put([[root, *miss.tolist()]], [value])
             elif reason := graph.interrupted():
                 raise StoppedError(reason)
-        return labels
+        return values
 
     # Counterexamples.
 
@@ -208,17 +204,18 @@ class _LivenessChecker:
     ) -> Behaviour:
         """Choose the last step of a behaviour that leaves the bounds with an obligation pending."""
 
-        def labels_at(global_state: GlobalState) -> Labels:
+        def valuation_at(global_state: GlobalState) -> Valuation:
             observations = tuple(observation(self.model, global_state.locals[at]) for at in group)
-            return labels_of(self.model, prop, observations, global_state.history)
+            return valuation_of(self.model, prop, observations, global_state.history)
 
         state = behaviour.stem[-1][0]
         steps = [
             (step, after)
             for step, after in steps_from(self.states, self.global_state(state))
-            if step.pruned_by and (prop.kind is Kind.EVENTUALLY_ALWAYS or not labels_at(after).goal)
+            if step.pruned_by
+            and (prop.kind is Kind.EVENTUALLY_ALWAYS or not valuation_at(after).goal)
         ]
-        step, after = next((each for each in steps if labels_at(each[1]).start), steps[0])
+        step, after = next((each for each in steps if valuation_at(each[1]).start), steps[0])
         self.beyond_bounds.append(after)
         last = state, fairness_action(self.model, step)
         return replace(

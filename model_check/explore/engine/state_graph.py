@@ -36,8 +36,8 @@ OUTSIDE, DONE = int(scc.OUTSIDE), int(scc.DONE)
 TO_GOAL, TO_PRUNED, FAIR = map(int, (scc.TO_GOAL, scc.TO_PRUNED, scc.FAIR))
 STRENGTH = {Fairness.NONE: 0, Fairness.WEAK: int(scc.WEAK), Fairness.STRONG: int(scc.STRONG)}
 
-Flags = NDArray[np.bool_]  # indexed by state, as are StateLabels and Marks
-StateLabels = NDArray[np.uint8]  # bit sets of GOAL, START, EXEMPT and PRUNED_TO_*
+Flags = NDArray[np.bool_]  # indexed by state, as are Valuations and Marks
+Valuations = NDArray[np.uint8]  # bit sets of GOAL, START, EXEMPT and PRUNED_TO_*
 Marks = NDArray[np.uint32]
 Path = tuple[tuple[int, Action], ...]
 
@@ -165,9 +165,9 @@ class StateGraph:
 
     @cached_property
     def _initial_bfs(self) -> "_Bfs":
-        labels = np.zeros(self.count, np.uint8)
-        labels[self.initial] = START
-        return self._start_bfs(labels)
+        values = np.zeros(self.count, np.uint8)
+        values[self.initial] = START
+        return self._start_bfs(values)
 
     def path(self, states: list[int]) -> Path:
         """Return the steps that connect consecutive ``states``."""
@@ -178,7 +178,7 @@ class StateGraph:
 
     # Traversals.
 
-    def find_sccs(self, labels: StateLabels, *, all_fair: bool = True) -> "SccResult":
+    def find_sccs(self, values: Valuations, *, all_fair: bool = True) -> "SccResult":
         """Find the fair SCCs that are reachable from a START without passing through a GOAL.
 
         Unless ``all_fair`` is set, the search may stop at the first fair SCC.
@@ -197,17 +197,17 @@ class StateGraph:
             to=zeros(edges, np.uint32),
             kind=zeros(edges, np.uint16),
         )
-        dfs.mark[:-1][labels & GOAL != 0] = OUTSIDE
+        dfs.mark[:-1][values & GOAL != 0] = OUTSIDE
         dfs.io[scc.IO_ROOT] = max(shard.count for shard in self.store.shards) * SHARDS
 
         def work() -> bool:
-            done = scc.find_sccs(*self.tables, self.steps, self.kinds, labels, dfs, POLL_STATES)
+            done = scc.find_sccs(*self.tables, self.steps, self.kinds, values, dfs, POLL_STATES)
             return bool(done or (dfs.io[scc.IO_FAIR] and not all_fair))
 
         self._run_until_done(work)
         self._has_fair_behaviours |= bool(dfs.io[scc.IO_FAIR])
         marks = dfs.mark[:-1]
-        exempt = np.count_nonzero(marks[labels & EXEMPT != 0])
+        exempt = np.count_nonzero(marks[values & EXEMPT != 0])
         return SccResult(marks, int(dfs.io[scc.IO_FINISHED] - exempt))
 
     def enabled(self, kinds: Container[Action]) -> Flags:
@@ -226,21 +226,21 @@ class StateGraph:
             self.find_sccs(np.full(self.count, START, np.uint8), all_fair=False)
         return self._has_fair_behaviours
 
-    def bfs(self, labels: StateLabels) -> tuple[Marks, Marks]:
+    def bfs(self, values: Valuations) -> tuple[Marks, Marks]:
         """Search breadth first from the START states, avoiding GOAL states.
 
         Returns two arrays. The first lists the states in the order of their discovery. The second
         holds, for each state, the number of its parent plus 1, or OUTSIDE for a root.
         """
-        search = self._start_bfs(labels)
+        search = self._start_bfs(values)
         self._run_until_done(lambda: self._continue_bfs(search))
         return search.order[: search.io[1]], search.parents
 
-    def _start_bfs(self, labels: StateLabels) -> "_Bfs":
+    def _start_bfs(self, values: Valuations) -> "_Bfs":
         order, parents = (zeros(self.count, np.uint32) for _ in range(2))
-        roots = np.concatenate([*self.nearest(labels & (GOAL | START) == START)])
+        roots = np.concatenate([*self.nearest(values & (GOAL | START) == START)])
         order[: len(roots)], parents[roots] = roots, OUTSIDE
-        return _Bfs(labels, np.array([0, len(roots)]), order, parents)
+        return _Bfs(values, np.array([0, len(roots)]), order, parents)
 
     def _continue_bfs(self, search: "_Bfs") -> bool:
         """Expand up to POLL_STATES states; return whether the search is done."""
@@ -284,7 +284,7 @@ def _without_actions(c: maps.Components, dropped: NDArray[np.bool_]) -> maps.Com
 class _Bfs(NamedTuple):
     """A breadth-first search in progress."""
 
-    labels: StateLabels
+    values: Valuations
     io: NDArray[np.int64]  # the head and the tail of the queue
     order: Marks
     parents: Marks  # 1 + each state's parent, or OUTSIDE for a root
@@ -349,60 +349,60 @@ class _Scc:
 # --- properties --------------------------------------------------------------------------------
 
 
-def leads_to(graph: StateGraph, labels: StateLabels) -> GraphResult:
+def leads_to(graph: StateGraph, values: Valuations) -> GraphResult:
     """Check that after each START, every fair behaviour reaches a GOAL or stays EXEMPT.
 
     A behaviour that leaves the bounds ends in OUTSIDE; the caller chooses its last step.
     """
-    sccs = graph.find_sccs(labels)
-    if (violating := sccs.marked(FAIR) & (labels & EXEMPT == 0)).any():
-        return GraphResult(Verdict.VIOLATED, sccs.pending, _lasso(graph, labels, sccs, violating))
-    if (exits := labels & PRUNED_TO_START != 0).any():
+    sccs = graph.find_sccs(values)
+    if (violating := sccs.marked(FAIR) & (values & EXEMPT == 0)).any():
+        return GraphResult(Verdict.VIOLATED, sccs.pending, _lasso(graph, values, sccs, violating))
+    if (exits := values & PRUNED_TO_START != 0).any():
         return GraphResult(Verdict.INCOMPLETE, sccs.pending, _exit_behaviour(graph, exits))
-    if (exits := sccs.marked(DONE) & (labels & PRUNED_TO_NON_GOAL != 0)).any():
-        region = _Region(graph, labels)
+    if (exits := sccs.marked(DONE) & (values & PRUNED_TO_NON_GOAL != 0)).any():
+        region = _Region(graph, values)
         state = next(region.nearest(exits))
         behaviour = Behaviour((*region.path_to(state), (state, None)), None, OUTSIDE)
         return GraphResult(Verdict.INCOMPLETE, sccs.pending, behaviour)
     return GraphResult(Verdict.HOLDS, sccs.pending)
 
 
-def eventually_always(graph: StateGraph, labels: StateLabels) -> GraphResult:
+def eventually_always(graph: StateGraph, values: Valuations) -> GraphResult:
     """Check ``<>[]GOAL``: every fair behaviour eventually stays in GOAL or EXEMPT states."""
-    is_pending = labels & (GOAL | EXEMPT) == 0
+    is_pending = values & (GOAL | EXEMPT) == 0
     pending = int(np.count_nonzero(is_pending))
     all_start = np.full(graph.count, START, np.uint8)
     sccs = graph.find_sccs(all_start)
     if (violating := sccs.marked(FAIR) & is_pending).any():
         return GraphResult(Verdict.VIOLATED, pending, _lasso(graph, all_start, sccs, violating))
-    if (exits := labels & (PRUNED_TO_GOAL | PRUNED_TO_NON_GOAL) != 0).any():
+    if (exits := values & (PRUNED_TO_GOAL | PRUNED_TO_NON_GOAL) != 0).any():
         return GraphResult(Verdict.INCOMPLETE, pending, _exit_behaviour(graph, exits))
     return GraphResult(Verdict.HOLDS, pending)
 
 
-def stays_reachable(graph: StateGraph, labels: StateLabels) -> GraphResult:
+def stays_reachable(graph: StateGraph, values: Valuations) -> GraphResult:
     """Check that a GOAL is reachable from every START."""
-    sccs = graph.find_sccs(labels)
+    sccs = graph.find_sccs(values)
     reaches_within_bounds, may_reach = sccs.marked(TO_GOAL), sccs.marked(TO_GOAL | TO_PRUNED)
     for verdict, can_reach in (
         (Verdict.VIOLATED, may_reach),
         (Verdict.INCOMPLETE, reaches_within_bounds),
     ):
-        if (stuck := (labels & (GOAL | START) == START) & ~can_reach).any():
+        if (stuck := (values & (GOAL | START) == START) & ~can_reach).any():
             state = _shallowest(graph, stuck)
             behaviour = Behaviour(graph.path_to(state), None, state)
-            if verdict is Verdict.INCOMPLETE and (exits := labels & PRUNED_TO_START != 0).any():
+            if verdict is Verdict.INCOMPLETE and (exits := values & PRUNED_TO_START != 0).any():
                 behaviour = min(behaviour, _exit_behaviour(graph, exits), key=len)
             return GraphResult(verdict, sccs.pending, behaviour)
-    if (exits := labels & PRUNED_TO_START != 0).any():
+    if (exits := values & PRUNED_TO_START != 0).any():
         return GraphResult(Verdict.INCOMPLETE, sccs.pending, _exit_behaviour(graph, exits))
     return GraphResult(Verdict.HOLDS, sccs.pending)
 
 
-def at_terminal_states(graph: StateGraph, labels: StateLabels, terminal: Flags) -> GraphResult:
+def at_terminal_states(graph: StateGraph, values: Valuations, terminal: Flags) -> GraphResult:
     """Check that every ``terminal`` state is a GOAL or EXEMPT."""
     count = int(np.count_nonzero(terminal))
-    if (deadlocks := terminal & (labels & (GOAL | EXEMPT) == 0)).any():
+    if (deadlocks := terminal & (values & (GOAL | EXEMPT) == 0)).any():
         state = _shallowest(graph, deadlocks)
         return GraphResult(Verdict.VIOLATED, count, Behaviour(graph.path_to(state), (), state))
     return GraphResult(Verdict.HOLDS, count)
@@ -430,10 +430,10 @@ def _exit_behaviour(graph: StateGraph, exits: Flags) -> Behaviour:
 class _Region:
     """The states that are reachable from a START without passing through a GOAL."""
 
-    def __init__(self, graph: StateGraph, labels: StateLabels) -> None:
+    def __init__(self, graph: StateGraph, values: Valuations) -> None:
         self._graph, self._order, self._parents = graph, None, None
-        if not (labels & START).all():
-            self._order, self._parents = graph.bfs(labels)
+        if not (values & START).all():
+            self._order, self._parents = graph.bfs(values)
 
     def nearest(self, wanted: Flags) -> Iterator[int]:
         """Yield the ``wanted`` states of the region, nearest first."""
@@ -451,9 +451,9 @@ class _Region:
         return self._graph.path_to(states[0]) + self._graph.path(states)
 
 
-def _lasso(graph: StateGraph, labels: StateLabels, sccs: SccResult, violating: Flags) -> Behaviour:
+def _lasso(graph: StateGraph, values: Valuations, sccs: SccResult, violating: Flags) -> Behaviour:
     """Return a short lasso whose cycle is fair and starts in a ``violating`` state."""
-    region = _Region(graph, labels)
+    region = _Region(graph, values)
     starts: Iterator[tuple[int, Container[int]]] = (
         (state, _Scc(sccs.marks, state)) for state in region.nearest(violating)
     )

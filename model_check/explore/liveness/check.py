@@ -209,19 +209,21 @@ def check_groups(
         graph.poll()
         observations.append(tuple(observation(model, local) for local in global_state.locals))
     for group in groups_of(model, prop):
-        label, labels = cache(partial(labels_of, model, prop)), []
+        evaluate, valuations = cache(partial(valuation_of, model, prop)), []
         for nodes, global_state in zip(observations, global_states, strict=True):
             graph.poll()
-            labels.append(label(tuple(nodes[at] for at in group), global_state.history))
-        results[group] = check_labels(graph, prop, labels)
+            valuations.append(evaluate(tuple(nodes[at] for at in group), global_state.history))
+        results[group] = check_valuations(graph, prop, valuations)
     return results
 
 
-def check_labels(graph: Graph, prop: Property, labels: Sequence["Labels"]) -> GraphResult:
+def check_valuations(
+    graph: Graph, prop: Property, valuations: Sequence["Valuation"]
+) -> GraphResult:
     """Check ``prop``, given the truth values of its predicates in each state."""
-    goal = {state for state, each in enumerate(labels) if each.goal}
-    start = {state for state, each in enumerate(labels) if each.start}
-    down = {state for state, each in enumerate(labels) if each.down}
+    goal = {state for state, each in enumerate(valuations) if each.goal}
+    start = {state for state, each in enumerate(valuations) if each.start}
+    down = {state for state, each in enumerate(valuations) if each.down}
     match prop.kind:
         case Kind.EVENTUALLY:
             return graphs.leads_to(graph, graph.starts, goal, down)
@@ -244,7 +246,7 @@ def worst(results: Iterable[GraphResult]) -> GraphResult:
     )
 
 
-class Labels(NamedTuple):
+class Valuation(NamedTuple):
     """The atomic propositions of a temporal property in one state, for one group of nodes."""
 
     goal: bool  # the predicate holds
@@ -254,13 +256,13 @@ class Labels(NamedTuple):
     down: bool  # the predicate cannot be evaluated, because a node of the group is down
 
 
-def labels_of(
+def valuation_of(
     model: Model, prop: Property, observed: tuple[Hashable, ...], history: Hashable
-) -> Labels:
+) -> Valuation:
     """Evaluate a temporal property on the observations of a group's nodes, in the given order."""
     arguments = next(prop.arguments(observed, history), None)
     if arguments is None:
-        return Labels(goal=False, start=False, down=True)
+        return Valuation(goal=False, start=False, down=True)
 
     def holds(predicate: Callable[..., bool]) -> bool:
         return evaluate(
@@ -271,4 +273,4 @@ def labels_of(
         )
 
     start = holds(prop.after) if prop.after else prop.kind is not Kind.EVENTUALLY
-    return Labels(goal=holds(prop.predicate), start=start, down=False)
+    return Valuation(goal=holds(prop.predicate), start=start, down=False)

@@ -45,7 +45,7 @@ class FairnessConstraint:
         return self.fairness is not Fairness.NONE and self.taken is None and self.disabled is None
 
 
-def judge_lasso(
+def check_lasso(
     model: Model, lasso: Trace, is_chosen: Callable[[str], bool]
 ) -> tuple[str | None, Violation | None]:
     """Return why a trace is not a fair lasso, or the first chosen property that it violates."""

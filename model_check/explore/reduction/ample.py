@@ -1,9 +1,9 @@
 """Partial-order reduction after GST, by ample sets (Peled, CAV 1993).
 
-While a round of messages is delivered, whatever a node sends belongs to the next round. So no node
+While a wave of messages is delivered, whatever a node sends belongs to the next wave. So no node
 can enable or disable a delivery at another. If no property can observe any delivery that is enabled
 at some node, it is enough to let that node move first. The others are not postponed forever,
-because each delivery brings the round closer to its end.
+because each delivery brings the wave closer to its end.
 """
 
 from collections.abc import Iterable

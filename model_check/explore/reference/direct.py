@@ -24,7 +24,7 @@ from paxiom.impl.protocol import Fairness
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.limits import OutOfMemory
-from paxiom.model_check.explore.liveness.check import Labels, check_labels, combine_results
+from paxiom.model_check.explore.liveness.check import Valuation, check_valuations, combine_results
 from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, fair_sccs
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
@@ -324,10 +324,10 @@ class DirectSearch(BreadthFirstSearch):
     def _check_graph(
         self, graph: Graph, states: list[Any]
     ) -> tuple[LivenessResult | None, Violation | None]:
-        def labels(prop: Property, state: Any) -> Labels:
+        def valuation(prop: Property, state: Any) -> Valuation:
             self.poll()
             start = self.holds(prop, prop.after, state) if prop.after else True
-            return Labels(goal=self.holds(prop, prop.predicate, state), start=start, down=False)
+            return Valuation(goal=self.holds(prop, prop.predicate, state), start=start, down=False)
 
         def trace(behaviour: Behaviour) -> Trace:
             path = (*behaviour.stem, *(behaviour.cycle or ()))
@@ -340,7 +340,7 @@ class DirectSearch(BreadthFirstSearch):
             return replace(replayed, cycle_start=len(behaviour.stem) if is_lasso else None)
 
         results = [
-            (prop, check_labels(graph, prop, [labels(prop, state) for state in states]))
+            (prop, check_valuations(graph, prop, [valuation(prop, state) for state in states]))
             for prop in self.model.temporal_properties
         ]
         # Without a bound, every finite behaviour can be extended to a fair one.

@@ -2,7 +2,7 @@
 
 The scheduler always takes the enabled action that has waited longest, so it starves none. Its
 memory is finite: once a state recurs with the actions in the same order, the run is a lasso. Only
-:func:`~paxiom.model_check.explore.liveness.lasso.judge_lasso` calls a lasso a violation. A run that
+:func:`~paxiom.model_check.explore.liveness.lasso.check_lasso` calls a lasso a violation. A run that
 does not repeat, or that leaves the bounds, is *undecided*.
 """
 
@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from random import Random
 
 from paxiom.impl.protocol import Fairness
-from paxiom.model_check.explore.liveness.lasso import judge_lasso, result_on
+from paxiom.model_check.explore.liveness.lasso import check_lasso, result_on
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.reference.gst import timer_names, unknown_timer
 from paxiom.model_check.explore.rerun import violation_at
@@ -183,7 +183,7 @@ class FairRuns:
             unmet = (x.name for x in results if results[x].verdict is Verdict.INCOMPLETE)
             return replace(run, pending=frozenset(unmet))
         if any(result.verdict is Verdict.VIOLATED for result in results.values()):
-            return replace(run, violation=judge_lasso(self.model, run.trace, lambda _: True)[1])
+            return replace(run, violation=check_lasso(self.model, run.trace, lambda _: True)[1])
         # A property of terminal states is pending only where it is violated.
         met = (x.name for x in results if results[x].pending or x.kind is Kind.AT_TERMINAL_STATES)
         return replace(run, is_decided=True, pending=frozenset(met))

@@ -6,7 +6,7 @@ the correct protocol shows the purpose of the mutated rule.
 
 from dataclasses import dataclass, replace
 
-from paxiom.model_check.explore.liveness.lasso import judge_lasso, verdict_on
+from paxiom.model_check.explore.liveness.lasso import check_lasso, verdict_on
 from paxiom.model_check.explore.rerun import Rerun, ScheduledStep, TraceMismatchError, rerun
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.deadlock import checking
@@ -102,7 +102,7 @@ def _check_lasso(model: Model, recorded: TraceDocument, result: Rerun, prop: Pro
         return replace(result, is_pending=verdict is Verdict.INCOMPLETE)
     first = sum(number < recorded.cycle.first for number in result.taken)
     lasso = replace(result.trace, cycle_start=first)
-    changed, violation = judge_lasso(model, lasso, lambda name: name == prop.name)
+    changed, violation = check_lasso(model, lasso, lambda name: name == prop.name)
     return replace(result, changed=changed, violation=violation)
 
 

@@ -269,13 +269,13 @@ def differ(left: object, right: object) -> bool:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Choice:
+class Alternatives:
     """The result of a handler that offers several steps. Their order does not affect equality."""
 
     steps: tuple[Step[Any], ...]
 
     def __eq__(self, other: object) -> bool:
-        if not isinstance(other, Choice):
+        if not isinstance(other, Alternatives):
             return False
         try:
             return self.steps == other.steps or set(self.steps) == set(other.steps)
@@ -287,7 +287,7 @@ class Choice:
 
 
 def collect(describe_call: Callable[[], str], result: object) -> object:
-    """Exhaust the alternatives that a handler offers; return None, a Step or a :class:`Choice`.
+    """Exhaust the steps that a handler offers; return None, a Step or :class:`Alternatives`.
 
     Any other result is returned unchanged, for :func:`checked_step` to reject.
     """
@@ -318,12 +318,12 @@ def collect(describe_call: Callable[[], str], result: object) -> object:
             f"{describe_call()}: yields more than {MAX_ALTERNATIVES:,} steps: "
             "choose from a finite, smaller set"
         )
-    return Choice(tuple(steps)) if len(steps) > 1 else next(iter(steps), None)
+    return Alternatives(tuple(steps)) if len(steps) > 1 else next(iter(steps), None)
 
 
 def offered(result: Any) -> tuple[Any, ...]:
     """Return the alternatives in a result of :func:`collect`."""
-    return result.steps if isinstance(result, Choice) else () if result is None else (result,)
+    return result.steps if isinstance(result, Alternatives) else () if result is None else (result,)
 
 
 def checked_step(

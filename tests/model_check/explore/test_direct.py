@@ -37,7 +37,7 @@ from paxiom import (
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.diagnostics import growth
-from paxiom.model_check.explore.liveness.check import check_labels
+from paxiom.model_check.explore.liveness.check import check_valuations
 from paxiom.model_check.explore.liveness.lasso import closes, fairness_constraints, verdict_on
 from paxiom.model_check.explore.reference import breadth_first, direct
 from paxiom.model_check.explore.rerun import shrink_violation
@@ -369,9 +369,9 @@ def test_a_stopped_search_warns_of_growth_without_booting(monkeypatch: pytest.Mo
 def test_the_time_limit_stops_the_liveness_check(monkeypatch: pytest.MonkeyPatch) -> None:
     def check_late(*arguments: Any) -> Any:
         monkeypatch.setattr(breadth_first, "now", lambda: math.inf)
-        return check_labels(*arguments)
+        return check_valuations(*arguments)
 
-    monkeypatch.setattr(direct, "check_labels", check_late)
+    monkeypatch.setattr(direct, "check_valuations", check_late)
     result = search(replace(lock(), properties=(a_enters,)), max_seconds=1000)
 
     assert (result.verdict, result.stopped) == (Verdict.INCOMPLETE, "reached 1000 seconds")

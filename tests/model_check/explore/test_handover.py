@@ -189,8 +189,8 @@ from support.mutants import mutant_named
 
 holds = gossip(network=DUPLICATING, faults=Faults(crashes=1))
 for model in holds, mutant_named("generals.DoesNotWait").mutant_model():
-    for simulation in False, True:
-        result, _ = covering_search(model, simulation=simulation)
+    for preorder in False, True:
+        result, _ = covering_search(model, preorder=preorder)
         trace = search_report(model, result).trace
         print(result.states, result.transitions, result.handler_calls, trace)
 """
@@ -333,9 +333,9 @@ def test_the_memory_limit_still_applies_afterwards(monkeypatch: pytest.MonkeyPat
     assert (result.covering, result.stopped) == (False, "reached 0.01 GB of memory")
 
 
-@pytest.mark.parametrize("simulation", [False, True])
+@pytest.mark.parametrize("preorder", [False, True])
 def test_the_covering_search_reports_progress_and_can_be_interrupted(
-    monkeypatch: pytest.MonkeyPatch, *, simulation: bool
+    monkeypatch: pytest.MonkeyPatch, *, preorder: bool
 ) -> None:
     """The kernel returns after some stages, even if it needs nothing from Python."""
 
@@ -347,9 +347,9 @@ def test_the_covering_search_reports_progress_and_can_be_interrupted(
     reports = list[Progress]()
     monkeypatch.setattr(limits, "POLL_SECONDS", 0)
     monkeypatch.setattr(covering, "STAGES", 1)
-    result, passes = covering_search(gossip(), on_progress=interrupt, simulation=simulation)
+    result, passes = covering_search(gossip(), on_progress=interrupt, preorder=preorder)
 
-    assert (result.stopped, is_by_local_graph(passes)) == (INTERRUPTED, simulation)
+    assert (result.stopped, is_by_local_graph(passes)) == (INTERRUPTED, preorder)
     assert {each.states for each in reports} >= {1, 2, 3, 4, 5}
     assert (result.states, reports[-1].phase) == (5, "covering")
     assert min(reports[-1].depth, reports[-1].frontier, reports[-1].memory) > 0
@@ -416,7 +416,7 @@ def test_existing_code_is_audited_and_confirmed() -> None:
     holds = explore(duplicated(holds=True))
     assert holds.covering
     assert holds.audit_checks
-    assert not is_by_local_graph(covering_search(duplicated(holds=True), simulation=True)[1])
+    assert not is_by_local_graph(covering_search(duplicated(holds=True), preorder=True)[1])
 
     trace = search_report(model := duplicated(), violated := explore(model)).trace
     assert violated.covering

@@ -21,13 +21,13 @@ from paxiom.model_check.protocols.raft.mutants.membership import (
     SnapshotWithoutMembers,
     UsesAppliedConfiguration,
 )
-from paxiom.model_check.simulator.cluster import Simulation
-from paxiom.model_check.simulator.schedules import FaultEvent, SimulationResult, run, schedule
+from paxiom.model_check.simulator.cluster import Simulator
+from paxiom.model_check.simulator.schedules import FaultEvent, SimulatorResult, run, schedule
 
 NODES = node_ids(5)
 
 
-class Reconfiguring(Simulation):
+class Reconfiguring(Simulator):
     """Changes up to four of the members, or their leader, every half second or so."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
@@ -70,13 +70,13 @@ def kv(protocol: type[Membership] = FullRaft) -> Cluster:
     return replace(made, log=replace(made.log, quorum=majority(NODES[:3])))
 
 
-def reconfiguring(seed: int, protocol: type[Membership] = FullRaft) -> SimulationResult:
+def reconfiguring(seed: int, protocol: type[Membership] = FullRaft) -> SimulatorResult:
     """No restores: in an old backup's configuration, the node alone may be a quorum."""
     drawn = schedule(KeyValueStore(), seed)
     given = (
         each for each in drawn if not (isinstance(each, FaultEvent) and each.fault == "restore")
     )
-    return run(kv(protocol), seed, tuple(given), simulation_class=Reconfiguring)
+    return run(kv(protocol), seed, tuple(given), simulator_class=Reconfiguring)
 
 
 @pytest.mark.thorough
@@ -85,8 +85,8 @@ def test_the_history_is_linearizable_across_membership_changes(seed: int) -> Non
     ran = reconfiguring(seed)
 
     assert not ran.has_failed
-    assert isinstance(ran.simulation, Reconfiguring)
-    assert ran.simulation.changes > 5
+    assert isinstance(ran.simulator, Reconfiguring)
+    assert ran.simulator.changes > 5
 
 
 @pytest.mark.slow

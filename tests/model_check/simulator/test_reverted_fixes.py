@@ -24,7 +24,7 @@ from paxiom.impl.runtime.peers import Peers, RolledBackError
 from paxiom.impl.service import Response, Service, SessionExpired, Sessions, Table
 from paxiom.impl.services.kv import Cas, Get, KeyValueStore, Put
 from paxiom.model_check.simulator import cluster as simulator
-from paxiom.model_check.simulator.cluster import Simulation
+from paxiom.model_check.simulator.cluster import Simulator
 from paxiom.model_check.simulator.schedules import run
 from paxiom.model_check.simulator.short_logs import ShortJournal
 from paxiom.model_check.simulator.world import Action, Process, SlowLink
@@ -32,7 +32,7 @@ from paxiom.model_check.simulator.world import Action, Process, SlowLink
 Patch = pytest.MonkeyPatch
 
 
-class Scenario(Simulation):
+class Scenario(Simulator):
     """Three nodes with a leader ``first`` and fast disks, and two clients."""
 
     def __init__(self, replicated: Service | None = None) -> None:

@@ -11,7 +11,7 @@ from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.shared_journal import SharedJournal
 from paxiom.impl.runtime.groups import group_of
 from paxiom.impl.services.kv import KeyValueStore, Put
-from paxiom.model_check.simulator.cluster import Machine, Simulation
+from paxiom.model_check.simulator.cluster import Machine, Simulator
 from paxiom.model_check.simulator.schedules import run
 from paxiom.model_check.simulator.workloads import KEYS
 from paxiom.spec.properties.histories import LinearizabilityResult
@@ -21,7 +21,7 @@ STORE = cluster(KeyValueStore(), "kv", node_ids(3), groups=GROUPS)
 KEY_OF = {group_of(STORE.service, Put(key, ""), GROUPS): key for key in KEYS}
 
 
-class Busy(Simulation):
+class Busy(Simulator):
     """Each group has a client that writes continuously for four seconds."""
 
     def __init__(self, seed: int) -> None:
@@ -71,7 +71,7 @@ def test_the_history_is_linearizable(seed: int) -> None:
     ran = run(STORE, seed)
 
     assert ran.linearizability == LinearizabilityResult()
-    assert ran.simulation.failures == []
+    assert ran.simulator.failures == []
     assert ran.has_failover_and_concurrency
 
 

@@ -10,13 +10,13 @@ from paxiom.impl.runtime import client_core
 from paxiom.impl.runtime.deploy.presets import LEASE, cluster
 from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.protocols.raft.mutants.pre_vote import SkipsCheckQuorum
-from paxiom.model_check.simulator.cluster import Machine, Simulation
+from paxiom.model_check.simulator.cluster import Machine, Simulator
 
 # The highest safe ratio between the rates of two clocks.
 SAFE = (LEASE["lease_ticks"] - 1) / (LEASE["lease_ticks"] - LEASE["margin"])
 
 
-class Skewed(Simulation):
+class Skewed(Simulator):
     """One client reads at a partitioned leader, while another writes elsewhere.
 
     The leader does not notice the partition, so only its lease prevents stale reads. The others

@@ -18,7 +18,7 @@ def test_the_history_is_linearizable(seed: int) -> None:
 
     assert not ran.has_failed
     assert ran.has_failover_and_concurrency
-    log = ran.simulation.machines[LAST].servers[0].driver.state.server.log
+    log = ran.simulator.machines[LAST].servers[0].driver.state.server.log
     assert len(log) > 100
     assert {entry.command for entry in log.entries} == {None}
     assert log.snapshot.machine is None or not log.snapshot.machine.machine

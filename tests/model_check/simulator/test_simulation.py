@@ -29,7 +29,7 @@ from paxiom.model_check.protocols.raft.mutants.elections import RespondsBeforePe
 from paxiom.model_check.protocols.raft.mutants.logs import AppliesBeforePersisting
 from paxiom.model_check.protocols.raft.mutants.pre_vote import SkipsCheckQuorum
 from paxiom.model_check.protocols.raft.mutants.sessions import ExecutesDuplicates
-from paxiom.model_check.simulator.cluster import Machine, Simulation
+from paxiom.model_check.simulator.cluster import Machine, Simulator
 from paxiom.model_check.simulator.recorder import NotLinearizableError
 from paxiom.model_check.simulator.schedules import RECOVERY, SECONDS, ScheduledCall, run
 from paxiom.model_check.simulator.stateful import simulated
@@ -67,7 +67,7 @@ def test_the_history_is_linearizable(protocol: str, seed: int) -> None:
     ran = run(cluster(KeyValueStore(), "kv", node_ids(3), protocol), seed)
 
     assert ran.linearizability == LinearizabilityResult()
-    assert ran.simulation.failures == []
+    assert ran.simulator.failures == []
     assert {call.operation for call in ran.final if call.result} == set(map(Get, KEYS))
     if protocol != "vr":  # which is spared a crash while another node is down
         assert ran.has_failover_and_concurrency
@@ -189,7 +189,7 @@ def test_a_missing_rule_is_detected(rule: str) -> None:
 @pytest.mark.parametrize("link", [("0", "n1"), ("n1", "0")], ids=["request", "response"])
 def test_a_client_recovers_from_a_lost_message(link: tuple[str, str]) -> None:
     """It repeats nothing on an open connection, so the loss must end the connection."""
-    simulation = Simulation(kv(nodes=1), seed=1)
+    simulation = Simulator(kv(nodes=1), seed=1)
     simulation.wait_for_leaders()
     simulation.cuts.add(link)
     simulation.call(0, Get("x"))
@@ -204,7 +204,7 @@ def test_a_write_waits_for_one_sync_not_two_in_a_row(monkeypatch: pytest.MonkeyP
     sync = 0.1
     monkeypatch.setattr("paxiom.model_check.simulator.world.STALL", sync)
     monkeypatch.setattr("paxiom.model_check.simulator.cluster.LOSS_RATE", 0)
-    simulation = Simulation(kv(), seed=1, clients=1)
+    simulation = Simulator(kv(), seed=1, clients=1)
     simulation.wait_for_leaders()
     simulation.call(0, Put("x", "a"))  # opens the session
     simulation.world.run(1)
@@ -222,7 +222,7 @@ def test_a_write_waits_for_one_sync_not_two_in_a_row(monkeypatch: pytest.MonkeyP
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_write_whose_messages_are_lost_takes_under_a_second(protocol: str) -> None:
     """Heartbeats keep the leader in place, so it must resend the write itself."""
-    simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), protocol), seed=0)
+    simulation = Simulator(cluster(KeyValueStore(), "kv", node_ids(3), protocol), seed=0)
     simulation.wait_for_leaders()
     simulation.call(0, Put("x", "a"), 30.0)
     simulation.world.run(2)
@@ -239,7 +239,7 @@ def test_a_write_whose_messages_are_lost_takes_under_a_second(protocol: str) -> 
 
 def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
     """Its Recovery messages must not reset the backups' timers: it waits for a new primary."""
-    simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
+    simulation = Simulator(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
     simulation.wait_for_leaders()
     old = simulation.leader
     old.cut_power()
@@ -252,7 +252,7 @@ def test_a_vr_primary_that_restarts_at_once_is_replaced() -> None:
 
 def test_a_vr_view_change_times_out_despite_heartbeats_of_an_older_view() -> None:
     """n1 is the primary of views 0 and 3, and has missed that n2 started the change to view 3."""
-    simulation = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
+    simulation = Simulator(cluster(KeyValueStore(), "kv", node_ids(3), "vr"), seed=1)
     simulation.wait_for_leaders()
     n1, n2, n3 = simulation.machines.values()
     n3.cut_power()
@@ -269,7 +269,7 @@ def test_a_vr_view_change_times_out_despite_heartbeats_of_an_older_view() -> Non
 
 def test_a_stale_read_is_shown() -> None:
     """The old leader is partitioned, and does not know that there is a new one."""
-    simulation = Simulation(
+    simulation = Simulator(
         kv(protocol=SkipsCheckQuorum), seed=1, clients=2, server=ReadsItsOwnState
     )
     simulation.world.run(3)
@@ -298,12 +298,12 @@ class OnTheWire(Machine):
     """Its messages are serialized, as on a real network."""
 
     def send(self, to: NodeId, message: Hashable, group: int) -> None:
-        cluster = self.simulation.cluster
+        cluster = self.simulator.cluster
         sent = cluster.codec.encode(message)
         super().send(to, cluster.codec.decoder(cluster.message)(sent), group)
 
 
-class OverWires(Simulation):
+class OverWires(Simulator):
     """Machines that serialize their messages."""
 
     machine = OnTheWire

@@ -46,7 +46,7 @@ def simulate(
     :param seed: Seed of the fault schedule and the workload.
     :param protocol: The replication protocol.
     :param mutant: Run a mutant, such as AlwaysTruncates.
-    :param runs: Number of simulations, with consecutive seeds.
+    :param runs: Number of runs, with consecutive seeds.
     """
     title, instance = find_service(service)
     mutated = find_mutant(mutant, protocol) if mutant else None
@@ -62,7 +62,7 @@ def simulate(
 
 
 def _simulate(name: str, target: Cluster, seeds: range) -> Report:
-    """Run one simulation per seed, until one fails."""
+    """Run the simulator once per seed, until one fails."""
     calls = faults = conclusive = undecided = 0
     for seed in track(seeds, console=Console(stderr=True), transient=True):
         result = schedules.run(target, seed)
@@ -70,7 +70,7 @@ def _simulate(name: str, target: Cluster, seeds: range) -> Report:
             summary = f"seed {seed}; repeat it with --seed {seed} --runs 1"
             rows = tuple(_failure(result))
             return Report(name=name, verdict=Verdict.VIOLATED, summary=summary, rows=rows)
-        calls += len(result.simulation.recorder.calls)
+        calls += len(result.simulator.recorder.calls)
         faults += len(result.faults)
         conclusive += result.has_failover_and_concurrency
         undecided += bool(result.linearizability.undecided)
@@ -85,12 +85,12 @@ def _simulate(name: str, target: Cluster, seeds: range) -> Report:
     return Report(name=name, verdict=verdict, summary=", ".join(totals))
 
 
-def _failure(result: schedules.SimulationResult) -> Iterator[Row]:
+def _failure(result: schedules.SimulatorResult) -> Iterator[Row]:
     faults = ", ".join(f"{name} at {node} ({time:.3f} s)" for time, name, node in result.faults)
     yield "faults", faults or "none"
-    for node, error in result.simulation.failures:
+    for node, error in result.simulator.failures:
         yield "failed", f"{node} stopped with {type(error).__name__}: {error}"
     if result.is_stuck:
         yield "stuck", "Calls still get no response after all faults have healed."
     if violation := result.linearizability.violation:
-        yield from non_linearizable_rows(violation, result.simulation.recorder.when)
+        yield from non_linearizable_rows(violation, result.simulator.recorder.when)

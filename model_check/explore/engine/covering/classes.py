@@ -55,7 +55,7 @@ class MessageClasses:
     def _representative(self, local: int, first: dict[Hashable, int], message: int) -> int:
         chosen = first.setdefault(self.future(local, message), message)
         if chosen != message:  # from now on, the pass may invent states and messages
-            self._handlers.call = self._handlers.guesses.call
+            self._handlers.call = self._handlers.speculator.call
         return chosen
 
     def future(self, local: int, message: int) -> Hashable:
@@ -104,12 +104,12 @@ class MessageClasses:
         steps.check_limits()
         is_handled = state.status is Status.UP and not bypasses_handler(state, envelope)
         behaviour: Hashable = local, message  # differs from every other
-        guess = self._handlers.guesses.call
+        speculate = self._handlers.speculator.call
         with suppress(ModelError):  # it is raised again if the message does arrive
-            if is_handled and guess(responds_with, model, state, envelope, None):
+            if is_handled and speculate(responds_with, model, state, envelope, None):
                 return NO_EFFECT
             with logging_to(None):
-                found = guess(
+                found = speculate(
                     list, outcomes(model, envelope.to, state, Deliver(envelope), once=True)
                 )
             if not any(has_effect(state, each) for each in found):

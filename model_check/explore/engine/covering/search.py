@@ -12,14 +12,17 @@ from typing import NamedTuple
 
 from paxiom.model_check.explore.engine.compiling import direct
 from paxiom.model_check.explore.engine.covering.classes import MessageClasses
-from paxiom.model_check.explore.engine.covering.simulation import LocalGraph, Simulation
+from paxiom.model_check.explore.engine.covering.preorder import LocalGraph, SimulationPreorder
 from paxiom.model_check.explore.engine.covering.steps import GiveUp, LocalSteps
 from paxiom.model_check.explore.engine.covering.tables import CoveringTables, Ranks
 from paxiom.model_check.explore.engine.covering.witness import Witness
 from paxiom.model_check.explore.engine.invariants import InvariantChecker
 from paxiom.model_check.explore.engine.kernel import covering as kernel
 from paxiom.model_check.explore.engine.limits import Watchdog
-from paxiom.model_check.explore.engine.tables.guesses import MAX_TIMEOUTS, GuessTimeoutError
+from paxiom.model_check.explore.engine.tables.speculation import (
+    MAX_TIMEOUTS,
+    SpeculationTimeoutError,
+)
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result, Violation, verdict_of
 from paxiom.model_check.model.errors import ModelError
@@ -71,7 +74,7 @@ class CoveringSearch:
             self._search()
         except _Stopped as reason:
             return self._result(str(reason))
-        except GuessTimeoutError as reason:
+        except SpeculationTimeoutError as reason:
             raise GiveUp(str(reason)) from None
         except MemoryError:
             raise GiveUp("its tables do not fit in memory") from None
@@ -102,8 +105,10 @@ class CoveringSearch:
         return min(made // 2 + self.work // ROWS_PER_CALL, made, MAX_CALLS)
 
     def _search_by(self, graph: LocalGraph) -> bool:
-        """Search with simulation; return whether the verdict stands."""
-        self.passes = Passes(self, graph.steps, Simulation(graph.steps, self.actions).ranks())
+        """Search with the simulation preorder; return whether the verdict stands."""
+        self.passes = Passes(
+            self, graph.steps, SimulationPreorder(graph.steps, self.actions).ranks()
+        )
         # Much of the graph is unreachable. Coverage counts only the steps that a pass asks for.
         graph.steps.records.clear()
         graph.steps.idle_actions.clear()
@@ -123,7 +128,7 @@ class CoveringSearch:
             self._farthest = self.passes.progress
         if reason := self.watchdog(self.passes.progress):
             raise _Stopped(reason)
-        if self.shared.handlers.guesses.timeouts >= MAX_TIMEOUTS:
+        if self.shared.handlers.speculator.timeouts >= MAX_TIMEOUTS:
             raise GiveUp("handlers take too long on messages that may never arrive")
         if next(self._checks) % MEMORY_INTERVAL == 0:
             self.require_memory(0)
@@ -165,10 +170,10 @@ class CoveringSearch:
 class Passes:
     """Runs passes on one graph of local states, until one of them can be trusted."""
 
-    def __init__(self, search: CoveringSearch, steps: LocalSteps, simulation: Ranks) -> None:
-        self._search, self.steps, self.simulation = search, steps, simulation
+    def __init__(self, search: CoveringSearch, steps: LocalSteps, preorder: Ranks) -> None:
+        self._search, self.steps, self.preorder = search, steps, preorder
         self.classes = MessageClasses(steps)
-        self.tables = CoveringTables(steps, self.classes, simulation, search.require_memory)
+        self.tables = CoveringTables(steps, self.classes, preorder, search.require_memory)
         self.violation: Violation | None = None
         self.progress = Progress("covering")
         self._checker: InvariantChecker | None = None  # None between two passes

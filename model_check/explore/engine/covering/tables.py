@@ -47,10 +47,10 @@ class CoveringTables:
         self,
         steps: LocalSteps,
         classes: MessageClasses,
-        simulation: Ranks,
+        preorder: Ranks,
         require_memory: Callable[[int], None],
     ) -> None:
-        self._steps, self._classes, self._simulation = steps, classes, simulation
+        self._steps, self._classes, self._simulation = steps, classes, preorder
         self._objects, self._require_memory = steps.objects, require_memory
         self._nodes = nodes = len(steps.model.nodes)
         self.never_silent = set[int]()  # operations that some history ignores, but a later one not

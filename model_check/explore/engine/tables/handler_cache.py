@@ -19,7 +19,6 @@ from paxiom.impl.protocol import Effect, Step
 from paxiom.model_check.explore.engine.kernel import encoding, maps
 from paxiom.model_check.explore.engine.kernel.encoding import key_high, key_low
 from paxiom.model_check.explore.engine.tables.dead_messages import SPECULATIVE, DeadMessages
-from paxiom.model_check.explore.engine.tables.guesses import Guesses
 from paxiom.model_check.explore.engine.tables.interning import Interner
 from paxiom.model_check.explore.engine.tables.native import NativeTables
 from paxiom.model_check.explore.engine.tables.outcomes import (
@@ -31,6 +30,7 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
     normalized,
 )
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
+from paxiom.model_check.explore.engine.tables.speculation import Speculator
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.events import Emitted, Received
@@ -83,8 +83,8 @@ class HandlerCache:
         self.log: list[tuple[int, int]] = []
         # Speculative calls use a copy of the model, so that they do not fill the original's caches.
         self._speculative_model = replace(self.model)
-        self.guesses = Guesses()
-        # Makes the other calls. It is ``guesses.call`` while their arguments rest on a guess.
+        self.speculator = Speculator()
+        # Makes the other calls. It is ``speculator.call`` while their arguments are speculative.
         self.call: Callable[..., Any] = operator.call
         self._equivalent: list[dict[int, bool]] = [{} for _ in objects.generators]
         self._images = dict[tuple[int, HandlerResult], HandlerResult]()  # by generator and result
@@ -325,7 +325,7 @@ class HandlerCache:
             with logging_to(None):
                 model = self._speculative_model
                 found = outcomes(model, model.nodes[slot], local, event, once=True)
-                results = self.guesses.call(list, found)
+                results = self.speculator.call(list, found)
         except ModelError:
             return True
         if any(has_effect(local, each) for each in results):

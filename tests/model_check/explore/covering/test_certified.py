@@ -38,9 +38,9 @@ def test_a_built_in_model_is_certified(name: str) -> None:
 @pytest.mark.thorough
 def test_a_simulation_is_certified() -> None:
     model = built_in("raft --requests 0 --crashes 0")
-    passes = assert_certified(model, simulation=True)
+    passes = assert_certified(model, preorder=True)
 
-    assert len(passes.tables.stored()) < covering_search(model, simulation=False)[0].states
+    assert len(passes.tables.stored()) < covering_search(model, preorder=False)[0].states
 
 
 @pytest.mark.slow
@@ -60,7 +60,7 @@ class Bug(NamedTuple):
     old: str
     new: str
     model: Model
-    simulation: bool = False
+    preorder: bool = False
 
 
 HEARS = {("b0", "X"): Step("b1"), ("b0", "Y"): Step("b2")}
@@ -90,7 +90,7 @@ BUGS = {
             | {("large", "X"): Step("b1"), ("large", "Y"): Step("b2"), ("small", "Y"): Step("b2")},
             observe=lambda state: state if state.startswith("b") else "",
         ),
-        simulation=True,
+        preorder=True,
     ),
     "an inbox has one word": Bug(
         "range(t.representatives.shape[1] >> 6)",
@@ -148,15 +148,15 @@ BUGS = {
 def test_a_seeded_bug_loses_a_combination_and_is_rejected(
     monkeypatch: pytest.MonkeyPatch, name: str
 ) -> None:
-    old, new, model, simulation = BUGS[name]
-    expected, compiled = combinations(model, simulation=simulation)
+    old, new, model, preorder = BUGS[name]
+    expected, compiled = combinations(model, preorder=preorder)
     monkeypatch.setattr(search, "direct", lambda _: uncompiled())
-    _, unseeded = combinations(model, simulation=simulation)
+    _, unseeded = combinations(model, preorder=preorder)
     monkeypatch.setattr(search, "direct", lambda _: uncompiled(old, new))
-    found, seeded = combinations(model, simulation=simulation)
+    found, seeded = combinations(model, preorder=preorder)
 
     assert np.array_equal(unseeded.tables.t.rows, compiled.tables.t.rows)
-    assert observed(model, expected) - observed(model, found) if simulation else expected - found
+    assert observed(model, expected) - observed(model, found) if preorder else expected - found
     certify(model, claim_of(compiled))
     with pytest.raises(Rejected, match="is not covered"):
         certify(model, claim_of(seeded))

@@ -59,14 +59,14 @@ from support.uncompiled import uncompiled
 
 def assert_exact(full: Explored) -> search.Passes:
     """The covering search is used, and agrees with the reference explorer."""
-    assert_same_verdict(full, covering_search(full.model, simulation=False)[0])
-    return assert_same_combinations(full, simulation=False)[1]
+    assert_same_verdict(full, covering_search(full.model, preorder=False)[0])
+    return assert_same_combinations(full, preorder=False)[1]
 
 
 def assert_falls_back(full: Explored, reason: str, *, gives_up: bool = True) -> None:
     """The covering search gives up or never starts, the result says why, and it is right."""
     with calls_of(search.CoveringSearch, "__init__") as started:
-        assert_same_verdict(full, result := check_covering_first(full.model, simulation=False))
+        assert_same_verdict(full, result := check_covering_first(full.model, preorder=False))
 
     assert (bool(started), result.covering) == (gives_up, False)
     assert reason in (result.unreduced_reason or obstacle(result, Reduction.COVERING))
@@ -251,7 +251,7 @@ def test_the_byzantine_budget_must_be_equal() -> None:
     """
     protocol = Corruptible({("a0", "go"): Step("a0")})
     model = letters({}, protocol=protocol, faults=Faults(byzantine=1, nodes=(B,)))
-    result = check_covering_first(model, simulation=False)
+    result = check_covering_first(model, preorder=False)
 
     # Nothing has happened, A has moved, B is Byzantine. With the budget spent, A's step is silent.
     assert (result.covering, result.states) == (True, 3)
@@ -265,8 +265,8 @@ def test_covered_states_count_towards_the_limit() -> None:
     batches = {at: [f"X{each}" for each in range(at)] for at in range(1, 21)}
     rules = {("a0", f"send {at:02}"): sending("a1", batch) for at, batch in batches.items()}
 
-    assert covering_search(letters(rules), simulation=False)[0].states == 2
-    assert covering_search(letters(rules), simulation=False, max_states=10)[0].stopped
+    assert covering_search(letters(rules), preorder=False)[0].states == 2
+    assert covering_search(letters(rules), preorder=False, max_states=10)[0].stopped
 
 
 SILENT_COUNTERS = {(f"{x}{at}", "go"): Step(f"{x}{at + 1}") for x in "ab" for at in range(20)}
@@ -280,9 +280,9 @@ def test_combinations_count_towards_the_limit() -> None:
     assert result.stopped == "reached 100 states"
 
 
-@pytest.mark.parametrize("simulation", [False, True], ids=["classes", "local graph"])
+@pytest.mark.parametrize("preorder", [False, True], ids=["classes", "local graph"])
 def test_limits_are_checked_between_any_two_calls_of_a_handler(
-    monkeypatch: pytest.MonkeyPatch, *, simulation: bool
+    monkeypatch: pytest.MonkeyPatch, *, preorder: bool
 ) -> None:
     """A handler of existing code may take long. Speculative calls count too."""
     calls, checked = set[object](), set[int]()
@@ -294,7 +294,7 @@ def test_limits_are_checked_between_any_two_calls_of_a_handler(
 
     monkeypatch.setattr(search, "FIRST_REVIEW", 0)
     monkeypatch.setattr(Watchdog, "__call__", lambda *_: checked.add(len(calls)))
-    covering_search(letters({}, protocol=Counting(hidden_state("X", "XY"))), simulation=simulation)
+    covering_search(letters({}, protocol=Counting(hidden_state("X", "XY"))), preorder=preorder)
 
     assert ("b4", Letter("Y")) in calls
     assert checked >= set(range(len(calls)))

@@ -33,7 +33,7 @@ from support.reduction import coverage
 
 CHUNK = 250
 COMMON = {
-    *("subsumption", "dead messages", "classes", "closures", "simulation", "a handover"),
+    *("subsumption", "dead messages", "classes", "closures", "preorder", "a handover"),
     *("an abandoned pass", "faults", "symmetry", "choice", "violation", "losses"),
     *("a split", "the local graph"),
 }
@@ -96,7 +96,7 @@ def partial_budget(model: Model, random: Random) -> int:
     """Return a budget that the breadth-first search uses up before its end, if possible."""
     whole = engine.explore(model, workers=1, shortest=True)
     budget = random.randrange(whole.states + handover.COMPONENT_WEIGHT * whole.components + 1)
-    return budget if check_covering_first(model, budget=budget, simulation=False).covering else 0
+    return budget if check_covering_first(model, budget=budget, preorder=False).covering else 0
 
 
 def compare_verdicts(full: Explored, **options: Any) -> bool:
@@ -128,20 +128,20 @@ def compare(seed: int, patch: pytest.MonkeyPatch) -> set[str]:
     safe = without_violations(full.model)
     budget = partial_budget(safe, random) if random.random() < 0.5 else 0
     used = {*features(full), *["a handover"] * bool(budget)}
-    if all([compare_verdicts(full, budget=budget, simulation=x) for x in (False, True)]):  # noqa: C419
+    if all([compare_verdicts(full, budget=budget, preorder=x) for x in (False, True)]):  # noqa: C419
         used.add("verdicts")
     if RAISED in full.violated:
         return {"a raising handler"}
     with splits() as split, calls_of(tables.CoveringTables, "begin_pass") as begun:
-        whole, passes = assert_same_combinations(full, budget=budget, simulation=False)
+        whole, passes = assert_same_combinations(full, budget=budget, preorder=False)
     certify(safe, claim_of(passes))
-    fewer, simulating = assert_same_combinations(full, budget=budget, simulation=True)
+    fewer, simulating = assert_same_combinations(full, budget=budget, preorder=True)
     certify(safe, claim_of(simulating))
     found = {
         "closures": len(whole) > len(passes.steps.elements) * passes.tables.t.io[kernel.ROWS],
         "a split": split,
         "an abandoned pass": len(begun) > len(split) + 1 + len(passes.tables.never_silent),
-        "simulation": fewer < whole,
+        "preorder": fewer < whole,
     }
     return {
         "models",

@@ -7,7 +7,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore, Put
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.simulator.cluster import Simulation
+from paxiom.model_check.simulator.cluster import Simulator
 from paxiom.protocols import multi_paxos
 from support.agreement import no_violation
 from support.mutants import explore
@@ -35,20 +35,20 @@ def test_it_refines_the_spec() -> None:
 
 
 @pytest.fixture
-def simulation() -> Simulation:
-    started = Simulation(cluster(KeyValueStore(), "kv", node_ids(3), "multi-paxos"), 1, clients=1)
+def simulation() -> Simulator:
+    started = Simulator(cluster(KeyValueStore(), "kv", node_ids(3), "multi-paxos"), 1, clients=1)
     started.wait_for_leaders()
     return started
 
 
-def test_an_idle_cluster_keeps_its_leader(simulation: Simulation) -> None:
+def test_an_idle_cluster_keeps_its_leader(simulation: Simulator) -> None:
     elections = len(simulation.elections)
     simulation.world.run(5)
 
     assert len(simulation.elections) == elections
 
 
-def test_a_restarted_node_learns_the_decisions_of_an_earlier_leader(simulation: Simulation) -> None:
+def test_a_restarted_node_learns_the_decisions_of_an_earlier_leader(simulation: Simulator) -> None:
     simulation.call(0, Put("x", "a"))
     simulation.world.run(1)
     old = simulation.leader

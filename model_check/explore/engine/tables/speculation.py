@@ -18,11 +18,11 @@ MAX_SECONDS = 1.0  # of CPU time, for one call
 MAX_TIMEOUTS = 8  # after this many, every speculative call fails at once
 
 
-class GuessTimeoutError(ModelError):
+class SpeculationTimeoutError(ModelError):
     """A speculative call was interrupted."""
 
 
-class Guesses:
+class Speculator:
     """Makes the speculative calls of one search."""
 
     def __init__(self) -> None:
@@ -32,7 +32,7 @@ class Guesses:
 
     @without_gc()  # a finalizer would swallow the interrupt
     def call(self, function: Callable[..., Any], *arguments: Any) -> Any:
-        """Call ``function``; raise GuessTimeoutError if it takes too long."""
+        """Call ``function``; raise SpeculationTimeoutError if it takes too long."""
         if self.timeouts < MAX_TIMEOUTS:
             self._calls += 1
             try:
@@ -45,7 +45,7 @@ class Guesses:
             except Interrupt:
                 interrupted.discard(threading.get_ident())
                 self.timeouts += 1
-        raise GuessTimeoutError("a handler takes too long on a message that may never arrive")
+        raise SpeculationTimeoutError("a handler takes too long on a message that may never arrive")
 
     def _await_interrupt(self) -> None:
         """Receive an interrupt that is under way, or repeat one that the call has caught."""

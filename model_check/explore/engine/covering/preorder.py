@@ -1,8 +1,8 @@
-"""Simulation between local states, for models whose *local graph* is small.
+"""The simulation preorder on local states, for models whose *local graph* is small.
 
 In that graph every node may receive every message that any node may send, and budgets are ignored.
 Much of it is unreachable, so it has tables and a copy of the model of its own. If anything goes
-wrong in them, they are dropped, and the search goes on without simulation.
+wrong in them, they are dropped, and the search goes on without the preorder.
 """
 
 from collections import defaultdict
@@ -47,7 +47,7 @@ class LocalGraph:
     def __init__(self, original: LocalSteps) -> None:
         model = replace(original.model)
         tables = Tables(model, original.tables.symmetry and Symmetry.of(model), reduced=True)
-        tables.handlers.guesses = original.tables.handlers.guesses
+        tables.handlers.speculator = original.tables.handlers.speculator
         self.steps = LocalSteps(tables, original.check_limits)
         self._events = [[LOCAL_EVENTS] for _ in model.nodes]  # of each node
         self._sent = set[int]()
@@ -61,7 +61,7 @@ class LocalGraph:
                 if (key := next(self._pending, None)) is None:
                     return True
                 steps.check_limits()
-                steps.unchecked[key] = handlers.guesses.call(handlers.unchecked, make_key(*key))
+                steps.unchecked[key] = handlers.speculator.call(handlers.unchecked, make_key(*key))
         return False
 
     def _calls(self) -> Iterator[tuple[int, int]]:
@@ -98,7 +98,7 @@ class LocalGraph:
         Coverage sees only the messages that are really ``sent``, or it would warn of the others.
         """
         steps, handlers = self.steps, self.steps.tables.handlers
-        handlers.call = handlers.guesses.call
+        handlers.call = handlers.speculator.call
         for (local, event), words in steps.unchecked.items():
             with nullcontext() if event == LOCAL_EVENTS or event in sent else logging_to(None):
                 if sorted(decoded(steps.evaluate(local, event))) != sorted(decoded(words)):
@@ -112,8 +112,8 @@ def _require_small(value: object) -> None:
         raise GiveUp("the local graph has a large value")
 
 
-class Simulation:
-    """The greatest simulation on a closed local graph.
+class SimulationPreorder:
+    """The simulation preorder of a closed local graph.
 
     A local state *simulates* another if it has the same observation, and can match each of its
     steps so that the targets are related again. The match is a step on the same message or on none,

@@ -34,7 +34,7 @@ from paxiom import (
 from paxiom.model_check.adapters import supervision
 from paxiom.model_check.explore import engine
 from paxiom.model_check.explore.engine.covering import search
-from paxiom.model_check.explore.engine.tables import guesses
+from paxiom.model_check.explore.engine.tables import speculation
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.protocols import ben_or
 from paxiom.spec.property import Kind
@@ -50,7 +50,7 @@ CALLERS = set[str]()  # the functions that have led to a call of ``late``
 @pytest.fixture(autouse=True)
 def speculating(monkeypatch: pytest.MonkeyPatch) -> None:
     """Shorten the time limit, and let the covering search use each local state that it learns."""
-    monkeypatch.setattr(guesses, "MAX_SECONDS", 0.2)
+    monkeypatch.setattr(speculation, "MAX_SECONDS", 0.2)
     monkeypatch.setattr(search, "FIRST_REVIEW", 0)
     CALLERS.clear()
 
@@ -191,22 +191,22 @@ def test_a_message_that_cannot_arrive_does_not_matter_to_the_breadth_first_searc
 
 @each_answer
 @each_model
-@pytest.mark.parametrize("simulation", [False, True], ids=["classes", "local graph"])
+@pytest.mark.parametrize("preorder", [False, True], ids=["classes", "local graph"])
 def test_a_message_that_cannot_arrive_does_not_matter_to_the_covering_search(
-    build: Callable[[Answer], Model], late: Answer, *, simulation: bool
+    build: Callable[[Answer], Model], late: Answer, *, preorder: bool
 ) -> None:
     threads = threading.active_count()
-    result, _ = covering_search(build(late), simulation=simulation)
+    result, _ = covering_search(build(late), preorder=preorder)
 
     assert result.verdict is Verdict.HOLDS
     # Classes do not look beyond a step that a budget disables.
-    assert ("grow" in CALLERS) if simulation else (bool(CALLERS) == (build is not echo))
+    assert ("grow" in CALLERS) if preorder else (bool(CALLERS) == (build is not echo))
     assert threading.active_count() == threads
 
 
 @pytest.mark.parametrize("build", [echo, either])
 @pytest.mark.parametrize(
-    "options", [{"shortest": True}, {"simulation": False}, {"simulation": True}], ids=str
+    "options", [{"shortest": True}, {"preorder": False}, {"preorder": True}], ids=str
 )
 def test_a_message_that_can_arrive_does(
     build: Callable[..., Model], options: dict[str, Any]
@@ -214,7 +214,7 @@ def test_a_message_that_can_arrive_does(
     with pytest.raises(ModelError, match="order of a set") as raised:
         check_covering_first(build(impure, arrives=True), **options)
 
-    assert any(each.name == "covered" for each in raised.traceback) == ("simulation" in options)
+    assert any(each.name == "covered" for each in raised.traceback) == ("preorder" in options)
 
 
 def strange() -> Step[str]:
@@ -249,7 +249,7 @@ def test_a_local_state_that_only_the_local_graph_reaches_does_not_matter(
     model = replace(build(strange), **parts(part, late))
     if part == "stuttering":
         model = replace(model, network=replace(DUPLICATING, lossy=True))
-    result, _ = covering_search(model, simulation=True)
+    result, _ = covering_search(model, preorder=True)
 
     assert result.verdict is Verdict.HOLDS
     assert {"grow", "check"} <= CALLERS
@@ -259,39 +259,39 @@ def test_a_local_state_that_only_the_local_graph_reaches_does_not_matter(
 def test_a_local_graph_is_dropped_if_any_call_fails_its_checks(
     late: Answer, *, is_trusted: bool
 ) -> None:
-    assert is_by_local_graph(covering_search(either(late), simulation=True)[1]) == is_trusted
+    assert is_by_local_graph(covering_search(either(late), preorder=True)[1]) == is_trusted
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("simulation", [False, True])
-def test_the_limit_works_in_another_thread(*, simulation: bool) -> None:
+@pytest.mark.parametrize("preorder", [False, True])
+def test_the_limit_works_in_another_thread(*, preorder: bool) -> None:
     with ThreadPoolExecutor(1) as pool:
-        result, _ = pool.submit(covering_search, either(endless), simulation=simulation).result()
+        result, _ = pool.submit(covering_search, either(endless), preorder=preorder).result()
 
     assert (result.verdict, bool(CALLERS)) == (Verdict.HOLDS, True)
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("simulation", [False, True])
+@pytest.mark.parametrize("preorder", [False, True])
 def test_the_covering_search_gives_up_after_many_timeouts(
-    monkeypatch: pytest.MonkeyPatch, *, simulation: bool
+    monkeypatch: pytest.MonkeyPatch, *, preorder: bool
 ) -> None:
     monkeypatch.setattr(search, "MAX_TIMEOUTS", 1)
-    result = check_covering_first(either(endless), simulation=simulation)
+    result = check_covering_first(either(endless), preorder=preorder)
 
     assert result.verdict is Verdict.HOLDS
     assert "too long" in result.unreduced_reason
 
 
 def outlast_the_limit(*_: object) -> None:
-    end = time.process_time() + 3 * guesses.MAX_SECONDS
+    end = time.process_time() + 3 * speculation.MAX_SECONDS
     while time.process_time() < end:
         pass
 
 
 @pytest.mark.thorough
 def test_only_speculative_calls_are_interrupted() -> None:
-    limited = guesses.Guesses()
+    limited = speculation.Speculator()
     with limited.watched():
         limited.call(int)
         outlast_the_limit()
@@ -333,7 +333,7 @@ def test_a_slow_garbage_collection_is_neither_counted_nor_interrupted(
         slow_down()
         return len([[] for _ in range(100_000)])
 
-    limited = guesses.Guesses()
+    limited = speculation.Speculator()
     with limited.watched():
         assert limited.call(allocate) == 100_000
         gc.collect(0)
@@ -351,8 +351,8 @@ def test_an_adapter_is_not_interrupted_while_it_cleans_up() -> None:
             done.append("cleanup")
         done.append("the rest")
 
-    limited = guesses.Guesses()
-    with limited.watched(), pytest.raises(guesses.GuessTimeoutError):
+    limited = speculation.Speculator()
+    with limited.watched(), pytest.raises(speculation.SpeculationTimeoutError):
         limited.call(handle)
 
     assert done == ["cleanup"]

@@ -1,4 +1,4 @@
-"""The conditions of simulation: each model here gets a wrong result without one of them."""
+"""The conditions of the simulation preorder: each model here gets a wrong result without one."""
 
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, replace
@@ -18,8 +18,8 @@ from paxiom import (
     Subject,
     values,
 )
-from paxiom.model_check.explore.engine.covering import search, simulation
-from paxiom.model_check.explore.engine.covering.simulation import Simulation
+from paxiom.model_check.explore.engine.covering import preorder, search
+from paxiom.model_check.explore.engine.covering.preorder import SimulationPreorder
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.spec.property import Kind
@@ -60,7 +60,7 @@ def only_bad(state: Any) -> Hashable:
 
 
 def simulated(model: Model) -> Result:
-    result, passes = covering_search(model, simulation=True)
+    result, passes = covering_search(model, preorder=True)
     assert is_by_local_graph(passes)
     return result
 
@@ -69,7 +69,9 @@ def simulated(model: Model) -> Result:
 def all_seen(monkeypatch: pytest.MonkeyPatch) -> None:
     """Act as if every action had been covered, so that no step is kept for its name."""
     monkeypatch.setattr(
-        search, "Simulation", lambda steps, _: Simulation(steps, steps.objects.actions)
+        search,
+        "SimulationPreorder",
+        lambda steps, _: SimulationPreorder(steps, steps.objects.actions),
     )
 
 
@@ -87,7 +89,7 @@ def all_seen(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_simulated_state_is_not_stored(rules: Rules) -> None:
     model = letters({**FORK, **rules}, observe=only_bad)
 
-    assert simulated(model).states < covering_search(model, simulation=False)[0].states
+    assert simulated(model).states < covering_search(model, preorder=False)[0].states
 
 
 VIOLATIONS: dict[str, tuple[Rules, dict[str, Any]]] = {
@@ -195,19 +197,19 @@ def test_a_family_that_is_too_large_for_a_mask_is_not_compared(
     rules = {(f"c{at}", "go"): sending(f"c{at + 1}", "X", to=A) for at in range(length)}
     rules |= {("b0", "go"): Step("c0"), ("a0", "X"): Step("a1")}
     full = explored(rules, observe=only_bad)
-    result, passes = covering_search(full.model, simulation=True)
+    result, passes = covering_search(full.model, preorder=True)
 
     assert is_by_local_graph(passes)
-    assert (len(passes.simulation) > length) == is_ranked
+    assert (len(passes.preorder) > length) == is_ranked
     assert_same_verdict(full, result)
 
 
 def test_too_many_pairs_are_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     model = letters(FORK, observe=only_bad)
-    assert covering_search(model, simulation=True)[1].simulation
+    assert covering_search(model, preorder=True)[1].preorder
 
-    monkeypatch.setattr(simulation, "MAX_COMPARISONS", 1)
-    assert not covering_search(model, simulation=True)[1].simulation
+    monkeypatch.setattr(preorder, "MAX_COMPARISONS", 1)
+    assert not covering_search(model, preorder=True)[1].preorder
 
 
 def test_the_rounds_of_comparisons_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -215,14 +217,14 @@ def test_the_rounds_of_comparisons_are_limited(monkeypatch: pytest.MonkeyPatch) 
     starts = {("a0", f"go {at}"): Step(f"a{at}") for at in range(1, 8)}
     chain = {(f"a{at + 1}", "go"): Step(f"a{at}") for at in range(1, 7)}
     model = letters(starts | chain | {("a1", "go"): sending("a9", "X")}, observe=only_bad)
-    with calls_of(Simulation, "_matches") as unlimited:
-        covering_search(model, simulation=True)
-    monkeypatch.setattr(simulation, "MAX_COMPARISONS", len(unlimited) - 1)
-    with calls_of(Simulation, "_matches") as limited:
-        _, passes = covering_search(model, simulation=True)
+    with calls_of(SimulationPreorder, "_matches") as unlimited:
+        covering_search(model, preorder=True)
+    monkeypatch.setattr(preorder, "MAX_COMPARISONS", len(unlimited) - 1)
+    with calls_of(SimulationPreorder, "_matches") as limited:
+        _, passes = covering_search(model, preorder=True)
 
     assert 0 < len(limited) < len(unlimited)
-    assert not passes.simulation
+    assert not passes.preorder
 
 
 @dataclass(frozen=True)
@@ -262,7 +264,7 @@ def nested(value: Any) -> Any:
 )
 def test_a_value_that_only_a_budget_keeps_small(first: Any, grown: Any, *, is_sent: bool) -> None:
     model = letters({}, protocol=Growing(first, grown, is_sent), timer_budgets={"grow": 2})
-    result, passes = covering_search(model, simulation=True)
+    result, passes = covering_search(model, preorder=True)
 
     assert result
     assert not is_by_local_graph(passes)
@@ -311,8 +313,8 @@ def test_a_call_on_which_a_simulation_rests_is_checked(act: Any, error: str) -> 
     """If the first call were trusted, no state with a value would be expanded."""
     assert simulated(keeper(lambda _: "done")).states == 1
 
-    with calls_of(Simulation, "ranks") as ranked, pytest.raises(ModelError, match=error):
-        check_covering_first(keeper(act), simulation=True)
+    with calls_of(SimulationPreorder, "ranks") as ranked, pytest.raises(ModelError, match=error):
+        check_covering_first(keeper(act), preorder=True)
     assert ranked
 
 
@@ -337,8 +339,11 @@ def test_a_violation_in_the_wrong_image_is_blamed_on_the_asymmetry() -> None:
     chooser = Chooser(lambda value: "bad" if value == V2 else "done")
     model = letters({}, protocol=chooser, observe=only_bad, symmetry=(VALUES,))
 
-    with calls_of(Simulation, "ranks") as ranked, pytest.raises(ModelError, match="symmetr"):
-        check_covering_first(model, simulation=True)
+    with (
+        calls_of(SimulationPreorder, "ranks") as ranked,
+        pytest.raises(ModelError, match="symmetr"),
+    ):
+        check_covering_first(model, preorder=True)
     assert ranked
 
 

@@ -1,4 +1,4 @@
-"""The decorators that give a spec's methods their roles, and checks against shadowing."""
+"""The decorators that mark a spec's methods, and checks against shadowing."""
 
 from collections.abc import Callable, Iterable
 from inspect import unwrap
@@ -10,7 +10,7 @@ from paxiom.spec.property import Property
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 
-ROLE = "_role_in_a_spec"  # attribute of a method: its role, such as "action"
+MARK = "_mark_in_a_spec"  # attribute of a method: its mark, such as "action"
 BODY = "_marked_in_this_body"  # class attribute: all methods marked in its body, even if shadowed
 
 
@@ -25,43 +25,43 @@ class SpecType(type):
         return {BODY: SpecType.body}
 
 
-def marked(role: str) -> Callable[[Method], Method]:
-    """Return a decorator that marks a method as having ``role``."""
+def marked(mark: str) -> Callable[[Method], Method]:
+    """Return a decorator that gives a method ``mark``."""
 
-    def mark(method: Method) -> Method:
+    def decorate(method: Method) -> Method:
         if is_recording() and method.__qualname__.rpartition(".")[0].endswith("<locals>"):
             raise LogicError(
-                f"{method.__qualname__} is marked @{role} inside a method: unindent it"
+                f"{method.__qualname__} is marked @{mark} inside a method: unindent it"
             )
-        if other := getattr(method, ROLE, None):
-            raise LogicError(f"{method.__qualname__} is marked @{other} and @{role}: choose one")
-        setattr(method, ROLE, role)
+        if other := getattr(method, MARK, None):
+            raise LogicError(f"{method.__qualname__} is marked @{other} and @{mark}: choose one")
+        setattr(method, MARK, mark)
         SpecType.body.append(method)
         return method
 
-    return mark
+    return decorate
 
 
-def methods(spec: type, role: str) -> list[str]:
-    """List the methods with a role. An override keeps the overridden method's role and position."""
-    return [name for name in _attributes(spec) if role in _roles(spec, name)]
+def methods(spec: type, mark: str) -> list[str]:
+    """List the methods with a mark. An override keeps the overridden method's mark and position."""
+    return [name for name in _attributes(spec) if mark in _marks(spec, name)]
 
 
 def require_no_shadowing(spec: type) -> None:
-    """Reject a spec in which a marked method is replaced, hidden or given another role."""
+    """Reject a spec in which a marked method is replaced, hidden or given another mark."""
     for each in spec.__mro__:
-        surviving = [unwrap(value) for value in vars(each).values() if hasattr(value, ROLE)]
+        surviving = [unwrap(value) for value in vars(each).values() if hasattr(value, MARK)]
         for method in vars(each).get(BODY, ()):
             if not any(unwrap(method) is other for other in surviving):
                 raise LogicError(
-                    f"{each.__name__}.{method.__name__} is marked @{getattr(method, ROLE)} and "
+                    f"{each.__name__}.{method.__name__} is marked @{getattr(method, MARK)} and "
                     "then replaced, by another method of this name or by a decorator: rename one "
-                    f"of the methods, or make @{getattr(method, ROLE)} the outermost decorator"
+                    f"of the methods, or make @{getattr(method, MARK)} the outermost decorator"
                 )
     for name in _attributes(spec):
-        roles = _roles(spec, name)
-        if roles or name == "initial":
-            _require_override(spec, name, roles)
+        marks = _marks(spec, name)
+        if marks or name == "initial":
+            _require_override(spec, name, marks)
         elif isinstance(getattr(spec, name, None), Formula | Part | Property):
             raise LogicError(
                 f"{spec.__name__}.{name} would be ignored: make it a method, with a decorator "
@@ -69,12 +69,12 @@ def require_no_shadowing(spec: type) -> None:
             )
 
 
-def _require_override(spec: type, name: str, roles: list[str]) -> None:
+def _require_override(spec: type, name: str, marks: list[str]) -> None:
     first, *hidden = (each for each in spec.__mro__ if name in vars(each))
-    if len(roles) > 1:
+    if len(marks) > 1:
         raise LogicError(
-            f"{first.__name__}.{name} is marked @{roles[-1]}, but overrides a method marked "
-            f"@{roles[0]}: mark it @{roles[0]}, or rename it"
+            f"{first.__name__}.{name} is marked @{marks[-1]}, but overrides a method marked "
+            f"@{marks[0]}: mark it @{marks[0]}, or rename it"
         )
     if not callable(vars(first)[name]):
         raise LogicError(f"{first.__name__}.{name} overrides a method, but is not one: rename it")
@@ -90,7 +90,7 @@ def _attributes(spec: type) -> Iterable[str]:
     return dict.fromkeys(name for each in reversed(spec.__mro__) for name in vars(each))
 
 
-def _roles(spec: type, name: str) -> list[str]:
-    """List the roles that a method has in a spec and its base classes, base classes first."""
-    roles = (getattr(vars(each).get(name), ROLE, None) for each in reversed(spec.__mro__))
-    return list(dict.fromkeys(role for role in roles if role))
+def _marks(spec: type, name: str) -> list[str]:
+    """List the marks that a method has in a spec and its base classes, base classes first."""
+    marks = (getattr(vars(each).get(name), MARK, None) for each in reversed(spec.__mro__))
+    return list(dict.fromkeys(mark for mark in marks if mark))
