@@ -33,7 +33,7 @@ class Output:
 
     verbose: Annotated[bool, Parameter(alias="-v"), OUTPUT] = False
     """Also list every property or proof, the action coverage and the statistics."""
-    detail: DetailOption = Detail.LANES
+    detail: DetailOption = Detail.RELEVANT
     trace: Annotated[OutputFile | None, OUTPUT] = None
     """Save the trace to this file as JSON."""
     html: Annotated[OutputFile | None, OUTPUT] = None

@@ -11,6 +11,8 @@ from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.report import Row
 from paxiom.model_check.report.trace.format import ModelSummary, NetworkSummary
 
+ALWAYS_SHOWN = "timer bound", "assumed", "audit"  # other assumptions need --verbose
+
 
 def bound_rows(model: ModelSummary, result: Result, *, can_restart: bool) -> Iterator[Row]:
     """Describe the model that was searched."""
@@ -20,9 +22,16 @@ def bound_rows(model: ModelSummary, result: Result, *, can_restart: bool) -> Ite
         yield from _environment(model, result)
     elif can_restart or any(model.faults.values()):
         yield "faults", _faults(model.faults)
-    yield from model.assumptions.items()
+    yield from (row for row in model.assumptions.items() if row[0] in ALWAYS_SHOWN)
+    if topics := [topic for topic, _ in assumption_rows(model)]:
+        yield "assuming", f"what --verbose lists under {', '.join(topics)}"
     if result.explorer == DIRECT:
         yield "purity", "checked in a sample of states and along traces; --reference checks all"
+
+
+def assumption_rows(model: ModelSummary) -> Iterator[Row]:
+    """List the assumptions of a liveness check."""
+    return (row for row in model.assumptions.items() if row[0] not in ALWAYS_SHOWN)
 
 
 def fixed_rows(model: ModelSummary, sweep: SweepSummary) -> Iterator[Row]:

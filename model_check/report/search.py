@@ -188,6 +188,9 @@ def _rows(
         return
     can_restart = type(model.protocol).recover is not Protocol.recover
     yield from bounds.bound_rows(summary, result, can_restart=can_restart)
+    if after := model.after_gst:
+        added = (name for name in after.bound_names if name not in summary.bounds)
+        yield from (("bound", f"{name} (after GST)") for name in added)
     if isinstance(result, SweepResult):
         yield "configuration", result.sweep.violating or DEFAULTS
     elif isinstance(result, RandomWalkResult):
@@ -227,6 +230,8 @@ def _states(result: Result) -> str:
 
 
 def _details(result: Result, summary: ModelSummary) -> Iterator[Row]:
+    if result.violation or not isinstance(result, SweepResult):
+        yield from bounds.assumption_rows(summary)
     loading = f", after {duration(result.compile_seconds)} to load the kernel"
     yield "time", duration(result.seconds) + (loading if result.compile_seconds else "")
     if isinstance(result, SweepResult):

@@ -3,6 +3,7 @@
 1. The code refines a spec: by model checking, within bounds.
 2. The spec is safe: by SMT solvers, for any number of nodes.
 3. The spec's axioms hold: by cardinality theorems, whose hypotheses are checked at a few sizes.
+   This link is omitted if the spec assumes nothing.
 4. The spec refines consensus or a replicated log: by SMT solvers, for any number of nodes. This
    link is included only for an unmodified built-in spec that has such a refinement mapping.
 5. The model's own properties hold: by a second search, within bounds.
@@ -61,7 +62,8 @@ def chain_report(
         else:
             yield _refinement_link(refining, system, search)
         yield _safety_link(system, options, on_progress)
-        yield _axioms_link(system, sizes, options, on_progress)
+        if system.axioms or system.initial.guards:
+            yield _axioms_link(system, sizes, options, on_progress)
         if abstraction := _abstraction_of(system):
             yield _abstraction_link(system, abstraction, options, on_progress)
         if unrefined and unrefined.properties:
@@ -132,8 +134,6 @@ def _axioms_link(
     def axioms() -> Iterator[Report]:
         yield from (_axiom(system, scopes, name, options) for name in system.axioms)
         yield from _guards(system)
-        if not (system.axioms or system.initial.guards):
-            yield Report(name="there is no axiom", verdict=Verdict.PROVED)
 
     report = proofs.counted("axioms", axioms(), on_progress)
     skipped = (f"not with {at}, because {why}" for at, why in sizes.items() if at not in scopes)

@@ -325,13 +325,11 @@ def _not_stored(
     lost = (each for each in history.committed if 2 * replica_count(each) <= len(replicas))
     first = min(lost, key=lambda each: (each.index, each.term))
     have = holders(first)
-    who = f"only {' and '.join(have)}" if have else "none"
+    who = f"only {' and '.join(have)}" if have else "no node"
     down_nodes = f", and {replicas.count(None)} more may (down)" if None in replicas else ""
-    nodes = f"{len(names)} nodes" if len(names) > 1 else "1 node"
+    stores = "store" if len(have) > 1 else "stores"
     return Explanation(
-        f"At index {first.index} {first.entry} is committed, but of {nodes} "
-        f"{who} {'have' if len(have) > 1 else 'has'} it there{down_nodes}.",
-        (first,),
+        f"Entry {first.index} is committed, but {who} {stores} it{down_nodes}.", (first,)
     )
 
 

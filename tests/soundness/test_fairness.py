@@ -153,7 +153,7 @@ def test_a_result_states_the_fairness_of_the_timers(
     model = machine(LOCK, strength)
     report = search_report(model, explore(model))
 
-    assert assumption in dict(report.rows)["fairness"]
+    assert assumption in dict(report.details)["fairness"]
     if reason:
         assert report.trace
         assert assumption in report.trace.model.assumptions["fairness"]
@@ -166,7 +166,7 @@ def test_a_result_states_the_fairness_of_the_timers(
 def test_timers_of_one_action_are_listed_separately_if_their_fairness_differs() -> None:
     table: Table = {"free": {("go", 1): "done", ("go", 2): "done", ("run", 1): "done"}}
     model = model_of(Machine(table, lambda timer: STRONG if timer[1] == 1 else WEAK), DONE)
-    assumed = dict(check(model).rows)["fairness"]
+    assumed = dict(check(model).details)["fairness"]
 
     assert assumed.endswith("strong for timer ('go', 1), timer run")
 
@@ -175,7 +175,7 @@ def test_each_role_declares_the_fairness_of_its_own_timers() -> None:
     strong, weak = machine(LOCK, STRONG).protocol, Machine(LOCK, lambda _: WEAK, (N2,))
     roles = Roles(strong=strong, weak=weak)
     models = [model_of(roles, replace(DONE, role=(each,))) for each in ("strong", "weak")]
-    assumed = dict(check(models[0]).rows)["fairness"]
+    assumed = dict(check(models[0]).details)["fairness"]
 
     assert [verdict(each) for each in models] == ["HOLDS", "VIOLATED"]
     assert assumed.endswith("strong for timer 'finish' at n1")
@@ -282,7 +282,7 @@ def test_a_baseline_notices_a_stronger_assumption(tmp_path: Path) -> None:
     Baseline(path, "lock", update=True).applied_to(check(weak, reference=True))
     case = Baseline(path, "lock").applied_to(check(strong, reference=True))
 
-    assert any("strong for timer finish" in text for _, text in case.rows)
+    assert any("strong for timer finish" in text for _, text in case.details)
     assert ("", OTHER_CLAIM) in case.rows
 
 

@@ -52,7 +52,10 @@ def test_dropping_messages_at_gst_is_a_printed_assumption(delivery: Delivery) ->
     model = after_gst(model_of(ECHO, network=Network(delivery=delivery)), DONE, empty_at_gst=True)
 
     assert verdict(model) == "VIOLATED"
-    assert "are lost" in dict(check(model).rows)["GST"]
+    report = check(model)
+    assert "are lost" in dict(report.details)["GST"]
+    assert "are lost" not in report.text()
+    assert "GST" in dict(report.rows)["assuming"]
 
 
 @pytest.mark.parametrize("delivery", Delivery)
@@ -71,7 +74,7 @@ def test_draining_before_gst_is_a_printed_assumption() -> None:
     busy = Automata((to("a", n1="m"),), {}, {("a", "m"): to("a", n1="m")})
 
     assert verdict(model) == "HOLDS"
-    assert "only in states" in dict(check(model).rows)["GST"]
+    assert "only in states" in dict(check(model).details)["GST"]
     with pytest.raises(ModelError, match="GST never occurs"):
         engine.explore(after_gst(model_of(busy, network=fifo), DONE, empty_at_gst=True))
 

@@ -132,7 +132,7 @@ def test_a_liveness_result_states_its_fairness(phrase: str, *, restarts: bool) -
         Automata((to("done"),)), prop, faults=Faults(crashes=1), fair_restarts=restarts
     )
     report = check(model, reference=True)
-    fairness = dict(report.rows)["fairness"]
+    fairness = dict(report.details)["fairness"]
 
     assert "fair behaviour" in report.headline
     assert phrase in fairness
@@ -146,4 +146,4 @@ def test_reachability_does_not_rely_on_a_duplicate(bounds: tuple[Bound, ...]) ->
     model = model_of(protocol, temporal(Kind.STAYS_REACHABLE), network=network, bounds=bounds)
 
     assert verdict(model) == "VIOLATED"
-    assert "merge" in dict(check(model).rows)["duplicates"]
+    assert "merge" in dict(check(model).details)["duplicates"]

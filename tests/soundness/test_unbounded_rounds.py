@@ -75,7 +75,7 @@ def test_rounds_in_named_tuples_and_mappings() -> None:
     model = unbounded(Campaigning())
 
     assert verdict(model, max_states=20) == "HOLDS"
-    assert "not proved" in dict(check(model).rows)["rounds"]
+    assert "not proved" in dict(check(model).details)["rounds"]
 
 
 @pytest.mark.parametrize(

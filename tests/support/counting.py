@@ -32,7 +32,7 @@ def text_of(trace: TraceDocument | dict[str, Any], width: int = 80) -> str:
     document = read(trace) if isinstance(trace, dict) else trace
     steps = [structs.replace(each, lines=None) for each in document.steps]
     document = structs.replace(document, steps=steps)
-    return as_text(trace_lines(document, width, View(Detail.DETAILS)))
+    return as_text(trace_lines(document, width, View(Detail.FULL)))
 
 
 def violation_of(model: Model) -> tuple[Result, dict[str, Any]]:

@@ -74,7 +74,7 @@ def prove(
             lines = [*_formulas(names or (*SPECS, api.QUORUM))]
         terminal.show(lambda _: lines[1:])
         return SUCCESS
-    if not options.infer and (output.trace or output.html or output.detail is not Detail.LANES):
+    if not options.infer and (output.trace or output.html or output.detail is not Detail.RELEVANT):
         raise UserError("--trace, --html and --detail apply only to --infer")
     with output.working() as watch:
         report = api.prove(*names, **asdict(options), on_progress=watch)

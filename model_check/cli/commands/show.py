@@ -35,7 +35,7 @@ def show(
     out: Annotated[OutputFile | None, Parameter(alias="-o")] = None,
     diff: Path | None = None,
     model: str | None = None,
-    detail: DetailOption = Detail.LANES,
+    detail: DetailOption = Detail.RELEVANT,
 ) -> None:
     """Print the trace in FILE, or convert it to another format.
 

@@ -19,7 +19,7 @@ def verify(
     """Check that the code of MODEL refines a spec, and prove the spec for any number of nodes.
 
     The result is a chain of checks and proofs. Link 1 checks the refinement within the bounds of
-    MODEL. Link 2 proves the spec's invariants for any number of nodes. Link 3 proves its axioms for
+    MODEL. Link 2 proves the spec's invariants for any number of nodes. Link 3 proves any axioms for
     the quorums of MODEL, also at the next two values of --nodes. Where applicable, link 4 proves
     that the spec refines consensus or a replicated log. The last link checks MODEL's own
     properties, within its bounds.

@@ -42,7 +42,6 @@ BAD = "bold red"
 DIM = "dim"
 FATES = {  # of one message, and of several
     "lost": ("is lost", "are lost"),
-    "duplicated": ("arrives more than once", "arrive more than once"),
     "discarded": ("is discarded", "are discarded"),
     "in flight": ("stays in flight", "stay in flight"),
 }
@@ -51,16 +50,16 @@ FATES = {  # of one message, and of several
 class Detail(Enum):
     """How much of a trace to show."""
 
-    LANES = "lanes"  # the steps that the violation depends on, with their state changes
+    RELEVANT = "relevant"  # the steps that the violation depends on, with their state changes
     ALL = "all"  # every step
-    DETAILS = "details"  # no lanes, but every effect and state
+    FULL = "full"  # no lanes, but every effect and state
 
 
 @dataclass(frozen=True, slots=True)
 class View:
     """How to show a trace."""
 
-    detail: Detail = Detail.LANES
+    detail: Detail = Detail.RELEVANT
     glyphs: Glyphs = UNICODE
 
 
@@ -84,7 +83,7 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
     analysis = analyse_trace(document)
     lanes = Lanes(document, width, view.glyphs)
     has_lanes = lanes.fits and analysis.causal_steps and not document.model.transition_system
-    if view.detail is Detail.DETAILS or not has_lanes:
+    if view.detail is Detail.FULL or not has_lanes:
         yield from _initial_state(document, width)
         yield from _steps(document, _notes(document, analysis), width, view.detail)
     else:
@@ -103,7 +102,9 @@ def _sections(document: TraceDocument, width: int, view: View) -> Iterator[Text]
 
 def _title(document: TraceDocument, width: int) -> Iterator[Text]:
     prop, steps = document.property, count(len(document.steps), "step")
-    name = plain(document.model.name)
+    name, protocol = plain(document.model.name), plain(document.model.protocol)
+    if protocol.lower() not in name.lower().replace("-", ""):
+        name = f"{protocol} ({name})"
     if prop is None:
         yield from hang("", f"Trace: {steps} of {name}", width)
         return
@@ -259,7 +260,8 @@ def _sends(step: CausalStep, analysis: CausalAnalysis, *, all_sends: bool) -> It
         is_received = any(analysis.causal_steps[end.step - 1].relevant for end in each.ends)
         matters = all_sends or is_received or each.fate not in ("delivered", "in flight")
         if matters and each.sent[0] == step.number and each.body != END_OF_STREAM:
-            receivers[short(each.body), each.fate].append(short(each.to))
+            fate = "delivered" if each.fate == "duplicated" else each.fate
+            receivers[short(each.body), fate].append(short(each.to))
     for (body, fate), nodes in receivers.items():
         to = f" to {', '.join(nodes)}"
         if fate == "delivered":
@@ -296,12 +298,13 @@ def headline(step: StepRecord, sent: int | None = None) -> Text:
     return line
 
 
-def _location(step: StepRecord, detail: Detail = Detail.LANES) -> Text:
+def _location(step: StepRecord, detail: Detail = Detail.RELEVANT) -> Text:
     """Name the line that decided a step, to follow its headline."""
     if step.lines is None:
         return Text()
-    function = f" in {step.lines.function}" if detail is Detail.DETAILS else ""
-    return Text(plain(f"  {step.lines.file.rpartition('/')[2]}:{step.lines.line}{function}"), DIM)
+    function = f" in {step.lines.function}" if detail is Detail.FULL else ""
+    file = "/".join(step.lines.file.split("/")[-2:])  # several protocols have a core.py
+    return Text(plain(f"  {file}:{step.lines.line}{function}"), DIM)
 
 
 def _alternative(alternative: Alternative | None) -> str:
@@ -455,7 +458,7 @@ def _explanation(
     yield from hang("", _violation_heading(document, prop), width)
     for description in analysis.why:
         yield from hang("  ", plain(description), width)
-    if view.detail is Detail.DETAILS or not prop.explanation:
+    if view.detail is Detail.FULL or not prop.explanation:
         yield from _evidence(document, width)
 
 
@@ -506,10 +509,12 @@ def _evidence(document: TraceDocument, width: int) -> Iterator[Text]:
     for each in document.evidence:
         name = (plain(each.of), "" if each.of == "history" else NODE_STYLE)
         if each.before is UNSET:
-            yield from _value_lines(Text.assemble("  ", name, "  "), each.value, width)
             # A bare True or False does not say what it is about.
             state = states.get(each.of)
-            if isinstance(each.value, bool) and not isinstance(state, bool | None):
+            is_bare = isinstance(each.value, bool) and not isinstance(state, bool | None)
+            head = Text.assemble("  ", name, " is observed as " if is_bare else "  ")
+            yield from _value_lines(head, each.value, width)
+            if is_bare:
                 yield from _value_lines(Text("      in state  ", DIM), state, width)
         else:
             yield from _value_lines(Text.assemble("  ", name, " before  "), each.before, width)

@@ -161,7 +161,10 @@ export class Viewer {
 // --- the top of the page -------------------------------------------------------------------------
 
 function titleOf({ property, steps, model, shortest, verdict }) {
-  const subject = `${steps.length} ${steps.length === 1 ? "step" : "steps"} of ${plain(model.name)}`;
+  const letters = (text) => text.toLowerCase().replaceAll("-", "");
+  const isNamed = letters(model.name).includes(letters(model.protocol));
+  const name = isNamed ? model.name : `${model.protocol} (${model.name})`;
+  const subject = `${steps.length} ${steps.length === 1 ? "step" : "steps"} of ${plain(name)}`;
   if (!property) return `Trace: ${subject}`;
   if (verdict === "INCOMPLETE") return `Undecided trace for ${plain(property.name)}: ${subject}`;
   const kind = shortest === false ? "Counterexample" : "Shortest counterexample";

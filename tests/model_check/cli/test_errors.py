@@ -30,7 +30,7 @@ WITH_THEIR_OWN = ("check", "simulate", "graph", "explore", "prove", "verify")
         ("check paxos --workers two", 'invalid value for --workers: unable to convert "two" into '),
         (
             "check paxos --detail up",
-            'invalid value "up" for --detail. Choose from: "lanes", "all", ',
+            'invalid value "up" for --detail. Choose from: "relevant", "all", ',
         ),
         ("check paxos --max-seconds x", 'invalid value for --max-seconds: unable to convert "x"'),
         ("check paxos --max-seconds nan", "--max-seconds must be a number above 0, not nan"),

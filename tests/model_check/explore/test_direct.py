@@ -163,7 +163,9 @@ def test_fairness_applies_to_each_parameter_value_and_is_printed() -> None:
     weak, strong = (Model(protocol=each(), properties=(a_enters,)) for each in (Lock, StrongLock))
     assert check(weak).verdict is Verdict.VIOLATED
     assert (result := check(strong))
-    assert "weak fairness for release; strong fairness for acquire" in " ".join(str(result).split())
+    assert (
+        "weak fairness for release; strong fairness for acquire" in dict(result.details)["fairness"]
+    )
 
 
 @pytest.mark.parametrize("reference", [False, True])

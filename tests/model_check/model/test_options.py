@@ -150,7 +150,7 @@ def frail(ballots: Annotated[int, Vary(1, 2)] = 1):
         "check m.py --no-symmetry",
         "simulate m.py --seed 1",
         "verify m.py --workers 1",
-        "simulate m.py --detail lanes",
+        "simulate m.py --detail relevant",
     ],
 )
 def test_an_option_of_both_the_command_and_the_model_is_refused(paxiom: Run, command: str) -> None:

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import Model, NodeId, Protocol, Step, UserError, Verdict, check, node_ids
+from paxiom import Model, NodeId, Protocol, Step, UserError, Verdict, check, node_ids, verify
 from paxiom.logic import (
     Action,
     Fact,
@@ -164,3 +164,10 @@ def test_the_chain_assumes_only_that_there_is_a_level_below_the_top(paxiom: Run)
 
     assert [each["verdict"] for each in links] == ["HOLDS", "PROVED", "INCOMPLETE"]
     assert links[2]["summary"] == "not established: guard 0 of initial()"
+
+
+@pytest.mark.thorough
+def test_the_chain_of_a_spec_without_axioms_has_no_link_for_them() -> None:
+    links = [link.name for link in verify(pointing(), cross_check=False).parts]
+
+    assert links == ["link 1, the code refines the spec", "link 2, the spec is safe"]

@@ -124,8 +124,8 @@ At index 1 entry a of term 1 was committed in term 1,
 At index 1 entry a of term 1 was committed in term 1,
   but n1, leader of term 2, has entry b of term 2 there.
 Applied at index 1: entry a of term 1 and entry b of term 2.
-At index 1 entry a of term 1 is committed, but of 3 nodes only n1 has it there.
-At index 1 entry a of term 1 is committed, but of 2 nodes only n1 has it there.
+Entry 1 is committed, but only n1 stores it.
+Entry 1 is committed, but only n1 stores it.
 Applied: entry b of term 2 at index 2. Requested: a.
 The term of n1 went from 2 back to 1.
 The commit index of n1 went from 1 back to 0.
@@ -179,7 +179,7 @@ def test_a_node_that_is_down_may_have_what_is_committed() -> None:
         ("n1", "n2", "n3", "n4"), (follower(1), None, follower(1, A), follower(2)), PAST
     )
 
-    assert found.description.endswith("but of 4 nodes only n3 has it there, and 1 more may (down).")
+    assert found.description.endswith("but only n3 stores it, and 1 more may (down).")
 
 
 def test_several_holders_take_the_plural() -> None:
@@ -188,7 +188,7 @@ def test_several_holders_take_the_plural() -> None:
         ("n1", "n2", "n3", "n4"), (follower(1, A), follower(1, A), follower(1), follower(2)), PAST
     )
 
-    assert found.description.endswith("only n1 and n2 have it there.")
+    assert found.description.endswith("only n1 and n2 store it.")
 
 
 def test_every_property_is_tested_both_ways() -> None:

@@ -45,7 +45,7 @@ def test_each_step_describes_who_did_what_and_what_changed(
     first = next(number for number, line in enumerate(lines) if line.startswith(" 1. "))
     asked = re.fullmatch(r" 1\. (n[12]) receives client request ([ab])", lines[first])
 
-    assert lines[0] == "Shortest counterexample to agreement: 18 steps of paxos"
+    assert lines[0] == "Shortest counterexample to agreement: 18 steps of Stubborn (paxos)"
     assert lines[1].strip() == "No two decisions have different values."
     assert asked
     node, value = asked.groups()

@@ -18,6 +18,7 @@ from paxiom.model_check.semantics.trace import Trace
 from support.counting import Counter
 from support.runs import runs
 from support.traces import as_json, read
+from support.zoo_runs import zoo_run
 
 NODES = ("n1", "n2", "n3")
 
@@ -111,7 +112,7 @@ def document() -> dict[str, Any]:
 
 
 WHOLE = """\
-Shortest counterexample to peace: 7 steps of drawn
+Shortest counterexample to peace: 7 steps of Counter (drawn)
   All is well.
 
    n1   n2   n3
@@ -170,7 +171,7 @@ def test_a_terminal_without_unicode_gets_ascii() -> None:
 
 
 def test_details_show_every_effect_and_what_the_property_read() -> None:
-    text = drawn(document(), detail=Detail.DETAILS)
+    text = drawn(document(), detail=Detail.FULL)
 
     assert "send hello to n1, n2, n3" in text
     assert "   n1 starts as 0" in text
@@ -190,7 +191,7 @@ def test_a_trace_without_a_violation_is_shown_in_full() -> None:
     told: dict[str, Any] = document() | {"verdict": "EXAMPLE", "property": None, "evidence": []}
 
     lines = drawn(told).splitlines()
-    assert lines[0] == "Trace: 7 steps of drawn"
+    assert lines[0] == "Trace: 7 steps of Counter (drawn)"
     assert [line[:2] for line in lines if line[:1].isdigit()] == [f"{n}." for n in range(1, 8)]
     assert "Violation" not in drawn(told)
 
@@ -264,3 +265,13 @@ def test_only_the_number_of_a_step_is_bold() -> None:
         "1. ",
         "go",
     ]
+
+
+def test_a_bare_truth_value_is_called_an_observation() -> None:
+    told = document() | {"evidence": [{"of": "n2", "value": True}]}
+
+    assert "  n2 is observed as True\n      in state  7" in drawn(told, detail=Detail.FULL)
+
+
+def test_a_location_names_the_folder_of_its_file() -> None:
+    assert "  raft/core.py:" in drawn(zoo_run("raft.CountsVotesTwice"), 120)

@@ -202,7 +202,7 @@ def test_a_saved_lasso_is_shown_and_replayed(paxiom: Run) -> None:
     target = f"{write('mine.py', FOR_EVER)}:polite"
     paxiom("check", target, "--trace", "run.json")
 
-    for view in ("lanes", "details"):
+    for view in ("relevant", "full"):
         assert (
             "steps 1 and 2 repeat forever (lasso):\n"
             in paxiom("show", "run.json", "--detail", view).out

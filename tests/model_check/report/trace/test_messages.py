@@ -26,7 +26,7 @@ from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.messages import messages_of
 from paxiom.spec.property import Kind
 from support.automata import Automata, temporal, to
-from support.scripted import N1, N2, N3, model_of
+from support.scripted import N1, N2, N3, invariant, model_of
 
 NEVER = temporal(Kind.EVENTUALLY, lambda _: False)
 BROKEN = ((N1, N2),)
@@ -202,3 +202,13 @@ def test_the_text_and_mermaid_show_gst_and_the_fates() -> None:
     assert "Note over p1,p3: GST" in diagram
     assert "in a later iteration" in diagram
     assert "still in flight" not in diagram
+
+
+def test_a_message_that_arrives_twice_is_shown_as_sent() -> None:
+    protocol = replace(
+        TELLS,
+        on_message={("idle", "news"): to("informed"), ("informed", "news"): to("bored")},
+    )
+    model = model_of(protocol, invariant(lambda state: state != "bored"), network=NETWORKS[-1])
+
+    assert "sends news to n" in check(model).text()

@@ -233,7 +233,7 @@ def test_the_debugger_stops_once_at_the_first_line(
     comment: str,
 ) -> None:
     paxiom("check", f"mine.py:{name}", "--reference", "--trace", "bug.json")
-    words = "replay", "bug.json", f"mine.py:{name}", "--pdb", "1", "--detail", "details"
+    words = "replay", "bug.json", f"mine.py:{name}", "--pdb", "1", "--detail", "full"
 
     ran = paxiom(*words, stdin=f"p 6 * 7\n{answer}\n".encode())
 

@@ -29,7 +29,10 @@ pytestmark = pytest.mark.browser
 def test_a_page_opens_at_the_violation_and_explains_it(reader: Reader) -> None:
     tab = reader.show(zoo_run("paxos.VotesDespitePromise"))
 
-    assert tab.title() == "Shortest counterexample to agreement: 18 steps of paxos"
+    assert (
+        tab.title()
+        == "Shortest counterexample to agreement: 18 steps of VotesDespitePromise (paxos)"
+    )
     assert "No two decisions have different values." in tab.inner_text("#why")
     assert now(tab) == "18"
     assert "violates agreement" in tab.inner_text("#panel")
