@@ -229,11 +229,11 @@ def simulate(  # noqa: D417 - the other arguments are those of check
             code with temporal properties.
         UserError: If a number is out of range.
     """
-    from paxiom.model_check.explore.walks import simulate as simulator
+    from paxiom.model_check.explore.walks import simulate as random_walks
 
     _require_positive(max_seconds=max_seconds, max_memory=max_memory)
     explore = partial(
-        simulator.simulate,
+        random_walks.simulate,
         walks=walks,
         depth=depth,
         seed=seed,
@@ -315,8 +315,8 @@ def prove(
 
     _require_positive(max_seconds=max_seconds)
     options = proofs.proof_options(cross_check=cross_check, seeds=seeds, workers=workers)
-    selected = [each for at, each in enumerate(specs) if each not in specs[:at]] or [*SPECS, QUORUM]
-    found = [load.named_spec(each, other_names=(QUORUM,)) for each in selected if each != QUORUM]
+    selected = [spec for at, spec in enumerate(specs) if spec not in specs[:at]] or [*SPECS, QUORUM]
+    found = [load.named_spec(spec, other_names=(QUORUM,)) for spec in selected if spec != QUORUM]
     if infer:
         from paxiom.model_check.verification.inference import inference_report
 
@@ -469,7 +469,7 @@ def _walk_first(search: partial[Result], model: Model) -> Result:
     )
     if result.stopped == INTERRUPTED:
         return result
-    has_frames = any(each.has_stored_frames() for each in adapters(model))
+    has_frames = any(adapter.has_stored_frames() for adapter in adapters(model))
     if not has_frames and (unsupported or not result.violation):
         return search(model, max_seconds=seconds and max(round(seconds - result.seconds, 1), 0.1))
     if unsupported:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def reraise(error: Exception) -> NoReturn:
-    """End the simulator: an exception in a client is a bug, whatever faults were injected."""
+    """End the run: an exception in a client is a bug, whatever faults were injected."""
     raise error
 
 

@@ -81,7 +81,7 @@ def schedule(service: Service, seed: int) -> Schedule:
 
 @dataclass(frozen=True, slots=True)
 class SimulatorResult:
-    """A finished simulator, with its faults and the result of checking its history.
+    """A finished run of the simulator, with its faults and the result of checking its history.
 
     ``final`` holds the calls made after all faults had ended.
     """

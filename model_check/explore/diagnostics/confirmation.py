@@ -126,8 +126,9 @@ def confirm(model: Model, violation: Violation | None) -> None:
     trace = violation.trace
     with closing(_Cluster(model, violation.name)) as cluster:
         states = [cluster.boot(trace.initial), *map(cluster.take, trace.steps)]
-        for step in () if trace.cycle_start is None else trace.steps[trace.cycle_start :]:
-            cluster.take(step)  # a second round shows that the cycle can repeat
+        if trace.cycle_start is not None:
+            for step in trace.steps[trace.cycle_start :]:
+                cluster.take(step)  # a second lap shows that the cycle can repeat
         if _is_temporal(model, violation) and not _may_go_on(model, trace):
             states[-1] = cluster.idle()
     if not _violates(model, violation, states):
@@ -145,7 +146,7 @@ def _violates(model: Model, violation: Violation, live: Sequence[tuple[LocalStat
     if violation.name == RAISED:  # the live node has raised too
         return True
     model, stored = gst_suffix(model, violation.trace)
-    (prop,) = (each for each in model.properties if each.name == violation.name)
+    (prop,) = (prop for prop in model.properties if prop.name == violation.name)
     first, *others = live[-len(stored) - 1 :]
     steps = (
         replace(step, target=step.target and replace(step.target, locals=each))
@@ -222,10 +223,10 @@ class _Cluster:
             self.nodes[node] = live, LiveState(node, self.steps + 1, (*before.events, *events))
             for each in events:
                 live.handle(*each)
-                for timer in in_order(self.model, {*live.timers()} - timers):
+                if added := in_order(self.model, {*live.timers()} - timers):
                     raise AdapterError(
                         f"model {self.model.name!r}: the search has found a deadlock, but {node} "
-                        f"has the timer {timer!r} once more time has passed. Raise horizon="
+                        f"has the timer {added[0]!r} once more time has passed. Raise horizon="
                     )
         return self._locals()
 
@@ -298,8 +299,8 @@ class _Cluster:
         if difference := live.difference(step.state):
             return difference
         timers = [
-            in_order(self.model, {*(each or ())})
-            for each in (live.timers(), adapter.timers(step.state))
+            in_order(self.model, {*(timers or ())})
+            for timers in (live.timers(), adapter.timers(step.state))
         ]
         text = "the node has the timers {}, but the search has {}"
         return None if timers[0] == timers[1] else text.format(*timers)

@@ -45,7 +45,9 @@ def _open(gaps: list[Gap]) -> list[str]:
 
 def too_many_byzantine(model: Model) -> Iterator[str]:
     """Warn if more nodes may be Byzantine than the protocol tolerates."""
-    for protocol in model.protocols if model.faults.byzantine else ():
+    if not model.faults.byzantine:
+        return
+    for protocol in model.protocols:
         fallible = [node for node in protocol.nodes if node in model.fallible]
         byzantine = min(model.faults.byzantine, len(fallible))
         tolerated = model.adversary(fallible[0]).tolerates if fallible else None
@@ -87,9 +89,10 @@ class Coverage:
             self.has_heartbeat = self.events["receive", kind_name(call.arguments[-1])] = True
         self.overrides.record(call, result)
         name = self.handlers.get(key, "")
-        for timer in result if name == "timers" and isinstance(result, Iterable) else ():
-            if timer == TIME_PASSES or self.model.timer_budgets.get(kind_name(timer)) == 0:
-                self.events["fire", kind_name(timer)] = True  # it is not expected to have an effect
+        if name == "timers" and isinstance(result, Iterable):
+            for timer in result:
+                if timer == TIME_PASSES or self.model.timer_budgets.get(kind_name(timer)) == 0:
+                    self.events["fire", kind_name(timer)] = True  # it need have no effect
         if name not in NO_EFFECT:
             return
         self.handled += 1
@@ -144,7 +147,9 @@ class Coverage:
 
     def unchecked(self, result: Result) -> Iterator[Gap]:
         """Yield a gap for each property, which is open if it was never evaluated."""
-        for prop in self.model.properties if result.transitions or result.actions else ():
+        if not (result.transitions or result.actions):
+            return
+        for prop in self.model.properties:
             if prop.kind is not Kind.REACHABLE:
                 is_per_message = prop.subject is Subject.MESSAGE
                 needed = "a message in flight between" if is_per_message else "enough"
@@ -195,8 +200,8 @@ def _advice(model: Model, result: Result) -> str:
         Status.STOPPED: model.network.resets is not None,  # otherwise it looks like a slow node
         Status.BYZANTINE: any(isinstance(each, ByzantineProtocol) for each in model.protocols),
     }
-    faults = (at for at in FAULTS if at not in model.faults.limits and is_possible[at.status])
-    flags = ", ".join(f"--{spelling(each.plural)}" for each in faults)
+    faults = (x for x in FAULTS if x not in model.faults.limits and is_possible[x.status])
+    flags = ", ".join(f"--{spelling(fault.plural)}" for fault in faults)
     off = [*model._off, *(ENABLED_BY[x] for x in _unused_handlers(model) if x in ENABLED_BY)]
     ways = [f"raise the bounds ({', '.join(result.pruned)})"] if result.pruned else []
     ways += [f"allow more faults (in faults=, or with {flags})"] if flags else []

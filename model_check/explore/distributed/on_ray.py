@@ -161,7 +161,7 @@ class _Partitions:
                 if on_progress and pending:
                     on_progress(ray.get(self.actors[0].progress.remote()))
         first, start = results[0]
-        warnings = [set(each.warnings) for each, _ in results]
+        warnings = [set(result.warnings) for result, _ in results]
         common = (each for each in first.warnings if all(each in reported for reported in warnings))
         return replace(first, warnings=tuple(common)), start
 

@@ -112,7 +112,7 @@ def explore(
                     outcome = covered(watchdog, _result(watchdog, compile_seconds, None, None))
                     if isinstance(outcome, Result):
                         return outcome
-                    # The tables are full of what the covering search has guessed, so start afresh.
+                    # The covering search has filled the tables with speculative calls: start again.
                     watchdog.search.close()
                     watchdog.search, gave_up = start(), outcome
                     gc.collect()

@@ -162,7 +162,7 @@ class _LivenessChecker:
         at = 0
         while at < graph.count:
             end = min(at + state_graph.POLL_STATES, graph.count)
-            at = scc.label_states(
+            at = scc.evaluate_states(
                 graph.c,
                 store.slots,
                 store.layout,

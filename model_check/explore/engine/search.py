@@ -302,10 +302,10 @@ class Search:
         # With clock skew, keep steps that change only the budget slot: it also holds the clocks,
         # and one clock's tick can enable another's.
         skip_budget_only = int(tables.reduction.enabled and not self.model.skew)
-        selection = kernel.Selection(self.length, skip_budget_only)
+        expansion = kernel.Expansion(self.length, skip_budget_only)
         store, group = self.store, tables.canonicalizer.group
         self._expand_natively(
-            tables.c, tables.slots, group, store.layout, store.width, words, end, selection, work
+            tables.c, tables.slots, group, store.layout, store.width, words, end, expansion, work
         )
         return int(work.io[kernel.IO_CURSOR])
 

@@ -87,13 +87,13 @@ def _uniform_walks(
     start_time = now()
     prepare(lambda: on_progress(Progress("compiling")) if on_progress else None, features=[WALKS])
     compile_seconds = now() - start_time
-    simulator = Simulator(model, limits, workers, on_progress)
-    with interruptible(simulator), simulator.pool:
-        simulator.run()
-    return simulator.result(compile_seconds)
+    walker = UniformWalker(model, limits, workers, on_progress)
+    with interruptible(walker), walker.pool:
+        walker.run()
+    return walker.result(compile_seconds)
 
 
-class Simulator:
+class UniformWalker:
     """A simulation in progress."""
 
     def __init__(

@@ -57,7 +57,7 @@ class CoveringTables:
         self._orbits = self.starts = 0  # the rows from ``starts`` on are the kernel's
         self._value_orbits = Memo(self._add_values)
         self._message_orbits = Memo(self._add_messages)
-        self._labels = dict[tuple[int, ...], int]()
+        self._deltas = dict[tuple[int, ...], int]()
         self._actions = [END]  # of each record
         self._entries = Counter[str]()  # of the hash tables that Python fills
         self._bits = dict[int, dict[int, int]]()  # for each orbit, the bit of each representative
@@ -77,7 +77,7 @@ class CoveringTables:
             hashes=table(INITIAL_SIZE, order),
             values=table(INITIAL_SIZE, kernel.VALUE_COLUMNS),
             messages=table(INITIAL_SIZE, 2),
-            labels=table(INITIAL_SIZE, kernel.WORDS + nodes + 3),
+            deltas=table(INITIAL_SIZE, kernel.WORDS + nodes + 3),
             operation_at=steps.tables.c.operation_at,
             operation_pool=steps.tables.c.operation_pool,
             records=np.full((INITIAL_SIZE, 4), END, np.int64),
@@ -108,19 +108,19 @@ class CoveringTables:
         self._replace("groups", groups)
         self._replace("rows", np.zeros((INITIAL_SIZE, STATE + 2 * self._nodes + 2), np.int64))
         self._replace("representatives", np.zeros((len(t.images), 64), np.uint32))
-        t.labels[:, kernel.RECORDED] = t.records[:, kernel.TAKEN] = 0
+        t.deltas[:, kernel.RECORDED] = t.records[:, kernel.TAKEN] = 0
         t.io[np.arange(kernel.REGISTERS) != kernel.STAMP] = 0
         self.starts = t.io[[kernel.ROWS, kernel.CURSOR]] = kernel.SUCCESSOR + 1
 
     def add_start(self, values: Sequence[int], words: Iterable[int]) -> None:
         """Queue an initial state: a value for each slot, and the operations that add messages."""
-        label = self._label(tuple(sorted(words, reverse=True)))
+        delta = self._delta(tuple(sorted(words, reverse=True)))
         for value in values:
             self._orbit(value)
         self._reserve("rows", self.starts + 1)
         row = self.t.rows[self.starts]
         row[STATE : STATE + len(values)] = values
-        row[[kernel.LABEL, kernel.DEPTH]] = label, -1
+        row[[kernel.DELTA, kernel.DEPTH]] = delta, -1
         self.starts = self.t.io[kernel.ROWS] = self.starts + 1
 
     def answer(self, reason: int, first: int, second: int) -> None:
@@ -159,17 +159,17 @@ class CoveringTables:
             if bit < 64 * len(words) and words[bit >> 6] >> (bit & 63) & 1
         ]
 
-    def words(self, label: int) -> tuple[int, ...]:
-        """Return the operations of a label."""
-        words = self.t.labels[label, kernel.WORDS :].tolist()
+    def words(self, delta: int) -> tuple[int, ...]:
+        """Return the operations of a delta."""
+        words = self.t.deltas[delta, kernel.WORDS :].tolist()
         return tuple(words[: words.index(END)])
 
     def recorded(self) -> set[int]:
         """Return the operations on the history that this pass has wrongly taken to be silent."""
         return {
             image
-            for label in np.flatnonzero(self.t.labels[:, kernel.RECORDED]).tolist()
-            for word in self.words(label)
+            for delta in np.flatnonzero(self.t.deltas[:, kernel.RECORDED]).tolist()
+            for word in self.words(delta)
             if operation_slot(word) == self._nodes
             for image in self._steps.operation_images[word]
         }
@@ -191,7 +191,7 @@ class CoveringTables:
                 kind = kernel.PRUNED if record.flags & PRUNED else kernel.VIOLATES
             else:
                 self._orbit(record.target)
-            rows.append((self._label(words), record.target, kind, 0))
+            rows.append((self._delta(words), record.target, kind, 0))
         if rows:
             self._actions += [*(record.action for record in records), END]
             self._reserve("records", len(self._actions))
@@ -228,7 +228,7 @@ class CoveringTables:
         after = key_low(result)
         return after, kernel.SILENT if after == before and may_wait else kernel.VISIBLE
 
-    # Values, messages and labels are added an orbit at a time.
+    # Values, messages and deltas are added an orbit at a time.
 
     def _add_orbit(self, name: str, images: Sequence[int]) -> int:
         orbit, self._orbits = self._orbits, self._orbits + 1
@@ -270,21 +270,21 @@ class CoveringTables:
     def _add_messages(self, least: int) -> int:
         return self._add_orbit("messages", self._steps.message_images[least])
 
-    def _label(self, words: tuple[int, ...]) -> int:
-        if words not in self._labels:
-            steps, labels = self._steps, self._labels
+    def _delta(self, words: tuple[int, ...]) -> int:
+        if words not in self._deltas:
+            steps, deltas = self._steps, self._deltas
             renamed = zip(*(steps.operation_images[word] for word in words), strict=True)
             images = [tuple(sorted(each, reverse=True)) for each in renamed]
             images = images or [()] * len(steps.elements)
-            numbers = [labels.setdefault(each, len(labels)) for each in images]
-            self._add_orbit("labels", numbers)
+            numbers = [deltas.setdefault(each, len(deltas)) for each in images]
+            self._add_orbit("deltas", numbers)
             columns = slice(kernel.WORDS, kernel.WORDS + len(words) + 1)
-            self.t.labels[numbers, columns] = [(*each, END) for each in images]
+            self.t.deltas[numbers, columns] = [(*each, END) for each in images]
             for message in sorted(steps.parts[words][1]):
                 self._message_orbits[min(steps.message_images[message])]
             c = steps.tables.c
             self.t = self.t._replace(operation_at=c.operation_at, operation_pool=c.operation_pool)
-        return self._labels[words]
+        return self._deltas[words]
 
     # Growth.
 

@@ -77,7 +77,7 @@ class Witness:
         """Take the step that led to a row, and then those that only added messages."""
         steps, objects, products = self._steps, self._objects, self._tables.t.products
         node = steps.slot_images[row[kernel.NODE]][self._to_real]
-        sent = steps.parts[self._tables.words(row[kernel.LABEL])][1]
+        sent = steps.parts[self._tables.words(row[kernel.DELTA])][1]
         sent_now = {objects.envelopes[steps.message_images[x][self._to_real]] for x in sent}
         inverse = products[row[kernel.ELEMENT]].argmin()
         self._to_real = by = int(products[inverse, self._to_real])

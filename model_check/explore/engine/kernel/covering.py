@@ -1,7 +1,7 @@
 """One pass of the covering search. docs/explanation/reduction.md explains why it is exact.
 
 A state is a *row*: a value for each slot, and a bitset for each inbox. Bit i stands for the i-th
-class of messages at the node's local state. A *label* is what a step does outside its node: a list
+class of messages at the node's local state. A *delta* is what a step does outside its node: a list
 of operation words, as in :mod:`.encoding`. The elements of the symmetry group are numbered, and 0
 is the identity. Steps and classes are stored only for the *least* local state of each orbit.
 
@@ -52,16 +52,16 @@ VIOLATING_STEP = 6  # a node of the CURRENT row
 SILENT, VISIBLE, DISABLED, VIOLATES, SENDS, PRUNED = range(6)
 EFFECT_BITS = 2
 
-# The columns of values, messages and labels. Each is the image of its orbit's least one by ELEMENT.
+# The columns of values, messages and deltas. Each is the image of its orbit's least one by ELEMENT.
 ORBIT, ELEMENT = 0, 1
 # Values of one FAMILY are comparable: one covers another if it has all the bits of its MASK.
 INVERSE, OBSERVATION, FAMILY, MASK, MEMBER, REACHED, VALUE_COLUMNS = range(2, 9)
-# A label is RECORDED if its step was silent, but another node's step made the history notice it.
+# A delta is RECORDED if its step was silent, but another node's step made the history notice it.
 ASKED, EFFECT, LISTED, FIRST, LAST, RECORDED, WORDS = range(2, 9)
-LABEL, TARGET, KIND, TAKEN = range(4)  # of records; KIND is SILENT, VIOLATES or PRUNED
-NODE = FOLLOWING = 2  # of exits and of candidates, after LABEL and TARGET
-# A row is the image by ELEMENT of the successor of its PARENT after a step of NODE with LABEL. A
-# row that Python adds has no PARENT, and LABEL sends its initial messages.
+DELTA, TARGET, KIND, TAKEN = range(4)  # of records; KIND is SILENT, VIOLATES or PRUNED
+NODE = FOLLOWING = 2  # of exits and of candidates, after DELTA and TARGET
+# A row is the image by ELEMENT of the successor of its PARENT after a step of NODE with DELTA. A
+# row that Python adds has no PARENT, and DELTA sends its initial messages.
 PARENT, DEPTH, NEXT, FATE, STATE = range(3, 8)
 WAITING, EXPANDED = 0, -1  # any other FATE is the row that covered this one while it was waiting
 REMOVED = -1  # any other NEXT is the next row of an antichain, or 0
@@ -74,11 +74,11 @@ class Tables(NamedTuple):
     io: I64  # [REGISTERS]
     products: U32Matrix  # [order, order] the element that does one, and then the other
     node_images: U32Matrix  # [nodes, order]
-    images: U32Matrix  # [orbits, order] the images of the least value, message or label
+    images: U32Matrix  # [orbits, order] the images of the least value, message or delta
     hashes: I64Matrix  # [orbits, order] a hash of the FAMILY of each image of a value
     values: I64Matrix  # [values, VALUE_COLUMNS]
     messages: I64Matrix  # [messages, 2]
-    labels: I64Matrix  # [labels, WORDS + slots + 1]
+    deltas: I64Matrix  # [deltas, WORDS + slots + 1]
     operation_at: U32  # as in ``Components``
     operation_pool: U32
     records: I64Matrix  # [records, 4] lists of steps; the list at 0 is empty
@@ -94,7 +94,7 @@ class Tables(NamedTuple):
     combinations: I64Matrix  # [n, slots + 2] a row, a group, and an observation for each slot
     missing: I64Matrix  # [n, 2] least local states and events
     exits: I64Matrix  # [n, 3] the steps from the CURRENT row; a silent one has the TARGET END
-    candidates: I64Matrix  # [n, 3] for each label of a closure, a linked list of targets
+    candidates: I64Matrix  # [n, 3] for each delta of a closure, a linked list of targets
     queue: I64  # [MAX_CLOSURE] local states
     events: I64  # [64 * words + 1]
     scratch: I64Matrix  # [2, order + slots]
@@ -126,7 +126,7 @@ def look_up(table, high, low):
 
 @inlined
 def image(t, table, number, element):
-    """Return an image of a value, message or label; ``table`` is the table of its kind."""
+    """Return an image of a value, message or delta; ``table`` is the table of its kind."""
     return int64(t.images[table[number, ORBIT], t.products[table[number, ELEMENT], element]])
 
 
@@ -181,11 +181,11 @@ def move(t, source, node, row, element, local):
 
 
 @inlined
-def apply(t, row, label, commit):
-    """Return the effect of a label on ``row``. If ``commit`` is true, also mutate the row."""
+def apply(t, row, delta, commit):
+    """Return the effect of a delta on ``row``. If ``commit`` is true, also mutate the row."""
     effect, at = SILENT, WORDS
-    while t.labels[label, at] != END:  # the budgets come first, then the history, then the inboxes
-        word = t.labels[label, at]
+    while t.deltas[delta, at] != END:  # the budgets come first, then the history, then the inboxes
+        word = t.deltas[delta, at]
         slot, number = int64(operation_slot(word)), int64(operation_number(word))
         at += 1
         if slot >= len(t.node_images):
@@ -228,8 +228,8 @@ def explore_closure(t, row, node):
     """Take a node's silent steps; return the numbers of candidates, members, events and violations.
 
     Writes the members to ``t.queue``, and the events to ``t.events``. The other steps go to
-    ``t.candidates``, as does each silent label, with the target END. Mutates the marks of values,
-    labels and records.
+    ``t.candidates``, as does each silent delta, with the target END. Mutates the marks of values,
+    deltas and records.
     """
     t.io[STAMP] += 1
     stamp, events = t.io[STAMP], list_inbox(t, row, node)
@@ -241,13 +241,13 @@ def explore_closure(t, row, node):
         done, element = done + 1, t.values[member, ELEMENT]
         for event in range(events + 1):
             at = steps_of(t, member, t.events[event]) - 1
-            while t.records[at + 1, LABEL] != END:
+            while t.records[at + 1, DELTA] != END:
                 at += 1
-                label = image(t, t.labels, t.records[at, LABEL], element)
-                if t.labels[label, ASKED] != stamp:
-                    t.labels[label, EFFECT] = apply(t, row, label, commit=False)
-                    t.labels[label, ASKED] = stamp
-                effect = t.labels[label, EFFECT]
+                delta = image(t, t.deltas, t.records[at, DELTA], element)
+                if t.deltas[delta, ASKED] != stamp:
+                    t.deltas[delta, EFFECT] = apply(t, row, delta, commit=False)
+                    t.deltas[delta, ASKED] = stamp
+                effect = t.deltas[delta, EFFECT]
                 if effect == DISABLED:
                     continue
                 t.records[at, TAKEN] = 1
@@ -263,7 +263,7 @@ def explore_closure(t, row, node):
                     t.queue[members], t.values[target, MEMBER] = target, stamp
                     members += 1
                 candidates += add_candidate(
-                    t, candidates, label, END if effect == SILENT else target
+                    t, candidates, delta, END if effect == SILENT else target
                 )
     if t.io[MISSING]:
         pause(t.io, NEEDS_STEPS, int64(0), int64(0))
@@ -271,17 +271,17 @@ def explore_closure(t, row, node):
 
 
 @inlined
-def add_candidate(t, at, label, target):
-    """Link a target to the list of its label, at ``t.candidates[at]``; return 0 for a repeat."""
+def add_candidate(t, at, delta, target):
+    """Link a target to the list of its delta, at ``t.candidates[at]``; return 0 for a repeat."""
     require_room(t.io, EXITS, at, len(t.candidates))
-    if t.labels[label, LISTED] != t.io[STAMP]:
-        t.labels[label, LISTED], t.labels[label, FIRST] = t.io[STAMP], at
-    elif t.candidates[t.labels[label, LAST], TARGET] == target:
+    if t.deltas[delta, LISTED] != t.io[STAMP]:
+        t.deltas[delta, LISTED], t.deltas[delta, FIRST] = t.io[STAMP], at
+    elif t.candidates[t.deltas[delta, LAST], TARGET] == target:
         return 0
     else:
-        t.candidates[t.labels[label, LAST], FOLLOWING] = at
-    t.candidates[at, LABEL], t.candidates[at, TARGET] = label, target
-    t.candidates[at, FOLLOWING], t.labels[label, LAST] = END, at
+        t.candidates[t.deltas[delta, LAST], FOLLOWING] = at
+    t.candidates[at, DELTA], t.candidates[at, TARGET] = delta, target
+    t.candidates[at, FOLLOWING], t.deltas[delta, LAST] = END, at
     return 1
 
 
@@ -292,9 +292,9 @@ def saturate(t, row):
     while unchanged < nodes:
         node, unchanged = (node + 1) % nodes, unchanged + 1
         for at in range(explore_closure(t, row, node)[0]):
-            label, target = t.candidates[at, LABEL], t.candidates[at, TARGET]
-            if target == row[STATE + node] and t.labels[label, EFFECT] == SENDS:
-                apply(t, row, label, commit=True)
+            delta, target = t.candidates[at, DELTA], t.candidates[at, TARGET]
+            if target == row[STATE + node] and t.deltas[delta, EFFECT] == SENDS:
+                apply(t, row, delta, commit=True)
                 unchanged = 0
 
 
@@ -302,7 +302,7 @@ def saturate(t, row):
 def list_exits(t, row, node):
     """Append a node's steps to ``t.exits``, and write its observations to ``t.observed``.
 
-    A step is left out if another has the same label, and leads to it by steps without operations.
+    A step is left out if another has the same delta, and leads to it by steps without operations.
     """
     candidates, members, events, violations = explore_closure(t, row, node)
     if violations:
@@ -311,10 +311,10 @@ def list_exits(t, row, node):
     exits = t.io[EXITS]
     require_room(t.io, EXITS, exits + candidates, len(t.exits))
     for first in range(candidates):
-        label = t.candidates[first, LABEL]
-        at, begin = first if t.labels[label, FIRST] == first else END, exits
+        delta = t.candidates[first, DELTA]
+        at, begin = first if t.deltas[delta, FIRST] == first else END, exits
         while at != END:
-            t.exits[exits, LABEL], t.exits[exits, NODE] = label, node
+            t.exits[exits, DELTA], t.exits[exits, NODE] = delta, node
             t.exits[exits, TARGET], at = t.candidates[at, TARGET], t.candidates[at, FOLLOWING]
             exits += 1
         for _ in range(2):  # in each direction
@@ -352,8 +352,8 @@ def mark_reached(t, start, events):
         done += 1
         for event in range(events):
             at = steps_of(t, local, t.events[event])
-            while t.records[at, LABEL] != END and size < MAX_CLOSURE:
-                if t.labels[t.records[at, LABEL], WORDS] == END and t.records[at, KIND] == SILENT:
+            while t.records[at, DELTA] != END and size < MAX_CLOSURE:
+                if t.deltas[t.records[at, DELTA], WORDS] == END and t.records[at, KIND] == SILENT:
                     target = image(t, t.values, t.records[at, TARGET], t.values[local, ELEMENT])
                     if t.values[target, REACHED] != t.io[STAMP]:
                         t.queue[size], t.values[target, REACHED] = target, t.io[STAMP]
@@ -523,7 +523,7 @@ def remove_covered(t, key, new):
 @inner
 def take_exit(t, number):
     """Store the successor of the CURRENT row, unless it is covered; remove what it covers."""
-    label, target = t.exits[number, LABEL], t.exits[number, TARGET]
+    delta, target = t.exits[number, DELTA], t.exits[number, TARGET]
     parent, node, new = t.io[CURRENT], t.exits[number, NODE], t.io[ROWS]
     require_room(t.io, ROWS, new, len(t.rows))
     require_room(t.io, CHAINS, t.io[CHAINS], len(t.chains) // 4)
@@ -531,7 +531,7 @@ def take_exit(t, number):
     for column in range(STATE, len(after)):
         after[column] = source[column]
     move(t, source, node, after, int64(0), target)
-    apply(t, after, label, commit=True)
+    apply(t, after, delta, commit=True)
     history = STATE + len(t.node_images)
     if after[history] != source[history]:
         check_ignored(t, node, after[history])
@@ -545,7 +545,7 @@ def take_exit(t, number):
     for at in range(0 if is_new_chain else elements - 1, -1, -1):
         rename(t, after, row, t.scratch[1, at])
         remove_covered(t, key, new)
-    row[LABEL], row[ELEMENT], row[NODE] = label, t.scratch[1, 0], node
+    row[DELTA], row[ELEMENT], row[NODE] = delta, t.scratch[1, 0], node
     row[PARENT], row[DEPTH], row[FATE] = parent, source[DEPTH] + 1, WAITING
     row[NEXT] = first_row(t, key)
     put(t.chains, key, uint64(new))
@@ -555,15 +555,15 @@ def take_exit(t, number):
 
 @inlined
 def check_ignored(t, node, history):
-    """Mark as RECORDED the silent labels of other nodes that a new history does not ignore."""
+    """Mark as RECORDED the silent deltas of other nodes that a new history does not ignore."""
     for number in range(t.io[EXITS]):
         if t.exits[number, TARGET] == END and t.exits[number, NODE] != node:
-            label, at = t.exits[number, LABEL], WORDS
-            while t.labels[label, at] != END:
-                word = t.labels[label, at]
+            delta, at = t.exits[number, DELTA], WORDS
+            while t.deltas[delta, at] != END:
+                word = t.deltas[delta, at]
                 at += 1
                 if int64(operation_slot(word)) == len(t.node_images):
-                    t.labels[label, RECORDED] |= result(t, history, word)[1] != SILENT
+                    t.deltas[delta, RECORDED] |= result(t, history, word)[1] != SILENT
 
 
 @inlined
@@ -577,7 +577,7 @@ def begin_row(t):
             row = t.rows[number]
             t.io[CURRENT], t.io[STAGE], t.io[EXITS] = number, 0, 0
             if not row[PARENT]:
-                t.exits[0, LABEL], t.exits[0, TARGET], t.exits[0, NODE] = row[LABEL], row[STATE], 0
+                t.exits[0, DELTA], t.exits[0, TARGET], t.exits[0, NODE] = row[DELTA], row[STATE], 0
                 t.io[STAGE], t.io[EXITS] = len(t.node_images) + 1, 1
             return True
         t.io[CURSOR] += 1

@@ -48,7 +48,7 @@ from paxiom.model_check.explore.engine.kernel.states import BATCH, SHARDS, Layou
 
 U16 = NDArray[np.uint16]
 
-# The labels of a state.
+# The values of a state.
 GOAL, START = uint8(1), uint8(2)  # GOAL: it satisfies the goal; START: an obligation starts here
 PRUNED_TO_NON_GOAL = uint8(4)  # it has a pruned successor that is not a GOAL
 PRUNED_TO_START = uint8(8)  # it has a pruned successor that is a START and not a GOAL
@@ -277,7 +277,7 @@ class Predicate(NamedTuple):
     places: U64  # [P] the slots that the predicate reads
     observation_of: U32  # [G] g -> observation
     pairs: U64  # [2 * capacity] the trie: key (node, observation) -> node
-    values: U8  # [trie nodes] leaf -> labels, such as GOAL | START
+    values: U8  # [trie nodes] leaf -> values, such as GOAL | START
     miss: U32  # [P] output: the observations of a cache miss
 
 
@@ -331,16 +331,16 @@ def list_pruned(c, limited, next_locals, pruned):
     only_for=TEMPORAL,
     nogil=True,
 )
-def label_states(
-    c, slots, layout, width, words, begin, end, predicate, pruned, observation_of, labels, ids
+def evaluate_states(
+    c, slots, layout, width, words, begin, end, predicate, pruned, observation_of, values, ids
 ):
-    """Label the states in ``range(begin, end)``, from the predicate's cached values.
+    """Evaluate the states in ``range(begin, end)``, from the predicate's cached values.
 
     The predicate is looked up for each state and for its pruned successors.
 
     words: uint64[states * width], packed states.
     observation_of: uint32[local states], the observation of each local state.
-    labels: uint8[states], receives the labels.
+    values: uint8[states], receives the values.
     ids: uint32[slots], scratch; overwritten.
 
     Returns ``end``, or the first state with a cache miss. In that case, the uncached observations
@@ -365,24 +365,24 @@ def label_states(
         flags = predicate.values[node]
         if pruned.first.shape[0]:
             for slot in range(slots - 2):
-                pruned_labels = label_pruned(
+                pruned_values = evaluate_pruned(
                     c, slots, uint64(slot), predicate, pruned, observation_of, flags, ids
                 )
-                if pruned_labels == ~ZERO:
+                if pruned_values == ~ZERO:
                     return state
-                flags |= uint8(pruned_labels)
-        labels[state] = flags
+                flags |= uint8(pruned_values)
+        values[state] = flags
     return end
 
 
 @inner
-def label_pruned(c, slots, slot, predicate, pruned, observation_of, own_labels, ids):
-    """Return the PRUNED_TO_* labels for the steps of one slot, or 2**64 - 1 on a cache miss.
+def evaluate_pruned(c, slots, slot, predicate, pruned, observation_of, own_values, ids):
+    """Return the PRUNED_TO_* values for the steps of one slot, or 2**64 - 1 on a cache miss.
 
     observation_of: uint32[local states], the observation of each local state.
     ids: uint32[slots], component indices.
 
-    ``own_labels`` are the state's labels, which most successors share. Mutates ``predicate.miss``.
+    ``own_values`` are the state's values, which most successors share. Mutates ``predicate.miss``.
     """
     stride, history = uint64(slots), uint64(slots - 2)
     g = uint64(ids[slot]) * stride + slot
@@ -412,7 +412,7 @@ def label_pruned(c, slots, slot, predicate, pruned, observation_of, own_labels, 
                 new_history = result_index(value) * stride + history
         if disabled or not is_pruned:
             continue
-        successor_labels = own_labels & (GOAL | START)
+        successor_values = own_values & (GOAL | START)
         if (
             next_observation != predicate.observation_of[g]
             or predicate.observation_of[new_history] != predicate.observation_of[old_history]
@@ -432,12 +432,12 @@ def label_pruned(c, slots, slot, predicate, pruned, observation_of, own_labels, 
                     node = find(predicate.pairs, make_key(node, observation))
             if node == ~ZERO:
                 return node
-            successor_labels = predicate.values[node]
-        if successor_labels & GOAL:
+            successor_values = predicate.values[node]
+        if successor_values & GOAL:
             flags |= PRUNED_TO_GOAL
         else:
             flags |= PRUNED_TO_NON_GOAL
-            if successor_labels & START:
+            if successor_values & START:
                 flags |= PRUNED_TO_START
     return uint64(flags)
 
@@ -459,13 +459,13 @@ def label_pruned(c, slots, slot, predicate, pruned, observation_of, own_labels, 
     only_for=TEMPORAL,
     nogil=True,
 )
-def find_sccs(c, slots, layout, width, visited, steps, kinds, labels, dfs, max_states):
+def find_sccs(c, slots, layout, width, visited, steps, kinds, values, dfs, max_states):
     """Continue the depth-first search for up to ``max_states`` states; return whether it is done.
 
     The roots are the START states. A state that a fair behaviour can visit infinitely often is
     marked FAIR.
 
-    labels: uint8[states], of which only the REQUEUED bit is mutated.
+    values: uint8[states], of which only the REQUEUED bit is mutated.
 
     Mutates ``dfs``, and overwrites ``steps`` and the counters in ``kinds``.
     """
@@ -474,21 +474,21 @@ def find_sccs(c, slots, layout, width, visited, steps, kinds, labels, dfs, max_s
         while dfs.io[IO_CURRENT] and state < 0:
             state = next_state(dfs)
             if state < 0:
-                backtrack(kinds, labels, dfs)
+                backtrack(kinds, values, dfs)
         if state < 0:
-            state = next_root(visited, labels, dfs)
+            state = next_root(visited, values, dfs)
             if state < 0:
                 return True
         count = list_successors(c, slots, layout, width, visited, state, steps)
-        push(kinds, labels, dfs, state, steps, count)
+        push(kinds, values, dfs, state, steps, count)
     return False
 
 
 @inner
-def next_root(visited, labels, dfs):
+def next_root(visited, values, dfs):
     """Return the next unvisited root, or -1. Deep states come first, to keep the stack small.
 
-    labels: uint8[states], in which REQUEUED is cleared.
+    values: uint8[states], in which REQUEUED is cleared.
 
     Mutates ``dfs.io``.
     """
@@ -496,7 +496,7 @@ def next_root(visited, labels, dfs):
     while io[IO_REQUEUED]:
         io[IO_REQUEUED] -= 1
         state = int64(dfs.requeued[io[IO_REQUEUED]])
-        labels[state] &= ~REQUEUED
+        values[state] &= ~REQUEUED
         if dfs.mark[state] == 0:
             return state
     while io[IO_ROOT]:
@@ -504,7 +504,7 @@ def next_root(visited, labels, dfs):
         shard, at = io[IO_ROOT] % SHARDS, io[IO_ROOT] // SHARDS
         state = int64(visited.first[shard]) + at
         fresh = state < int64(visited.first[shard + 1]) and dfs.mark[state] == 0
-        if fresh and labels[state] & START:
+        if fresh and values[state] & START:
             return state
     return int64(-1)
 
@@ -535,18 +535,18 @@ def next_state(dfs):
 
 
 @inlined
-def push(kinds, labels, dfs, state, steps, count):
+def push(kinds, values, dfs, state, steps, count):
     """Push a state and its ``count`` steps onto the stacks of ``dfs``.
 
-    labels: uint8[states], read only.
+    values: uint8[states], read only.
     """
     position = uint64(dfs.io[IO_TOP])
     filled = dfs.begin[position]
     dfs.cursor[position] = filled
     reach = uint32(0)
-    if labels[state] & PRUNED_TO_GOAL:
+    if values[state] & PRUNED_TO_GOAL:
         reach |= TO_GOAL
-    if labels[state] & PRUNED_TO_NON_GOAL:
+    if values[state] & PRUNED_TO_NON_GOAL:
         reach |= TO_PRUNED
     for k in range(count):
         to, kind = steps.to[k], steps.kind[k]
@@ -564,15 +564,15 @@ def push(kinds, labels, dfs, state, steps, count):
 
 
 @inlined
-def backtrack(kinds, labels, dfs):
+def backtrack(kinds, values, dfs):
     """Return to the parent state in ``dfs``, popping an SCC if the current state is its root.
 
-    labels: uint8[states], mutated as in :func:`pop_scc`, which also mutates ``kinds``.
+    values: uint8[states], mutated as in :func:`pop_scc`, which also mutates ``kinds``.
     """
     position = dfs.io[IO_CURRENT] - 1
     parent, low, reach = int64(dfs.parent[position]), dfs.low[position], dfs.reach[position]
     if int64(low) == position + 1:
-        pop_scc(kinds, labels, dfs, position, reach | DONE)
+        pop_scc(kinds, values, dfs, position, reach | DONE)
     dfs.io[IO_CURRENT] = parent
     if parent:
         dfs.low[parent - 1] = min(dfs.low[parent - 1], low)
@@ -580,7 +580,7 @@ def backtrack(kinds, labels, dfs):
 
 
 @inner
-def pop_scc(kinds, labels, dfs, bottom, mark):
+def pop_scc(kinds, values, dfs, bottom, mark):
     """Pop an SCC from the stacks of ``dfs``, and mark whether a fair behaviour can stay in it.
 
     If a kind with a fairness constraint is enabled in every state of the SCC but never taken, no
@@ -588,7 +588,7 @@ def pop_scc(kinds, labels, dfs, bottom, mark):
     never taken, a fair behaviour must eventually avoid those states. The SCC's remaining states are
     then requeued, to be searched again.
 
-    labels: uint8[states], in which REQUEUED is set.
+    values: uint8[states], in which REQUEUED is set.
 
     Uses the counters in ``kinds``, and resets them.
     """
@@ -626,8 +626,8 @@ def pop_scc(kinds, labels, dfs, bottom, mark):
         if starved and not unfair and not is_starved(kinds, dfs, position):
             dfs.mark[state] = 0
             io[IO_FINISHED] -= 1
-            if not labels[state] & REQUEUED:
-                labels[state] |= REQUEUED
+            if not values[state] & REQUEUED:
+                values[state] |= REQUEUED
                 dfs.requeued[io[IO_REQUEUED]] = state
                 io[IO_REQUEUED] += 1
     for k in range(kind_count):
@@ -664,10 +664,10 @@ def is_starved(kinds, dfs, position):
     only_for=TEMPORAL,
     nogil=True,
 )
-def bfs(c, slots, layout, width, visited, steps, labels, io, order, parents, max_states):
+def bfs(c, slots, layout, width, visited, steps, values, io, order, parents, max_states):
     """Continue a breadth-first search that avoids GOAL states; return whether it is done.
 
-    labels: uint8[states], read only.
+    values: uint8[states], read only.
     io: int64[2], the head and the tail of the queue; mutated.
     order: uint32[states], the queue; appended to.
     parents: uint32[states], 1 + each state's parent, OUTSIDE for a root, 0 if unvisited; mutated.
@@ -681,7 +681,7 @@ def bfs(c, slots, layout, width, visited, steps, labels, io, order, parents, max
         io[0] += 1
         for k in range(list_successors(c, slots, layout, width, visited, state, steps)):
             to = steps.to[k]
-            if to != OUTSIDE and parents[to] == 0 and not labels[to] & GOAL:
+            if to != OUTSIDE and parents[to] == 0 and not values[to] & GOAL:
                 parents[to] = state + 1
                 order[io[1]] = to
                 io[1] += 1

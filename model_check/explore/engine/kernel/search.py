@@ -89,15 +89,15 @@ IO_CURSOR, IO_TODO, IO_DEFERRED, IO_OPERATIONS = range(4)
 IO_UNBUILT, IO_VIOLATIONS, IO_TRANSITIONS, IO_IMAGES = range(4, 8)
 
 
-class Selection(NamedTuple):
+class Expansion(NamedTuple):
     """Which transitions to take in a superstep."""
 
     length: int  # take the macro-steps of this length
     skip_budget_only: int  # whether to drop successors that differ only in their budgets
 
 
-@entry(Components, int, Group, Layout, int, U64, int, Selection, Work, nogil=True, only_for=SEARCH)
-def expand(c, slots, group, layout, width, words, end, selection, work):
+@entry(Components, int, Group, Layout, int, U64, int, Expansion, Work, nogil=True, only_for=SEARCH)
+def expand(c, slots, group, layout, width, words, end, expansion, work):
     """Generate one shard's successors: retry ``work.todo``, then expand states from the cursor on.
 
     words: uint64[states * width], packed states.
@@ -107,7 +107,7 @@ def expand(c, slots, group, layout, width, words, end, selection, work):
     ``work.io[IO_CURSOR]``.
     """
     expand_with(
-        canonicalize_by_elements, c, slots, group, layout, width, words, end, selection, work
+        canonicalize_by_elements, c, slots, group, layout, width, words, end, expansion, work
     )
 
 
@@ -119,12 +119,12 @@ def expand(c, slots, group, layout, width, words, end, selection, work):
     int,
     U64,
     int,
-    Selection,
+    Expansion,
     Work,
     nogil=True,
     only_for=LARGE_GROUPS,
 )
-def expand_by_colours(c, slots, group, layout, width, words, end, selection, work):
+def expand_by_colours(c, slots, group, layout, width, words, end, expansion, work):
     """Like :func:`expand`, for a symmetry group that is too large to enumerate.
 
     words: uint64[states * width], packed states.
@@ -132,12 +132,12 @@ def expand_by_colours(c, slots, group, layout, width, words, end, selection, wor
     Mutates only ``work``.
     """
     expand_with(
-        canonicalize_by_colours, c, slots, group, layout, width, words, end, selection, work
+        canonicalize_by_colours, c, slots, group, layout, width, words, end, expansion, work
     )
 
 
 @inlined
-def expand_with(canonicalize, c, slots, group, layout, width, words, end, selection, work):
+def expand_with(canonicalize, c, slots, group, layout, width, words, end, expansion, work):
     """Implement :func:`expand`, with ``canonicalize`` as the canonicalization function.
 
     words: uint64[states * width], packed states.
@@ -151,13 +151,13 @@ def expand_with(canonicalize, c, slots, group, layout, width, words, end, select
         max_filled = max(max_filled, work.filled[target_shard])
     item = int64(0)
     while item < io[IO_TODO] or io[IO_CURSOR] < end:
-        state, slot, last_slot, record = io[IO_CURSOR], int64(0), slots - 2, -selection.length
+        state, slot, last_slot, record = io[IO_CURSOR], int64(0), slots - 2, -expansion.length
         if item < io[IO_TODO]:
             state, slot, record = work.todo[item], work.todo[item + 1], work.todo[item + 2]
             last_slot = slot + 1
         base = unpack(words, state, width, layout, slots, work.ids)
         max_steps = (
-            step_bound(c, slots, work.ids, slot, last_slot, selection.length)
+            step_bound(c, slots, work.ids, slot, last_slot, expansion.length)
             if record < 0
             else int64(1)
         )
@@ -190,7 +190,7 @@ def expand_with(canonicalize, c, slots, group, layout, width, words, end, select
                 state,
                 slot,
                 record,
-                selection,
+                expansion,
                 base,
                 max_filled,
             )
@@ -286,7 +286,7 @@ def take_steps(
     state,
     slot,
     only_record,
-    selection,
+    expansion,
     base,
     max_filled,
 ):
@@ -356,7 +356,7 @@ def take_steps(
             else:
                 index = result_index(value)
                 changed |= index != target_index and not (
-                    selection.skip_budget_only and target == budgets
+                    expansion.skip_budget_only and target == budgets
                 )
                 flags |= result_flags(value)
                 hashed += (index - target_index) * layout.weight[target]

@@ -105,21 +105,21 @@ BUGS = {
         "for event in range(events + (done == 1)):",
         letters({("a0", "go"): Step("a1"), ("a1", "go"): sending("a2", "X"), **HEARS}),
     ),
-    "a label stays silent": Bug(
-        "if t.labels[label, ASKED] != stamp:",
-        "if not t.labels[label, ASKED]:",
+    "a delta stays silent": Bug(
+        "if t.deltas[delta, ASKED] != stamp:",
+        "if not t.deltas[delta, ASKED]:",
         letters(
             {("a0", "x"): sending("a1", "XY"), ("a1", "go"): sending("a2", "X")}
             | {("a0", "y"): sending("a3", "Y"), ("a3", "go"): sending("a4", "X"), **HEARS}
         ),
     ),
-    "a label has one target": Bug(
-        "elif t.candidates[t.labels[label, LAST], TARGET] == target:",
+    "a delta has one target": Bug(
+        "elif t.candidates[t.deltas[delta, LAST], TARGET] == target:",
         "elif True:",
         letters({("a0", "x"): sending("a1", "X"), ("a0", "y"): sending("a2", "X"), **HEARS}),
     ),
     "an exit is left out for one that leads to it visibly": Bug(
-        "t.labels[t.records[at, LABEL], WORDS] == END and ",
+        "t.deltas[t.records[at, DELTA], WORDS] == END and ",
         "",
         letters(
             {("a0", "x"): sending("a1", "X"), ("a0", "y"): sending("a2", "X")}

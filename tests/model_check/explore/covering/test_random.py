@@ -78,7 +78,7 @@ def techniques(passes: Passes) -> Iterator[str]:
 
 
 def has_eager_step(passes: Passes, row: Any) -> bool:
-    """Whether a row has a message that neither its parent nor its label accounts for."""
+    """Whether a row has a message that neither its parent nor its delta accounts for."""
     steps, table, objects = passes.steps, passes.tables, passes.steps.objects
     nodes, parent = range(objects.history_slot), table.t.rows[row[kernel.PARENT]]
 
@@ -86,7 +86,7 @@ def has_eager_step(passes: Passes, row: Any) -> bool:
         node = objects.slot_of[objects.envelopes[message].to]
         return node, passes.classes.future(row[kernel.STATE + node], message)
 
-    known = steps.parts[table.words(row[kernel.LABEL])][1]
+    known = steps.parts[table.words(row[kernel.DELTA])][1]
     known = known.union(*(table.inbox(parent, node) for node in nodes))
     expected = {future(steps.message_images[each][row[kernel.ELEMENT]]) for each in known}
     return any(future(each) not in expected for node in nodes for each in table.inbox(row, node))
