@@ -115,14 +115,14 @@ build/pysyncobj/%: | $(INSTALLED)
 	@$(call install,$(BIN)/python,--no-deps --target $@ pysyncobj==$*)
 
 pysyncobj: build/pysyncobj/$(RELEASE)  ## model-check PySyncObj, for example with RELEASE=0.3.11 ARGS=--sweep
-	PYTHONPATH=$< $(BIN)/paxiom check examples/pysyncobj_raft/$(MODEL) $(ARGS)
+	PYTHONPATH=$< $(BIN)/paxiom check examples/existing_code/pysyncobj_raft/$(MODEL) $(ARGS)
 
 # Its Raft node imports msgpack, but not gRPC.
 build/oxidedb/%: | $(INSTALLED)
 	@$(call install,$(BIN)/python,--no-deps --target $@ oxidedb==$* msgpack)
 
 oxidedb: $(OXIDEDB)  ## model-check oxidedb, which has threads; it finds two leaders
-	PYTHONPATH=$< $(BIN)/paxiom check examples/oxidedb_raft/model.py $(ARGS)
+	PYTHONPATH=$< $(BIN)/paxiom check examples/existing_code/oxidedb_raft/model.py $(ARGS)
 
 build/node_modules/mermaid:
 	npm install --silent --no-audit --no-fund --no-save --prefix build 'mermaid@11'

@@ -9,7 +9,7 @@ from pathlib import Path
 from paxiom import Faults, Model, check
 from paxiom.protocols import paxos
 
-EXAMPLE = Path(__file__).parents[1] / "examples" / "mutable_paxos.py"
+EXAMPLE = Path(__file__).parents[1] / "examples" / "existing_code" / "mutable_paxos.py"
 
 
 def measure(make: Callable[[], Model], *, reduce: bool) -> tuple[tuple[int, int], float]:

@@ -108,7 +108,9 @@ def against_spin(value_count: int, *, peers: dict[str, tuple[Path, Build]], repe
 
 def against_rumur(managers: int) -> None:
     """Compare with Rumur on two-phase commit: CPU time, which hardly depends on the load."""
-    commit = import_file(Path(__file__).parents[1] / "examples" / "transaction_commit.py").model
+    commit = import_file(
+        Path(__file__).parents[1] / "examples" / "tla" / "transaction_commit.py"
+    ).model
     states, rules, theirs = rumur.run(managers)
     began = time.process_time()
     ours = explore(commit(managers=managers), symmetry=False, reduce=False, workers=1)
@@ -174,7 +176,9 @@ def with_symmetry() -> None:
     report = table(
         "Symmetry, CPU time on one core", "model", "states", "canonical", "without", "with", "ratio"
     )
-    commit = import_file(Path(__file__).parents[1] / "examples" / "transaction_commit.py").model
+    commit = import_file(
+        Path(__file__).parents[1] / "examples" / "tla" / "transaction_commit.py"
+    ).model
     models = {f"two-phase commit, {n} managers": commit(managers=n) for n in range(3, 9)}
     models |= {
         f"Paxos, {n} values": paxos(nodes=2, ballots=2, value_count=n, faults=Faults())

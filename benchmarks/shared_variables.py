@@ -15,7 +15,7 @@ from timeit import repeat
 from paxiom import Model, TransitionSystem, always, check
 from paxiom.impl.transition_system import arguments_of
 
-EXAMPLES = Path(__file__).parents[1] / "examples"
+EXAMPLES = Path(__file__).parents[1] / "examples" / "tla"
 
 
 def bare_loop(model: Model) -> int:

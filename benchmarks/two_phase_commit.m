@@ -1,4 +1,4 @@
--- Two-phase commit in Murphi, step by step as in examples/transaction_commit.py.
+-- Two-phase commit in Murphi, step by step as in examples/tla/transaction_commit.py.
 
 const
   MANAGERS: 9;

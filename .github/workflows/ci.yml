@@ -7,7 +7,7 @@ permissions:
   contents: read
 jobs:
   all:
-    runs-on: ubuntu-24.04  # examples/etcd_raft needs etcd 3.4
+    runs-on: ubuntu-24.04  # examples/existing_code/etcd_raft needs etcd 3.4
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4

@@ -7,7 +7,7 @@ permissions:
   contents: read
 jobs:
   slow:
-    runs-on: ubuntu-24.04  # examples/etcd_raft needs etcd 3.4
+    runs-on: ubuntu-24.04  # examples/existing_code/etcd_raft needs etcd 3.4
     env:
       PAXIOM_REQUIRE_LIBRARIES: "1"
     timeout-minutes: 350  # GitHub ends a job after six hours; add shards if one comes close

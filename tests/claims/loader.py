@@ -15,8 +15,8 @@ from msgspec import Struct
 EXHAUSTIVE = "every case within its bounds"
 SCOPES = {
     "prove": "any number of nodes",
-    "examples/quorums.py": EXHAUSTIVE,
-    "examples/compare.py": "measured",
+    "examples/consensus/quorums.py": EXHAUSTIVE,
+    "examples/consensus/compare.py": "measured",
 }
 
 

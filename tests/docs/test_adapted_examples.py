@@ -67,7 +67,7 @@ def test_an_example(file: str, library: str, call: str, verdict: str, tmp_path: 
         missing_library("Go is not installed")
     copy = shutil.copytree(SOURCE / "examples", tmp_path / "x", ignore=lambda *_: ["build"])
 
-    assert_both_say(verdict, copy / file, call, *libraries)
+    assert_both_say(verdict, copy / "existing_code" / file, call, *libraries)
 
 
 def test_a_failed_comparison_in_a_task_that_the_node_keeps(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""examples/async_paxos.py. ``make wheel`` repeats these tests on the newest Python."""
+"""async_paxos.py. ``make wheel`` repeats these tests on the newest Python."""
 
 from collections.abc import Callable
 from dataclasses import replace

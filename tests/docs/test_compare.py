@@ -1,4 +1,4 @@
-"""examples/compare.py: its measurements, against values derived by hand from the papers."""
+"""compare.py: its measurements, against values derived by hand from the papers."""
 
 from collections.abc import Callable, Mapping
 from itertools import count
@@ -154,7 +154,7 @@ def test_a_polynomial_goes_through_all_points_or_is_irregular(
 
 
 def test_the_script_prints_the_measurements() -> None:
-    ran = script("examples/compare.py")
+    ran = script("examples/consensus/compare.py")
     rows = [" ".join(line.split()) for line in ran.out.splitlines()]
 
     assert ran.code == 0

@@ -1,4 +1,4 @@
-"""examples/etcd_raft: etcd's raft library holds, and seeded bugs and bad dumps are noticed."""
+"""etcd_raft: etcd's raft library holds, and seeded bugs and bad dumps are noticed."""
 
 import shutil
 from pathlib import Path
@@ -9,7 +9,7 @@ from support.checkout import SOURCE
 from support.command import Run, refused
 from support.tools import missing_library
 
-EXAMPLE = SOURCE / "examples" / "etcd_raft"
+EXAMPLE = SOURCE / "examples" / "existing_code" / "etcd_raft"
 LIBRARY = Path("/usr/share/gocode/src/go.etcd.io/etcd/raft")
 REMEDY = "apt-get install golang-go golang-etcd-server-dev"
 TIMEOUT = "randomizedElectionTimeout"

@@ -1,4 +1,4 @@
-"""examples/two_phase_commit.py: a complete model in one file."""
+"""examples/consensus/two_phase_commit.py: a complete model in one file."""
 
 from runpy import run_path
 
@@ -9,7 +9,7 @@ from paxiom.model_check.model.model import Model
 from support.checkout import SOURCE
 from support.explorers import Explore, both_explorers
 
-SOURCE = SOURCE / "examples" / "two_phase_commit.py"
+SOURCE = SOURCE / "examples" / "consensus" / "two_phase_commit.py"
 
 
 @pytest.fixture(scope="module")

@@ -1,4 +1,4 @@
-"""examples/flp.py: the FLP theorem, on Ben-Or's protocol with and without its coin."""
+"""examples/consensus/flp.py: the FLP theorem, on Ben-Or's protocol with and without its coin."""
 
 import re
 from typing import Any
@@ -37,7 +37,9 @@ def test_valency_matches_its_definition(graph: nx.DiGraph) -> None:
 
 def test_some_initial_state_is_bivalent() -> None:
     """Lemma 2. Nodes that agree from the start decide that value: validity."""
-    valency = re.findall(r"inputs (\d+): .* can decide (.*)", script("examples/flp.py").out)
+    valency = re.findall(
+        r"inputs (\d+): .* can decide (.*)", script("examples/consensus/flp.py").out
+    )
 
     assert dict(valency) == {"000": "0", "001": "0", "011": "0 or 1", "111": "1"}
 
@@ -54,7 +56,7 @@ def test_both_values_stay_possible_whoever_must_move(graph: nx.DiGraph) -> None:
 
 def test_the_script_counts_the_states_that_the_page_names() -> None:
     """The figures were first computed with the model checker's own semantics."""
-    out = script("examples/flp.py").out
+    out = script("examples/consensus/flp.py").out
 
     assert "without the third in 698 of 698 states" in out
     assert "216 states are bivalent\n  216 of them can stay bivalent" in out
@@ -67,7 +69,7 @@ def test_without_the_coin_the_network_can_prevent_a_decision_forever(graph: nx.D
 
 def test_the_protocol_follows_the_printed_cycle() -> None:
     """Replay it three times through the handlers; leftover messages are stale."""
-    cycle = re.findall(r"\d\. (n\d) hears that (n\d)", script("examples/flp.py").out)
+    cycle = re.findall(r"\d\. (n\d) hears that (n\d)", script("examples/consensus/flp.py").out)
     protocol = WithoutCoin(nodes=NODES, stops=1)
     states, flight = dict[NodeId, Node](), list[tuple[NodeId, NodeId, Report | Proposal]]()
 

@@ -1,4 +1,4 @@
-"""examples/generals.py: what traitors can do among the Byzantine generals."""
+"""examples/consensus/generals.py: what traitors can do among the Byzantine generals."""
 
 from collections.abc import Callable
 from itertools import product
@@ -131,17 +131,17 @@ def test_traitors_succeed_only_where_the_paper_says(
 
 @pytest.mark.thorough
 def test_the_script_shows_the_strategy() -> None:
-    ran = script("examples/generals.py")
+    ran = script("examples/consensus/generals.py")
 
     assert ran.code == 1
     assert "n3 tells n2 that n1 said retreat" in ran.out
-    assert script("examples/generals.py --generals 4").code == 0
-    assert script("examples/generals.py --signed").code == 0
+    assert script("examples/consensus/generals.py --generals 4").code == 0
+    assert script("examples/consensus/generals.py --signed").code == 0
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("options", ["--traitors 4", "--generals 11", "--rounds -1"])
 def test_impossible_numbers_are_rejected(options: str) -> None:
-    error = refused(script(f"examples/generals.py {options}")).split("error:")[1]
+    error = refused(script(f"examples/consensus/generals.py {options}")).split("error:")[1]
 
     assert options.split(maxsplit=1)[0] in error

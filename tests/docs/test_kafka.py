@@ -1,11 +1,11 @@
-"""examples/kafka.py: each published flaw is found, and the design with all three fixes holds."""
+"""kafka.py: each published flaw is found, and the design with all three fixes holds."""
 
 import pytest
 
 from support.checkout import SOURCE
 from support.command import Run
 
-KAFKA = str(SOURCE / "examples" / "kafka.py")
+KAFKA = str(SOURCE / "examples" / "consensus" / "kafka.py")
 
 
 @pytest.mark.thorough

@@ -10,7 +10,7 @@ from paxiom.model_check.model.source import overridden
 from support.checkout import SOURCE
 from support.command import Run, refused
 
-EXAMPLE = SOURCE / "examples" / "naive_raft.py"
+EXAMPLE = SOURCE / "examples" / "consensus" / "naive_raft.py"
 PAGE = (SOURCE / "docs/explanation/naive-raft.md").read_text()
 ROWS = re.findall(r"^\| .* \| `--mistake (\w+)(.*)` \| (.*) \|$", PAGE, re.MULTILINE)
 OUTPUT = {
@@ -32,7 +32,7 @@ def test_a_mistake_is_one_override_that_breaks_the_listed_property(
     (rule,) = overridden(MISTAKES[mistake])
 
     assert rule in vars(NaiveRaft)
-    assert fails in OUTPUT[f"check examples/naive_raft.py --mistake {mistake}{bounds}"]
+    assert fails in OUTPUT[f"check examples/consensus/naive_raft.py --mistake {mistake}{bounds}"]
 
 
 @pytest.mark.thorough

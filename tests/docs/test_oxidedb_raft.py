@@ -1,4 +1,4 @@
-"""examples/oxidedb_raft: the two leaders, with and without paxiom."""
+"""examples/existing_code/oxidedb_raft: the two leaders, with and without paxiom."""
 
 import os
 import sys
@@ -10,7 +10,7 @@ from support.checkout import SOURCE
 from support.command import COMMAND, CommandResult, spawn
 from support.tools import missing_library
 
-EXAMPLE = SOURCE / "examples" / "oxidedb_raft"
+EXAMPLE = SOURCE / "examples" / "existing_code" / "oxidedb_raft"
 
 
 def run(*words: str, cwd: Path) -> CommandResult:

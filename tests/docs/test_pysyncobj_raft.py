@@ -1,4 +1,4 @@
-"""examples/pysyncobj_raft: the published bugs, their fixes, and the three lost writes."""
+"""pysyncobj_raft: the published bugs, their fixes, and the three lost writes."""
 
 import os
 import shlex
@@ -48,7 +48,7 @@ def check(release: str, command: str, directory: Path) -> CommandResult:
         missing_library(f"PySyncObj {release} is not installed: make libraries")
     file, *options = shlex.split(command)
     path = os.pathsep.join(filter(None, [str(library), os.environ.get("PYTHONPATH")]))
-    model = str(SOURCE / "examples" / "pysyncobj_raft" / file)
+    model = str(SOURCE / "examples" / "existing_code" / "pysyncobj_raft" / file)
     return spawn("check", model, *options, "--workers", "1", cwd=directory, PYTHONPATH=path)
 
 

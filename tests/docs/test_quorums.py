@@ -1,4 +1,4 @@
-"""examples/quorums.py: the table of quorum systems."""
+"""examples/consensus/quorums.py: the table of quorum systems."""
 
 import pytest
 
@@ -9,7 +9,7 @@ pytestmark = pytest.mark.thorough
 
 def row(name: str) -> list[str]:
     """Return the entries for 1 to 9 nodes."""
-    lines = script("examples/quorums.py").out.splitlines()
+    lines = script("examples/consensus/quorums.py").out.splitlines()
     return next(line for line in lines if line.startswith(f"{name}  ")).split()[-9:]
 
 
@@ -19,7 +19,9 @@ def test_majorities_tolerate_fewer_crashes_than_half_of_the_nodes() -> None:
 
 def test_half_of_an_even_number_of_nodes_is_no_quorum() -> None:
     assert row("half, rounded up")[:4] == ["0", "x", "1", "x"]
-    assert "half, rounded up, 2 nodes: {n1} and {n2}." in script("examples/quorums.py").out
+    assert (
+        "half, rounded up, 2 nodes: {n1} and {n2}." in script("examples/consensus/quorums.py").out
+    )
 
 
 def test_a_grid_tolerates_any_crashes_that_leave_a_row_or_a_column() -> None:

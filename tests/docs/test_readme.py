@@ -40,7 +40,10 @@ PAGES_WITH_PROGRAMS = (
     "how-to/stepping",
 )
 # The first block of these pages is quoted from an example.
-QUOTED = {"docs/how-to/byzantine.md": "reliable_broadcast", "docs/how-to/liveness.md": "corridor"}
+QUOTED = {
+    "docs/how-to/byzantine.md": "consensus/reliable_broadcast",
+    "docs/how-to/liveness.md": "tla/corridor",
+}
 TESTED_ELSEWHERE = ("docs/tutorial/cluster.md", "docs/how-to/members.md")
 PAGES = {
     page.relative_to(SOURCE).as_posix(): page.read_text()
@@ -77,7 +80,9 @@ def python(page: str) -> list[str]:
 def readers_files(tmp_path: Path) -> Iterator[None]:
     """Write the files that the pages ask the reader to create."""
     shutil.copytree(SOURCE / "examples", tmp_path / "examples")
-    shutil.copy(SOURCE / "examples" / "two_phase_commit.py", tmp_path / "my_protocol.py")
+    shutil.copy(
+        SOURCE / "examples" / "consensus" / "two_phase_commit.py", tmp_path / "my_protocol.py"
+    )
     for page in dict.fromkeys((*WALKTHROUGHS, *PAGES)):
         for block in python(page) if page not in TESTED_ELSEWHERE else ():
             if name := FILE_NAME.match(block):

@@ -9,7 +9,7 @@ from support.command import Run
 from support.mutants import mutant_named
 
 PAGE = (SOURCE / "docs/explanation/split-brain.md").read_text()
-MODEL = str(SOURCE / "examples" / "failover.py:model")
+MODEL = str(SOURCE / "examples" / "consensus" / "failover.py:model")
 STRATEGIES = re.findall(r"^\| (?:none|`(--.*)`) \| (\w+) \| (\w+) \|$", PAGE, re.MULTILINE)
 LISTED = re.findall(r"`paxiom check (\S+) --mutant (\w+)`, (\d+) steps? \|$", PAGE, re.MULTILINE)
 

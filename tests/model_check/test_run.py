@@ -340,7 +340,7 @@ def test_steps_that_do_not_return_are_not_a_lasso() -> None:
 
 @pytest.mark.thorough
 def test_figure_8_has_the_logs_of_the_paper() -> None:
-    with_rule, without = script("examples/figure8.py").out.split("Without the rule")
+    with_rule, without = script("examples/consensus/figure8.py").out.split("Without the rule")
     parts = {line[1]: line.split()[1:] for line in with_rule.splitlines()[1:]}
 
     assert parts["b"][:5] == ["12", "12", "1", "1", "13"]

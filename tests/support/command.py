@@ -97,7 +97,7 @@ def spawn(
 
 @cache
 def script(command: str) -> CommandResult:
-    """Run a script of the checkout, such as ``examples/generals.py --signed``, once."""
+    """Run a script of the checkout, such as ``examples/consensus/generals.py --signed``, once."""
     ran = subprocess.run(  # noqa: S603 - our own examples
         [sys.executable, "-X", "utf8", *command.split()],
         cwd=SOURCE,

@@ -23,8 +23,8 @@ class GeneralsModel(ProtocolModel):
 
     The first node is the commander. A loyal commander decides its own order, so agreement covers
     both interactive consistency conditions. For more traitors, or for signed messages, run
-    ``examples/generals.py``. Source: Lamport, Shostak and Pease, The Byzantine Generals Problem,
-    TOPLAS 1982.
+    ``examples/consensus/generals.py``. Source: Lamport, Shostak and Pease, The Byzantine Generals
+    Problem, TOPLAS 1982.
     """
 
     protocol: type[OralMessages] = OralMessages

@@ -163,7 +163,7 @@ def test_mutable_paxos_has_the_states_of_the_built_in_one(
     explore: Explore, options: dict[str, Any]
 ) -> None:
     options = {"faults": Faults()} | options
-    model = runpy.run_path(str(SOURCE / "examples" / "mutable_paxos.py"))["model"]
+    model = runpy.run_path(str(SOURCE / "examples" / "existing_code" / "mutable_paxos.py"))["model"]
 
     mutable, built_in = explore(model(**options)), explore(paxos(**options))
 

@@ -53,7 +53,7 @@ from support.partitions import explore_partitioned
 from support.random.systems import random_system
 from support.sampling import machine_of, run_machine
 
-RING = str(SOURCE / "examples" / "token_ring.py")
+RING = str(SOURCE / "examples" / "tla" / "token_ring.py")
 DISTRIBUTED_TERMS = re.compile(
     r"\b(nodes?|timers?|fires?|network|messages?|faults?)\b", re.IGNORECASE
 )

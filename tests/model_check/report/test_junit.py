@@ -26,7 +26,7 @@ from support.junit_schema import read
 pytestmark = pytest.mark.thorough
 
 SMALL = ("paxos", "--nodes", "2", "--ballots", "1", "--crashes", "0", "--reference")
-EXAMPLE = SOURCE / "examples" / "two_phase_commit.py"
+EXAMPLE = SOURCE / "examples" / "consensus" / "two_phase_commit.py"
 HOSTILE = "a<b>&\"'\x00\x1b[31m\ud800\ufffe]]>\N{RIGHT-TO-LEFT OVERRIDE}é"
 SHOWN = "a<b>&\"'\\x00\\x1b[31m\\ud800\\ufffe]]>\\u202eé"
 

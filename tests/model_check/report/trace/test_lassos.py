@@ -111,7 +111,7 @@ def test_a_replayed_lasso_still_violates(models: dict[str, Any], name: str) -> N
 @pytest.mark.parametrize("name", ["they pass", "no deadlock", "passing stays possible"])
 def test_replay_of_each_temporal_operator(name: str) -> None:
     """Replay agrees with the search on <>[]P and terminal states; reachability needs a search."""
-    make = run_path(str(SOURCE / "examples" / "corridor.py"))["model"]
+    make = run_path(str(SOURCE / "examples" / "tla" / "corridor.py"))["model"]
     model = make(losses=1)
     model = replace(model, properties=tuple(each for each in model.properties if each.name == name))
     found = explore(model).violation
