@@ -233,8 +233,24 @@ def test_a_python_block_runs(paxiom: Run, block: str, monkeypatch: pytest.Monkey
     exec(compile(block, "a page", "exec"), {"__name__": "a_page"})  # noqa: S102 - our own pages
 
 
+def test_the_index_lists_every_example() -> None:
+    root = SOURCE / "examples"
+    examples = {*root.glob("*.py"), *root.glob("[!_.]*/[!_.]*")}
+
+    assert examples <= {root / link for link in LINK.findall((root / "README.md").read_text())}
+
+
 @pytest.mark.parametrize(
-    "page", sorted([*SOURCE.glob("*.md"), *SOURCE.glob("docs/**/*.md")]), ids=lambda page: page.name
+    "page",
+    sorted(
+        [
+            *SOURCE.glob("*.md"),
+            *SOURCE.glob("docs/**/*.md"),
+            *SOURCE.glob("examples/README.md"),
+            *SOURCE.glob("examples/*/*/README.md"),
+        ]
+    ),
+    ids=lambda page: page.name,
 )
 def test_links_resolve(page: Path) -> None:
     links = LINK.findall(page.read_text())
