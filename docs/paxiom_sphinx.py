@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator
 from contextlib import redirect_stdout
 from dataclasses import is_dataclass
+from enum import Enum
 from html import escape
 from importlib import import_module
 from inspect import Signature, isclass, isfunction, signature
@@ -41,6 +42,7 @@ ALIASES = {
     "renumbers the fields that have this annotation. 0 means no round yet.",
 }
 HANDLERS = {*dir(LogProtocol), *dir(ByzantineProtocol), *dir(Service)}
+SHARED_VALUES = ("paxiom.impl.ballots", "paxiom.impl.requests")  # parts of states and messages
 LANGUAGES = {".py": "python", ".md": "markdown", ".toml": "toml"}
 
 
@@ -88,31 +90,45 @@ class PublicNames(SphinxDirective):
 
 
 class BuiltInProtocols(SphinxDirective):
-    """One section for each module of ``impl`` with a protocol, which lists the protocol's rules."""
+    """One section for each module of ``impl`` with a protocol: its rules, states and messages."""
 
     def run(self) -> list[Node]:
         """Return the sections."""
         text = []
         for found in walk_packages(impl.__path__, "paxiom.impl."):
-            if ".runtime" in found.name or not (classes := protocols_in(found.name)):
+            if ".runtime" in found.name:
+                continue
+            classes = classes_in(found.name)
+            protocols = [each for each in classes if issubclass(each, Protocol | Sessions)]
+            if not protocols and found.name not in SHARED_VALUES:
                 continue
             text.append(f"### {found.name.removeprefix('paxiom.')}")
             directives = [f".. automodule:: {found.name}"]
-            for each in classes:
+            for each in protocols:
                 directives.append(f".. autoclass:: {each.__name__}\n   :show-inheritance:")
                 directives += [f"   .. automethod:: {rule}" for rule in rules_of(each)]
+            values = [each for each in classes if is_dataclass(each) or issubclass(each, Enum)]
+            directives += [autodoc_value(each) for each in values if each not in protocols]
             text.append("```{eval-rst}\n" + "\n\n".join(directives) + "\n```")
         return self.parse_text_to_nodes("\n".join(text), allow_section_headings=True)
 
 
-def protocols_in(module: str) -> list[type]:
-    """Return the protocols that a module defines, except the base classes that paxiom exports."""
+def classes_in(module: str) -> list[type]:
+    """Return the classes that a module defines, except those that paxiom exports."""
     return [
         value
         for name, value in vars(import_module(module)).items()
-        if isclass(value) and value.__module__ == module and name not in paxiom.__all__
-        if issubclass(value, Protocol | Sessions)
+        if isclass(value) and value.__module__ == module
+        if getattr(paxiom, name, None) is not value
     ]
+
+
+def autodoc_value(value: type) -> str:
+    """Return the directive for a state, message or timer. Its signature shows its fields."""
+    options = ["members", "undoc-members"] if issubclass(value, Enum) else ["members"]
+    if value.__base__ is not object:
+        options.append("show-inheritance")
+    return "\n".join([f".. autoclass:: {value.__name__}", *(f"   :{each}:" for each in options)])
 
 
 def rules_of(protocol: type) -> list[str]:
