@@ -42,6 +42,8 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
         return report
     restored = f"{base.__name__}.{rules[0]}" if len(rules) == 1 else base.__name__
     number, difference = _difference(model, kind, base, report.trace)
+    if number == 0:  # the initial states differ, as with a new field: no step can be singled out
+        return report
     differing = _own_line([step for step in steps if step.number == number])
     override = differing or location_of_rules(kind, Path.cwd())
     replaced = f" in place of {Path(override.file).name}:{override.line}" if override else ""

@@ -6,14 +6,17 @@ import runpy
 import shlex
 import subprocess
 import sys
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pytest
 
-from paxiom import Faults, check, mutant
+from paxiom import Faults, NodeId, Step, check, mutant
+from paxiom.impl.raft import Candidate, Raft, Server, Stable
 from paxiom.model_check.protocols.paxos.mutants import ForgetsPromises
 from paxiom.model_check.target import find
-from paxiom.protocols import paxos
+from paxiom.protocols import paxos, raft
 from support.command import Run, refused
 
 MINE = """
@@ -219,6 +222,46 @@ def test_a_counterexample_says_where_it_leaves_the_base_class(
 
     assert text.startswith(f"VIOLATED {name} (paxos): agreement, after ")
     assert re.search(rf"base class With Paxos\.{rule} in place of {file}:\d+, .*step \d", text)
+
+
+@dataclass(frozen=True)
+class MarkedServer(Server):
+    """A state with a new field."""
+
+    mark: int = 0
+
+
+@dataclass(frozen=True)
+class MarkedStable(Stable):
+    """A persistent state with a new field."""
+
+    mark: int = 0
+
+
+@pytest.mark.thorough(after=1)
+@pytest.mark.parametrize(
+    ("state", "has_row"),
+    [
+        (MarkedServer, False),
+        (lambda node: Server(node, MarkedStable()), False),
+        (lambda node: Server(node, Stable(vote=node)), False),
+        (Server, True),
+    ],
+)
+def test_a_subclass_is_compared_with_its_base_only_from_the_same_initial_state(
+    state: Callable[[NodeId], Server], *, has_row: bool
+) -> None:
+    class AlwaysWins(Raft):
+        def start(self, node: NodeId) -> Step[Server]:
+            return replace(super().start(node), state=state(node))
+
+        def wins(self, server: Server, candidate: Candidate) -> bool:
+            return True
+
+    report = check(raft(protocol=AlwaysWins, nodes=2, terms=1, faults=Faults()), reference=True)
+
+    assert report.violated == "election safety"
+    assert ("base class" in dict(report.rows)) == has_row
 
 
 def test_a_subclass_is_compared_with_its_base_only_if_it_fails() -> None:
