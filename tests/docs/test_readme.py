@@ -57,7 +57,6 @@ SCRIPTS = re.compile(rf"^ {{4}}\$ python (.*)\n{OUTPUT}", re.MULTILINE)
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 FILE_NAME = re.compile(r"# (\w+\.py)(, continued)?\n")
 COUNTED = re.compile(r"^\| .* \| ([\d,]+) \| `(examples/.*)` \|$", re.MULTILINE)
-CHECKED = re.compile(r"^\| .* \| `paxiom (check .*)` \|$", re.MULTILINE)
 CORE_LINES = re.compile(r"^\| \[.*\]\((impl/.*)\) \| (\d+) \|", re.MULTILINE)
 LINK = re.compile(r"\]\((?!https?:)([^)#]+)[^)]*\)")
 # The solver may choose any of several symmetric counterexamples to induction.
@@ -194,12 +193,6 @@ def test_state_counts_match_tlc(paxiom: Run, states: str, args: str) -> None:
 
     assert ran.code == 0
     assert f" {states} distinct states" in ran.out
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("command", CHECKED.findall(PAGES["docs/how-to/byzantine.md"]))
-def test_byzantine_protocols_hold(paxiom: Run, command: str) -> None:
-    assert paxiom(*command.split()).code == 0
 
 
 @pytest.mark.parametrize(("page", "example"), QUOTED.items())

@@ -1,6 +1,6 @@
 """The kill tables in docs/reference/zoo.md: which property kills which mutant.
 
-In tests/, ``python -m support.kill_table`` regenerates them.
+In tests/, ``python -m support.pages --search`` regenerates them.
 """
 
 from collections.abc import Iterable
@@ -16,11 +16,8 @@ from paxiom.spec.properties import multi_paxos as multi_paxos_spec
 from paxiom.spec.properties import raft as raft_spec
 from paxiom.spec.properties import vr as vr_spec
 from paxiom.spec.property import Kind, Property
-from support.checkout import SOURCE
 from support.mutants import KILLED, KnownMutant
 
-PAGE = SOURCE / "docs/reference/zoo.md"
-END = "<!-- end of table -->\n"
 MAX_STATES = 1_000_000  # a property not violated within this limit is inconclusive
 UNKNOWN = "?"
 
@@ -51,7 +48,6 @@ def parsed(text: str) -> dict[str, Kills]:
 class Table:
     """The mutants of a protocol, and the properties that might kill them."""
 
-    protocol: str
     mutants: tuple[KnownMutant, ...]
     safety: tuple[Property, ...]
 
@@ -59,11 +55,6 @@ class Table:
     def names(self) -> list[str]:
         """The names of the properties."""
         return [prop.name for prop in self.safety]
-
-    @property
-    def begin(self) -> str:
-        """The marker before the table."""
-        return f"<!-- table: {self.protocol}, tests/support/kill_table.py -->\n"
 
     def kills(self, mutant: KnownMutant) -> Kills:
         """Return the length of a shortest counterexample for each property that kills ``mutant``.
@@ -99,18 +90,11 @@ class Table:
     def section(self, table: dict[str, Kills]) -> str:
         """Return the text that belongs between the markers."""
         names = ", ".join(self.idle(table.values())) or "none"
-        return f"\n{self.lines(table)}\nProperties that kill no mutant here: {names}.\n\n"
+        return f"{self.lines(table)}\nProperties that kill no mutant here: {names}.\n"
 
-    def written(self) -> str:
-        """Return the text that is currently between the markers."""
-        return PAGE.read_text().split(self.begin)[1].split(END)[0]
-
-    def write(self) -> None:
-        """Regenerate the table."""
-        table = {mutant.protocol.__name__: self.kills(mutant) for mutant in self.mutants}
-        before, rest = PAGE.read_text().split(self.begin)
-        after = rest.split(END, 1)[1]
-        PAGE.write_text(f"{before}{self.begin}{self.section(table)}{END}{after}")
+    def search(self) -> dict[str, Kills]:
+        """Compute every row."""
+        return {mutant.protocol.__name__: self.kills(mutant) for mutant in self.mutants}
 
 
 def _mutants_of(model: object) -> tuple[KnownMutant, ...]:
@@ -119,12 +103,9 @@ def _mutants_of(model: object) -> tuple[KnownMutant, ...]:
     )
 
 
-RAFT = Table("Raft", _mutants_of(raft), raft_spec.SAFETY)
-MULTI_PAXOS = Table("Multi-Paxos", _mutants_of(multi_paxos), multi_paxos_spec.SAFETY)
-VR = Table("Viewstamped Replication", _mutants_of(vr), vr_spec.SAFETY)
-TABLES = (RAFT, MULTI_PAXOS, VR)
-
-
-if __name__ == "__main__":
-    for each in TABLES:
-        each.write()
+RAFT = Table(_mutants_of(raft), raft_spec.SAFETY)
+TABLES = {
+    "raft": RAFT,
+    "multi-paxos": Table(_mutants_of(multi_paxos), multi_paxos_spec.SAFETY),
+    "vr": Table(_mutants_of(vr), vr_spec.SAFETY),
+}

@@ -1,0 +1,71 @@
+"""docs/algorithms/: the generated sections are up to date, and every command is valid."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from claims.loader import topics
+from paxiom.model_check.api import QUORUM
+from paxiom.model_check.cli.app import app
+from paxiom.model_check.cli.options import require_model
+from paxiom.model_check.protocols import MODELS
+from paxiom.spec.abstract import SPECS
+from support.checkout import SOURCE
+from support.mutants import ALL, KILLED
+from support.pages import NORMAL_CASES, PAGES, SECTION, diagram, regenerated, written
+
+TEXT = "".join(page.read_text() for page in PAGES if page.parent.name == "algorithms")
+COMMAND = re.compile(r"(?:^ {4}|`)((?:paxiom|python|pytest) [^`#\n]*)", re.MULTILINE)
+COMMANDS = sorted({command.strip() for command in COMMAND.findall(TEXT)})
+RUN_ELSEWHERE = {
+    *(claim.run for topic in topics() for claim in topic.claims),
+    "python examples/consensus/figure8.py",
+}
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+def test_a_page_is_up_to_date(page: Path) -> None:
+    text = page.read_text()
+
+    assert text.count("<!--") == 2 * len(SECTION.findall(text)), "a marker is malformed"
+    assert text == regenerated(page), "regenerate it in tests/: python -m support.pages"
+
+
+def test_every_model_and_every_safety_mutant_is_on_a_page() -> None:
+    checked = {model for models in written("checks") for model in models.split()}
+    tabulated = {model for models in written("rules") for model in models.split()}
+    mutated = {mutant.model_name for mutant in KILLED if not mutant.arguments.get("liveness")}
+
+    assert set(MODELS) - checked == {"register"}  # not consensus: it is only in the index
+    assert tabulated == mutated - {"register"}
+
+
+@pytest.mark.parametrize("model", NORMAL_CASES)
+def test_a_diagram_reaches_a_decision(model: str) -> None:
+    assert re.search("decides|applies", diagram(model))
+
+
+def test_the_prose_names_only_mutants_and_protocols_that_exist() -> None:
+    named = set(re.findall(r"`([A-Z]\w+)`", SECTION.sub("", TEXT)))
+
+    assert named <= {kind.__name__ for mutant in ALL for kind in mutant.protocol.__mro__}
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_a_command_is_valid(command: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Models are built with their options, but not searched."""
+    monkeypatch.chdir(SOURCE)
+    program, *words = command.split()
+    if program == "python":
+        assert command in RUN_ELSEWHERE
+    elif program == "pytest":
+        assert all(Path(word).is_file() for word in words)
+    else:
+        _, bound, _ = app.parse_args(words, exit_on_error=False, print_error=False)
+        if words[0] == "check":
+            require_model(bound.args).model()
+        elif words[0] == "verify":
+            require_model(bound.args).model("--refinement")
+        elif words[0] == "prove":
+            assert set(bound.args) <= {*SPECS, QUORUM}
