@@ -57,7 +57,7 @@ SCRIPTS = re.compile(rf"^ {{4}}\$ python (.*)\n{OUTPUT}", re.MULTILINE)
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 FILE_NAME = re.compile(r"# (\w+\.py)(, continued)?\n")
 COUNTED = re.compile(r"^\| .* \| ([\d,]+) \| `(examples/.*)` \|$", re.MULTILINE)
-CORE_LINES = re.compile(r"^\| \[.*\]\((impl/.*)\) \| (\d+) \|", re.MULTILINE)
+CORE_LINES = re.compile(r"^\| .* \| \[(\d+)\]\((impl/.*)\) \|", re.MULTILINE)
 LINK = re.compile(r"\]\((?!https?:)([^)#]+)[^)]*\)")
 # The solver may choose any of several symmetric counterexamples to induction.
 SOLVER_CHOICE = re.compile(r"^.*\b(node|candidate)\d\b.*$", re.MULTILINE)
@@ -209,7 +209,14 @@ def test_the_patterns_miss_no_example() -> None:
         assert text.count("    $ python") == len(SCRIPTS.findall(text))
 
 
-@pytest.mark.parametrize(("path", "lines"), CORE_LINES.findall(PAGES["README.md"]))
+def test_the_readme_has_under_a_thousand_words() -> None:
+    """Code and output count too, but not the strokes that draw tables and traces."""
+    words = [word for word in PAGES["README.md"].split() if re.search(r"\w", word)]
+
+    assert len(words) < 1_000
+
+
+@pytest.mark.parametrize(("lines", "path"), CORE_LINES.findall(PAGES["README.md"]))
 def test_a_protocol_has_about_the_stated_size(path: str, lines: str) -> None:
     assert len((SOURCE / path).read_text().splitlines()) == pytest.approx(int(lines), abs=50)
 
