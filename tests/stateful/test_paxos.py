@@ -32,6 +32,6 @@ class PaxosMachine(ProtocolMachine):
 TestPaxos = PaxosMachine.TestCase
 
 
-@pytest.mark.parametrize("mutant", [mutants.IgnoresReportedVotes, mutants.ForgetsPromises])
+@pytest.mark.parametrize("mutant", [mutants.IgnoresReportedVotes, mutants.VotesDespitePromise])
 def test_the_machine_fails_on(mutant: type) -> None:
     assert fails(PaxosMachine, MODEL(protocol=mutant))

@@ -330,7 +330,7 @@ def test_a_boolean_observation_is_shown_with_its_state() -> None:
     end = str(check(model, reference=True)).partition("Violation, after step 2")[2]
 
     assert " ".join(end.split()).startswith(
-        "n1 True in state log = (7,) n2 True in state log = (7,)"
+        "n1 is observed as True in state log = (7,) n2 is observed as True in state log = (7,)"
     )
 
 

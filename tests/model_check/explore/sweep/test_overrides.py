@@ -46,7 +46,7 @@ class OnlyInPairs(Paxos):
     """It differs in one configuration of two."""
 
     def timers(self, state: Any) -> Any:
-        return super().timers(state) * len(self.nodes)
+        return (*super().timers(state),) * len(self.nodes)
 
     @equivalent
     def fire(self, state: Any, timer: Any) -> Any:
@@ -57,7 +57,7 @@ class OneOfTwo(SameRule):
     """One override differs, and the inherited one does not."""
 
     def timers(self, state: Any) -> Any:
-        return super().timers(state) * 2
+        return (*super().timers(state),) * 2
 
 
 class Generator(Paxos):
@@ -106,7 +106,7 @@ class WronglyDeclared(Paxos):
 
     @equivalent
     def timers(self, state: Any) -> Any:
-        return super().timers(state) * 2
+        return (*super().timers(state),) * 2
 
 
 def swept(protocol: type[Paxos], **arguments: Any) -> Any:
