@@ -7,7 +7,8 @@ A distributed system is a graph. A vertex is a global state, and an edge is one 
 
 It takes ordinary models, such as the built-in Paxos and Raft, whose messages may be delayed,
 reordered and duplicated, and whose nodes may crash in the middle of a step. It refuses all other
-features, and will not gain any. It trusts that handlers are pure, and lets their exceptions escape.
+features, and will not gain any. Unlike ``paxiom.check``, it trusts that the model is valid and its
+handlers are pure, and it lets their exceptions escape. Properties index nodes only by position.
 """
 
 from collections import Counter, deque
@@ -108,7 +109,8 @@ def events(model: Model, state: State, node: NodeId) -> Iterator[tuple[str, Stat
     if (memory := local.memory) is DOWN:
         yield "restarts", state, protocol.recover(node, local.disk)
         return
-    for timer in sorted(protocol.timers(memory) or (), key=repr):
+    require(not isinstance(timers := protocol.timers(memory) or (), str), "a string as timers")
+    for timer in sorted(timers, key=repr):
         yield f"fires {timer}", state, protocol.fire(memory, timer)
     if isinstance(load, Requests) and node in load.nodes and local.requests != load.per_node:
         nodes = state.nodes.set(node, replace(local, requests=local.requests + 1))
@@ -214,8 +216,7 @@ def require_supported(model: Model) -> None:
     for prop in model.properties:
         require(not (prop.kind.is_temporal or prop.subject.reads_messages), f"property {prop.name}")
     require(model.network.delivery in (Delivery.ONCE, Delivery.DUPLICATING), "ordered delivery")
-    if model.requests:
-        require(getattr(model.requests, "per_node", None), "several workloads, or an endless one")
+    require(getattr(model.requests, "per_node", not model.requests), "several or endless workloads")
     require(not model.monitor.watches_states, "a monitor that watches states")
 
 

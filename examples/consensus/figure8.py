@@ -97,7 +97,7 @@ def show(part: str, run: Run) -> None:
 
 
 if __name__ == "__main__":
-    print("Raft")
+    print("Raft: the terms in the logs of S1 to S5. (e) and (d) are two ways on from (c).")
     figure_8(Raft)
     print("Without the rule")
     try:

@@ -93,7 +93,7 @@ def plan(model: Model, options: Options, explorer: Explorer | None = None) -> Pl
     obstacles = {
         Reduction.SYMMETRY: _against_symmetry(model, options) or lacks,
         Reduction.PARTIAL_ORDER: unordered,
-        Reduction.DEAD_MESSAGES: unordered or _against_dead_messages(model),
+        Reduction.DEAD_MESSAGES: unordered or against_dead_messages(model),
         Reduction.COVERING: unordered or _against_covering(model, options, explorer),
     }
     if model.after_gst:
@@ -153,7 +153,12 @@ def _against_partial_order(model: Model) -> str:
     return ""
 
 
-def _against_dead_messages(model: Model) -> str:
+def against_dead_messages(model: Model) -> str:
+    """Return why a reduced search must keep the messages that no node will handle, or ""."""
+    if model.network.delivery is Delivery.FIFO:
+        return "such a message still blocks its FIFO queue"
+    if model.network.capacity is not None:
+        return f"such a message still counts towards the bound {model.network.bound!r}"
     readers = model.message_properties
     return f"{readers[0].name!r} reads messages in flight" if readers else ""
 

@@ -196,6 +196,13 @@ class Idle(Node):
         pass
 
 
+class NoComma(Once):
+    """Its one timer is not in a tuple."""
+
+    def timers(self, state: int) -> Any:
+        return "" if state else "go"
+
+
 REFUSED: list[tuple[str, Callable[[], Model]]] = [
     ("ordered delivery", lambda: once(network=Network(delivery=Delivery.FIFO))),
     ("Network.lossy", lambda: once(network=Network(lossy=True))),
@@ -214,11 +221,12 @@ REFUSED: list[tuple[str, Callable[[], Model]]] = [
     ("property polite", lambda: once(properties=(polite,))),
     ("Roles", lambda: once(protocol=Roles(only=Once()))),
     ("Objects", lambda: once(protocol=Objects(Idle, NODES))),
-    ("several workloads, or an endless one", lambda: once(requests=(WORKLOAD,))),
+    ("several or endless workloads", lambda: once(requests=(WORKLOAD,))),
     (
-        "several workloads, or an endless one",
+        "several or endless workloads",
         lambda: once(requests=replace(WORKLOAD, per_node=None)),
     ),
+    ("a string as timers", lambda: once(protocol=NoComma())),
     ("a monitor that watches states", lambda: once(monitor=Watcher())),
     ("a handler that offers alternative steps", lambda: once(protocol=Undecided())),
     ("applying a log other than entry by entry", lambda: once(Apply(2, "a", 1))),

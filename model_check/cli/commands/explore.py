@@ -12,6 +12,7 @@ from rich.text import Text
 from paxiom.model_check.cli.commands.show import read_trace
 from paxiom.model_check.cli.options import ModelArgs, require_model, within
 from paxiom.model_check.cli.output import notify, show
+from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.viewer.server import HOST, Server
 from paxiom.model_check.report.viewer.session import Session
@@ -40,6 +41,7 @@ def explore(
         target = recorded_target(recorded.origin, model) if recorded else require_model(model)
         with target.locating_errors():
             session = Session(target.model(), recorded)
+            confirm(session.model, session.violation)
     with _listen(session, port) as server:
         notify("press Ctrl-C to stop")
         show(lambda _: [Text(server.address)])

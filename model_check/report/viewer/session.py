@@ -14,6 +14,7 @@ from operator import indexOf
 import msgspec
 
 from paxiom.model_check.explore.rerun import TraceMismatchError
+from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json, short, to_json
 from paxiom.model_check.model.model import Model
@@ -58,7 +59,7 @@ class Session:
         self.model, self.start = model, (0,) * len(model.nodes)
         self.opened: dict[str, list[int]] | None = None
         self.notes: list[str] = []
-        self._counterexample: TraceDocument | None = None
+        self.violation: Violation | None = None  # of the opened trace
         self._cursor = lru_cache(CACHE_SIZE)(self._follow)
         if recorded:
             self._open(recorded)
@@ -87,9 +88,8 @@ class Session:
         boots = zip(model.nodes, boots_of(self.model, first.state) or (), strict=True)
         start = [all_boots(self.model, node).index(boot) for node, boot in boots]
         self.opened = {"start": start, "path": self.starting_at(start).path_of((), outcome.trace)}
-        if outcome.violation:
-            self._counterexample = trace_document(self.model, outcome.violation, shortest=False)
-        elif recorded.verdict == "VIOLATED":
+        self.violation = outcome.violation
+        if not outcome.violation and recorded.verdict == "VIOLATED":
             self.notes.append("The trace no longer violates its property.")
 
     def starts(self) -> list[Json]:
@@ -125,8 +125,10 @@ class Session:
     def trace_data(self, path: Path) -> dict[str, Json]:
         """Return the trace along a path as page data."""
         is_opened = self.opened == {"start": [*self.start], "path": [*path]}
-        document = self._counterexample if is_opened else None
-        document = document or behaviour_document(self.model, self.end(path).trace)
+        if is_opened and self.violation:
+            document = trace_document(self.model, self.violation, shortest=False)
+        else:
+            document = behaviour_document(self.model, self.end(path).trace)
         return page_data([TitledTrace(title=self.model.name, document=document)])
 
     def choices(self, path: Path) -> list[Json]:

@@ -41,6 +41,7 @@ from paxiom import (
     step,
 )
 from paxiom import Run as Scripted
+from paxiom.model_check import api
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.distributed.loading import pickled
@@ -48,9 +49,11 @@ from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.explore.sweep.sweep import Sweep
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.report.trace import files
 from paxiom.model_check.report.trace.recording import trace_document
 from paxiom.model_check.run import Violated
 from paxiom.model_check.semantics.declarations import Lose
+from paxiom.model_check.target import Target
 from support.adapted import ADAPTERS, adapted, election, impersonate, no_leader, one_leader
 from support.command import Run, refused, write
 from support.replaying import replay
@@ -129,6 +132,23 @@ def test_a_replay_is_confirmed(adapter: str) -> None:
     impersonate(model.protocol, adapted(adapter, "Voter", node_ids(2)))
     with pytest.raises(AdapterError, match="do not confirm"):
         replay(replace(model), document)
+
+
+def test_the_commands_that_open_a_trace_confirm_it(
+    paxiom: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    model = pair("objects", "Hasty", no_leader)
+    trace = check(model, reference=True).trace
+    assert trace
+    files.save(trace, Path("trace.json"))
+    impersonate(model.protocol, adapted("objects", "Voter", node_ids(2)))
+    command = "paxiom.model_check.cli.commands.explore"
+    monkeypatch.setattr(f"{command}.recorded_target", lambda *_: Target.of(replace(model)))
+    monkeypatch.setattr(f"{command}._listen", lambda *_: pytest.fail("it serves the trace"))
+
+    assert "do not confirm" in refused(paxiom("explore", "--trace", "trace.json"))
+    with pytest.raises(AdapterError, match="do not confirm"):
+        api.replay(replace(model), trace)
 
 
 @pytest.mark.thorough

@@ -19,7 +19,7 @@ from paxiom import (
 )
 from paxiom.model_check.explore.limits import OutOfMemory, OutOfStates, OutOfTime, ResourceLimits
 from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
-from paxiom.protocols import paxos, raft, raft_elections
+from paxiom.protocols import paxos, raft, raft_elections, zab
 
 REFERENCE, _, DIRECT, ENGINE, RAY = Explorer
 SYMMETRY, PARTIAL_ORDER, DEAD_MESSAGES, COVERING, AMPLE_SETS = Reduction
@@ -61,7 +61,8 @@ TABLE: dict[str, tuple[Model, dict[str, Any], Explorer, dict[Reduction, str]]] =
     "ray": (RAFT, {"ray": ""}, RAY, {COVERING: "Ray"}),
     "reference": (RAFT, {"reference": True}, REFERENCE, off("has none", SYMMETRY, *BY_ORDER)),
     "no duplicates": (paxos(), {}, ENGINE, {COVERING: "does not duplicate"}),
-    "capacity": (raft(network=CAPACITY), {}, ENGINE, {COVERING: "disable steps"}),
+    "capacity": (raft(network=CAPACITY), {}, ENGINE, off("the bound", DEAD_MESSAGES, COVERING)),
+    "FIFO": (zab(), {}, ENGINE, {DEAD_MESSAGES: "FIFO", COVERING: "does not duplicate"}),
     "seven nodes": (raft(nodes=7), {}, ENGINE, {COVERING: "permutations"}),
     "seven, no symmetry": (raft(nodes=7), {"symmetry": False}, ENGINE, {SYMMETRY: "--no-"}),
     "messages": (

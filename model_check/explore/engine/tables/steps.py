@@ -29,6 +29,7 @@ from paxiom.model_check.explore.engine.tables.interning import Interner
 from paxiom.model_check.explore.engine.tables.native import MAX_WORDS, NativeTables
 from paxiom.model_check.explore.engine.tables.outcomes import OutcomeEncoder, OutcomeTable
 from paxiom.model_check.explore.engine.tables.reduction import Reduction
+from paxiom.model_check.explore.plan import against_dead_messages
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
@@ -74,9 +75,9 @@ class Tables:
         self.auxiliary = AuxiliarySlots(native, objects, self.evaluations, self.handlers.log)
         self.history_slot, self.budget_slot = objects.history_slot, objects.budget_slot
         self.delivery, self.capacity = objects.delivery, model.network.capacity or MAX_WORDS
-        # A dead message cannot be eliminated if it blocks a FIFO queue or occupies capacity.
+        # Consuming a dead message matters if it blocks a FIFO queue or occupies capacity.
         self._keeps_dead_messages = self.delivery == maps.FIFO or model.network.capacity is not None
-        if reduced and not self._keeps_dead_messages and not model.message_properties:
+        if reduced and not against_dead_messages(model):
             consuming = self.delivery == maps.ONCE
             self.handlers.dead_messages = DeadMessages(self.outcomes, consuming=consuming)
         self.logged_initial_states = 0  # rounded up to whole batches
