@@ -20,7 +20,7 @@ from functools import lru_cache, partial
 from types import NoneType, UnionType
 from typing import Any, Literal, TypeVar, Union, get_args, get_origin
 
-from paxiom.model_check.model.errors import MAX_COUNT, UserError
+from paxiom.model_check.model.errors import MAX_COUNT, ModelError, UserError
 
 # Options whose name differs from that of their field or parameter.
 SPELLINGS = {"delivery": "network", "value_count": "values", "view": "views"}
@@ -294,7 +294,7 @@ def instantiate(factory: Callable[..., Any], values: Mapping[Option, object]) ->
         if option.is_default_computed and _base(factory, values, option) is None:
             siblings = (x for x in options_of(factory) if x.parameter == option.parameter)
             if missing := ", ".join(str(each) for each in siblings if each not in values):
-                raise UserError(
+                raise ModelError(
                     f"cannot tell what the model function chooses if {option.parameter} is None: "
                     f"write that default in its signature, or give {missing} as well as {option}"
                 )

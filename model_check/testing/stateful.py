@@ -175,10 +175,9 @@ class ProtocolMachine(RuleBasedStateMachine):
         >>> from hypothesis import settings
         >>> from paxiom.protocols import paxos
         >>> from paxiom.testing import ProtocolMachine
-        >>> @settings(max_examples=2, deadline=None)
+        >>> @settings(max_examples=10, deadline=None, derandomize=True)
         ... class PaxosMachine(ProtocolMachine):
-        ...     model = paxos
-        ...     max_steps = 20
+        ...     model = paxos(ballots=1)
         >>> TestPaxos = PaxosMachine.TestCase
         >>> TestPaxos().runTest()
     """

@@ -101,7 +101,7 @@ def test_a_worker_of_a_sweep_leaves_compiling_to_its_parent() -> None:
         return gossip(nodes)
 
     def search(_: Model, *, on_progress: ProgressCallback, **limits: object) -> Result:
-        on_progress(Progress("compiling" if limits["max_seconds"] else "exploring"))
+        on_progress(Progress("compiling" if "max_seconds" in limits else "exploring"))
         return reference.explore(gossip(), max_states=1)
 
     space = Space(model, {})

@@ -12,6 +12,7 @@ import pytest
 
 from paxiom import Model, Vary, check
 from paxiom.impl.paxos import Paxos, Proposer
+from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.sweep.trials import Runner
@@ -100,10 +101,11 @@ def test_a_sweep_runs_its_trials_on_the_cluster(monkeypatch: pytest.MonkeyPatch)
     assert result.sweep.violating == "--ballots 2"
 
 
-def test_temporal_properties_are_rejected(cluster: Any) -> None:
+@pytest.mark.usefixtures("cluster")
+def test_temporal_properties_are_rejected() -> None:
     """They need all states on one machine."""
     with pytest.raises(UserError, match="leave out --ray"):
-        cluster.explore(raft(liveness=True))
+        check(raft(liveness=True), ray="")
 
 
 def test_an_unreachable_address_is_rejected() -> None:
@@ -120,6 +122,7 @@ def test_existing_code_is_confirmed_and_audited(cluster: Any, adapter: str) -> N
     """The driver, which has run no handler, can also confirm and print the counterexample."""
     model = election(adapter=adapter)
     violation = cluster.explore(model, workers=1).violation
+    confirm(model, violation)
     assert trace_document(model, violation).confirmed is True
 
     result = cluster.explore(election(adapter=adapter, holds=True), workers=1)

@@ -98,6 +98,20 @@ def test_an_unknown_default_is_not_guessed(function: ModelFunction, some: str, e
     built(function, every)
 
 
+def test_a_range_leaves_out_the_configurations_whose_default_is_unknown() -> None:
+    def model(
+        nodes: Annotated[int, Vary(2, 3)] = 3,
+        faults: Annotated[Faults | None, Vary(crashes=range(2))] = None,
+    ) -> Model:
+        return insists(faults) if nodes == 2 else paxos(faults=faults)
+
+    space = Space(model)
+    valid = [space.flags(at) for at in product(*map(range, space.shape)) if space.model(at)]
+
+    assert valid == ["--crashes 0", "--crashes 1"]
+    assert all("write that default" in reason for reason in space.rejected.values())
+
+
 @pytest.mark.parametrize("fixed", ["", "--disk-losses 0", "--lossy", "--no-lossy --crashes 0"])
 def test_the_flags_of_a_configuration_rebuild_it(fixed: str) -> None:
     space = Space(chooses, parse_options("mine", options_of(chooses), shlex.split(fixed)))

@@ -130,7 +130,7 @@ from paxiom.impl.names import node_ids
 from paxiom.impl.services.kv import KeyValueStore
 from paxiom.model_check.simulator.schedules import run
 
-recorder = run(cluster(KeyValueStore(), "kv", node_ids(3)), 7).simulation.recorder
+recorder = run(cluster(KeyValueStore(), "kv", node_ids(3)), 7).simulator.recorder
 print(recorder.calls, recorder.times)
 """
 

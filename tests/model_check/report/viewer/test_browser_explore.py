@@ -155,7 +155,7 @@ def test_one_branches_off_from_a_counterexample_and_returns(tab: "Page") -> None
         tab.locator("#step-1-2").click()
         tab.locator(".choices > .choice:enabled:not(.taken)").first.click()
         now(tab, 3)
-        assert tab.title() == "Trace: 3 steps of raft"
+        assert tab.title() == "Trace: 3 steps of CountsVotesTwice (raft)"
         go_back()
         now(tab, step)
         assert tab.title() == title
