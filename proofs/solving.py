@@ -5,7 +5,6 @@ and threads can solve in parallel. Translating a formula in Python often takes l
 it, so each formula is translated once, and Z3 copies it to those contexts.
 """
 
-import os
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -16,6 +15,7 @@ from functools import lru_cache
 from typing import Any, TypeVar
 
 import z3
+from loky import cpu_count
 
 from paxiom.proofs.lowering import Lowering
 from paxiom.spec.logic.formulas import Formula, Terms
@@ -163,16 +163,11 @@ class _Translations:
 _translations = lru_cache(maxsize=4)(_Translations)
 
 
-def cores() -> int:
-    """Return the number of available cores."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-
-
 def in_parallel(
     work: Callable[[Task], Result], tasks: Iterable[Task], workers: int | None = None
 ) -> Iterator[Result]:
     """Yield the result of ``work`` for each task, in order."""
-    with ThreadPoolExecutor(workers or cores()) as pool:
+    with ThreadPoolExecutor(workers or cpu_count()) as pool:
         futures = [pool.submit(work, task) for task in tasks]
         try:
             for future in futures:

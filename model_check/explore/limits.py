@@ -1,12 +1,16 @@
 """The limits at which a search or a random walk gives up."""
 
+from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Self
 
 import psutil
 
-# The default limit, as a fraction of physical memory, stops a search before the OOM killer does.
+# The default limit, as a fraction of usable memory, stops a search before the OOM killer does.
 MAX_MEMORY_FRACTION = 0.9
+OWN_CGROUPS, CGROUPS = Path("/proc/self/cgroup"), Path("/sys/fs/cgroup")
 
 
 class OutOfStates(str):
@@ -51,5 +55,22 @@ class ResourceLimits:
 
 
 def default_max_memory() -> int:
-    """Return the default limit on resident memory, in bytes."""
-    return int(psutil.virtual_memory().total * MAX_MEMORY_FRACTION)
+    """Return the default limit on resident memory, in bytes, for this machine or container."""
+    usable: int = min([psutil.virtual_memory().total, *_cgroup_memory_limits()])
+    return int(usable * MAX_MEMORY_FRACTION)
+
+
+def _cgroup_memory_limits() -> Iterator[int]:
+    """Yield the limits of this process's cgroup and of its ancestors, in cgroups v1 and v2.
+
+    A container may see its own cgroup as the root, and so have only the last of these files.
+    """
+    if not OWN_CGROUPS.exists():
+        return
+    for line in OWN_CGROUPS.read_text().splitlines():
+        _, controllers, name = line.split(":", 2)
+        group = Path(name.lstrip("/"))
+        file = "memory.limit_in_bytes" if controllers else "memory.max"
+        for directory in (group, *group.parents):
+            with suppress(OSError, ValueError):  # another controller, or "max" for no limit
+                yield int((CGROUPS / controllers / directory / file).read_text())

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from loky import cpu_count
 
 from paxiom.model_check import api
 from paxiom.model_check.explore.result import INTERRUPTED
@@ -39,7 +40,7 @@ def _parse_quantity(name: str, value: int | str) -> int:
 def _share_of_cores() -> int | None:
     """Return this xdist worker's share of the cores, or None without xdist."""
     count = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
-    return max(1, (os.cpu_count() or 1) // count) if count > 1 else None
+    return max(1, cpu_count() // count) if count > 1 else None
 
 
 @dataclass

@@ -28,6 +28,7 @@ from typing import Any, get_args, get_origin, get_type_hints
 import llvmlite
 import numba
 import numpy as np
+from loky import cpu_count
 from numba.core.caching import NullCache
 from numba.core.compiler import CompileResult
 from numba.core.runtime import rtsys
@@ -167,7 +168,7 @@ def compiled(names: list[str]) -> dict[str, bytes]:
     }
     with tempfile.TemporaryDirectory(prefix="paxiom-") as directory, ExitStack() as stack:
         processes = []
-        for _ in range(min(os.cpu_count() or 1, MAX_PROCESSES, len(names))):
+        for _ in range(min(cpu_count(), MAX_PROCESSES, len(names))):
             process = subprocess.Popen(  # noqa: S603 - our own interpreter
                 [sys.executable, "-P", "-c", code, directory, *names],
                 env=environment | ANY_CPU | {"PYTHONPATH": path},

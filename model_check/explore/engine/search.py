@@ -18,7 +18,6 @@ The partial-order reduction merges invisible steps into *macro-steps* (:mod:`.ke
 If one of its assumptions turns out to be false, the search *restarts* from the initial states.
 """
 
-import os
 import zlib
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -26,6 +25,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 import numpy as np
+from loky import cpu_count
 from numpy.typing import NDArray
 
 from paxiom.model_check.explore.engine.communicator import Communicator
@@ -528,6 +528,6 @@ def new_search(
 ) -> Search:
     """Create a search, or one partition of it, with no states visited."""
     tables, communicator = Tables(model, symmetry, reduced=reduced), communicator or Communicator()
-    count = min(workers or os.cpu_count() or 1, len(communicator.owned_shards))
+    count = min(workers or cpu_count(), len(communicator.owned_shards))
     store = Store(tables.slots, communicator.owned_shards)
     return Search(model, tables, store, InvariantChecker(tables), count, communicator)

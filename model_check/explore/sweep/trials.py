@@ -16,6 +16,7 @@ from multiprocessing import resource_tracker
 from types import SimpleNamespace
 
 import psutil
+from loky import ProcessPoolExecutor, cpu_count
 
 from paxiom.model_check.explore.clock import counting_cpu, now
 from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import, require_ray
@@ -127,8 +128,6 @@ class Workers:
 @contextmanager
 def local_workers(runner: Runner, count: int, max_memory: int | None) -> Iterator[Workers]:
     """Start ``count`` processes, which share ``max_memory`` bytes with this process."""
-    from loky import ProcessPoolExecutor  # noqa: PLC0415 - short sweeps do not need it
-
     first = runner.space.model(runner.space.origin)
     is_harness = first and adapters(first)
     content = pickled_with_import(runner, runner.space.function) if is_harness else pickled(runner)
@@ -161,7 +160,7 @@ def ray_workers(runner: Runner, address: str, max_memory: int | None) -> Iterato
 
 def worker_count(wanted: int | None, max_memory: int | None) -> int:
     """Return the number of local workers: one per core by default, and fewer if memory is short."""
-    return max(1, min(wanted or os.cpu_count() or 1, _spare_memory(max_memory) // WORKER_BYTES))
+    return max(1, min(wanted or cpu_count(), _spare_memory(max_memory) // WORKER_BYTES))
 
 
 def _spare_memory(max_memory: int | None) -> int:

@@ -4,13 +4,13 @@ The result is determined by the model and the parameters of the walks. It does n
 number of workers, unless a time limit or Ctrl-C ends the simulation early.
 """
 
-import os
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import numpy as np
 import psutil
+from loky import cpu_count
 
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.engine.compiling import WALKS, prepare
@@ -77,7 +77,7 @@ def simulate(
         if fault_one_in is not None:
             raise UserError("each fair run draws its own rate of faults: omit --fault-one-in")
         return weighted_walks(model, limits, on_progress)
-    return _uniform_walks(model, limits, workers or os.cpu_count() or 1, on_progress)
+    return _uniform_walks(model, limits, workers or cpu_count(), on_progress)
 
 
 @with_verdict_checks
