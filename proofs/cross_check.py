@@ -26,20 +26,6 @@ STRATEGIES = (
 )
 
 
-class Cvc5MissingError(Exception):
-    """cvc5 is not installed."""
-
-
-def require_cvc5() -> None:
-    """Raise :class:`Cvc5MissingError` unless cvc5 can be imported."""
-    try:
-        import cvc5  # noqa: F401, PLC0415 - an optional dependency
-    except ImportError as error:
-        raise Cvc5MissingError(
-            "cvc5, the second solver, is not installed: run `pip install 'paxiom[cvc5]'`"
-        ) from error
-
-
 def prove_with_cvc5(
     system: System, obligation: Obligation, limits: SolverLimits = LIMITS
 ) -> SatResult:

@@ -35,6 +35,8 @@ from paxiom.model_check.adapters.running import (
     reject,
     stack,
 )
+from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.packages import require
 from paxiom.model_check.semantics.adapter import AdapterError
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
@@ -61,9 +63,11 @@ class Fiber(int, Machinery):
     ) -> None:
         """Run ``body``, which calls ``function``: in this event or, if it ``pauses``, later."""
         try:
-            from greenlet import greenlet  # noqa: PLC0415 - an extra
-        except ModuleNotFoundError:
-            fail(AdapterError(f"threads need greenlet: {sys.executable} -m pip install greenlet"))
+            require("greenlet", "a thread")
+        except UserError as error:
+            fail(AdapterError(str(error)))  # the node cannot catch this one
+        from greenlet import greenlet  # noqa: PLC0415 - an extra
+
         while isinstance(function, partial):  # to_thread() runs its function in a context
             is_context = getattr(function.func, "__qualname__", "") == "Context.run"
             function = function.args[0] if is_context else function.func

@@ -4,13 +4,13 @@ from dataclasses import replace
 from typing import Any
 
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.distributed.loading import require_ray
 from paxiom.model_check.explore.plan import Explorer, Options, Plan, plan
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import direct, plain
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.packages import require
 
 
 def search(model: Model, **options: Any) -> Result:
@@ -29,7 +29,7 @@ def _follow(chosen: Plan, model: Model, options: dict[str, Any]) -> Result:
     if chosen.explorer is Explorer.DIRECT:
         return direct.explore(model, **options)
     if chosen.explorer is Explorer.RAY:
-        require_ray()
+        require("ray", "--ray")
         from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - an extra
 
         return on_ray.explore(model, options.pop("ray") or None, **options)

@@ -8,6 +8,7 @@ from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.packages import require
 from paxiom.model_check.refinement.spec_model import PREFIX, enumerable, replayed
 from paxiom.model_check.report.layout import count, duration
 from paxiom.model_check.report.report import Report, Row
@@ -47,6 +48,8 @@ def inference_report(
         numbers = ", ".join(count(number, noun) for noun, number in counts.items())
         on_progress(Progress(f"{last.activity}: {numbers}"))
 
+    require("pysat", "--infer")
+    require("numba", "--infer")
     max_seconds = max_seconds or DEFAULT_SECONDS
     try:
         inference = infer(spec.system, seconds=max_seconds, seed=seed, on_progress=watch)

@@ -7,13 +7,13 @@ from collections.abc import Iterable, Iterator
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import Verdict, worst
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.packages import require
 from paxiom.model_check.report.layout import count, duration
 from paxiom.model_check.report.report import Report, Row, all_of
 from paxiom.proofs import audit as auditing
 from paxiom.proofs import quorum, vacuity
 from paxiom.proofs.abstraction import abstraction_obligations
 from paxiom.proofs.counterexample import rows_of
-from paxiom.proofs.cross_check import Cvc5MissingError, require_cvc5
 from paxiom.proofs.obligations import obligations
 from paxiom.proofs.prove import Options, Proof, ProofOutcome, prove, prove_all
 from paxiom.proofs.quorum.counting import Statement, format_conjunction
@@ -43,10 +43,10 @@ def proof_options(*, cross_check: bool | None, seeds: int = 0, workers: int | No
     """If ``cross_check`` is None, cvc5 is used if it is installed."""
     try:
         if cross_check is not False:
-            require_cvc5()
-    except Cvc5MissingError as error:
+            require("cvc5", "--cross-check")
+    except UserError:
         if cross_check:
-            raise UserError(str(error)) from None
+            raise
         cross_check = False
     return Options(cross_check=cross_check is not False, seeds=seeds, workers=workers)
 

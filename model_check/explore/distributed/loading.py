@@ -1,4 +1,4 @@
-"""What distributed searches need from this process: the Ray extra, and the user's code by value."""
+"""Sends the user's code to other processes, by value."""
 
 import inspect
 import os
@@ -15,16 +15,6 @@ from typing import NamedTuple
 import cloudpickle
 
 from paxiom.model_check.model.errors import UserError
-
-
-def require_ray() -> None:
-    """Raise UserError if Ray, which is an extra, is not installed."""
-    try:
-        import_module("ray")
-    except ModuleNotFoundError as error:
-        if error.name != "ray":
-            raise
-        raise UserError(f"--ray needs Ray: {sys.executable} -m pip install ray") from None
 
 
 def pickled(value: object) -> bytes:

@@ -19,7 +19,7 @@ import psutil
 from loky import ProcessPoolExecutor, cpu_count
 
 from paxiom.model_check.explore.clock import counting_cpu, now
-from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import, require_ray
+from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.limits import ResourceLimits, default_max_memory
@@ -30,6 +30,7 @@ from paxiom.model_check.explore.walks.fair import why_not_sampled
 from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.explore.walks.weighted import weighted_walks
+from paxiom.model_check.model.packages import require
 from paxiom.model_check.model.ranges import Point, Space
 from paxiom.model_check.semantics.adapter import adapters
 
@@ -150,7 +151,7 @@ def local_workers(runner: Runner, count: int, max_memory: int | None) -> Iterato
 @contextmanager
 def ray_workers(runner: Runner, address: str, max_memory: int | None) -> Iterator[Workers]:
     """Use every core of a Ray cluster; ``max_memory`` is the limit for each machine."""
-    require_ray()
+    require("ray", "--ray")
     from paxiom.model_check.explore.distributed import on_ray  # noqa: PLC0415 - an extra
 
     content = pickled(runner)

@@ -485,7 +485,7 @@ def test_a_threading_local_is_rejected_since_simulated_threads_would_share_it() 
 
 def test_threads_need_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "greenlet", None)
-    with pytest.raises(AdapterError, match=r"threads need greenlet.*pip install"):
+    with pytest.raises(AdapterError, match=r"a thread needs greenlet.*pip install"):
         check(model_of(node_of(measures)), reference=True)
 
 

@@ -295,4 +295,4 @@ def test_a_missing_file_is_rejected(paxiom: Run) -> None:
 def test_a_missing_cvc5_is_reported(paxiom: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "cvc5", None)
 
-    assert "pip install 'paxiom[cvc5]'" in refused(paxiom("prove", "consensus", "--cross-check"))
+    assert "pip install cvc5" in refused(paxiom("prove", "consensus", "--cross-check"))

@@ -415,7 +415,7 @@ def test_a_missing_cvc5_is_an_error_if_requested(
 ) -> None:
     monkeypatch.setitem(sys.modules, "cvc5", None)
 
-    assert "pip install 'paxiom[cvc5]'" in refused(paxiom("verify", "paxos", "--cross-check"))
+    assert "pip install cvc5" in refused(paxiom("verify", "paxos", "--cross-check"))
 
 
 def test_help_lists_the_options_of_a_model(paxiom: Run) -> None:
