@@ -71,7 +71,8 @@ def prepare_streams() -> None:
         raise OutputError("it is closed")
     for name in ("stdout", "stderr"):
         stream = getattr(sys, name)
-        if stream is getattr(sys, f"__{name}__"):  # not replaced by a caller in this process
+        is_original = stream is getattr(sys, f"__{name}__")  # a caller may have replaced it
+        if is_original and not stream.isatty():  # a Windows console needs Python's own stream
             raw = _Stream(stream.fileno(), "w", closefd=False)
             stream = io.TextIOWrapper(
                 io.BufferedWriter(raw),
