@@ -98,7 +98,7 @@ def to_graphml(graph: nx.MultiDiGraph) -> bytes:
 
 def to_dot(graph: nx.MultiDiGraph) -> bytes:
     """Return the graph as DOT, with labels for Graphviz to draw."""
-    dot = nx.MultiDiGraph(name=_quoted(graph.name)[1:-1], node={"shape": "box"})
+    statements = ["node [shape=box];"]
     for number, state in graph.nodes(data=True):
         attributes = {
             name: each for name, each in state.items() if name not in ("depth", "violates")
@@ -107,21 +107,20 @@ def to_dot(graph: nx.MultiDiGraph) -> bytes:
             str(number),
             *(f"{name}: {each}" for name, each in attributes.items() if each != "None"),
         ]
-        dot.add_node(_quoted(str(number)), **_styled(lines, state["violates"]))
+        statements.append(f"{_quoted(str(number))} [{_styled(lines, state['violates'])}];")
     for source, target, step in graph.edges(data=True):
         lines = [step["action"], *([step["error"]] if "error" in step else [])]
-        dot.add_edge(_quoted(str(source)), _quoted(str(target)), **_styled(lines, step["violates"]))
-    text: str = nx.nx_pydot.to_pydot(dot).to_string()
-    return text.encode()
+        edge = f"{_quoted(str(source))} -> {_quoted(str(target))}"
+        statements.append(f"{edge} [{_styled(lines, step['violates'])}];")
+    return "\n".join([f"digraph {_quoted(graph.name)} {{", *statements, "}\n"]).encode()
 
 
-def _styled(lines: list[str], violates: str) -> dict[str, str]:
-    """Return a label with its style; violations are red and bold."""
+def _styled(lines: list[str], violates: str) -> str:
+    """Return the attributes for a label; violations are red and bold."""
     if not violates:
-        return {"label": _quoted("\n".join(lines))}
+        return "label=" + _quoted("\n".join(lines))
     label = _quoted("\n".join([*lines, f"VIOLATES {violates}"]))
-    alert = _quoted(ALERT)
-    return {"label": label, "color": alert, "fontcolor": alert, "style": "bold"}
+    return f'label={label}, color="{ALERT}", fontcolor="{ALERT}", style=bold'
 
 
 def _quoted(text: str) -> str:

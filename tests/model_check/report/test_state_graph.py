@@ -1,9 +1,8 @@
 """The graph of a model's states: against the reference explorer, and read back by other tools."""
 
 import json
-import warnings
 from dataclasses import replace
-from io import BytesIO, StringIO
+from io import BytesIO
 from pathlib import Path
 from typing import Any
 
@@ -130,27 +129,16 @@ def test_graphml_is_read_back_by_networkx(name: str) -> None:
     assert facts(nx.read_graphml(BytesIO(to_graphml(graph)), force_multigraph=True)) == facts(graph)
 
 
-@pytest.mark.parametrize("name", ["raft", "rude"])
-def test_dot_is_read_back_by_networkx(name: str) -> None:
-    graph = state_graph(MODELS[name])
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)  # pydot's, of its parser
-        read = nx.nx_pydot.read_dot(StringIO(to_dot(graph).decode()))
-
-    assert len(read) == len(graph)
-    assert sorted((s.strip('"'), g.strip('"')) for s, g in read.edges()) == sorted(
-        (str(source), str(goal)) for source, goal in graph.edges()
-    )
-
-
 @pytest.mark.parametrize("name", MODELS)
 def test_dot_is_read_by_graphviz(name: str) -> None:
     """Graphviz recovers each label exactly."""
     graph = state_graph(MODELS[name])
     drawn = json.loads(tool("dot", "-Tdot_json", stdin=to_dot(graph)))
     labels = {each["name"]: each["label"] for each in drawn["objects"]}
+    names = [each["name"] for each in drawn["objects"]]
+    edges = sorted((names[edge["tail"]], names[edge["head"]]) for edge in drawn["edges"])
 
-    assert len(drawn["edges"]) == graph.size()
+    assert edges == sorted((str(source), str(target)) for source, target in graph.edges())
     assert labels.keys() == {str(number) for number in graph}
     for number, told in graph.nodes(data=True):
         shows = [value for name, value in told.items() if name.startswith("n")]
