@@ -1,0 +1,38 @@
+"""Run the README's examples with the installed paxiom, and compare their results with the README.
+
+It needs only paxiom and pytest, and runs on every platform: python .ci/readme.py
+"""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from textwrap import dedent
+
+README = (Path(__file__).parents[1] / "README.md").read_text(encoding="utf-8")
+FILES = re.findall(r"^```python\n(# (\w+\.py)\n.*?)^```$", README, re.MULTILINE | re.DOTALL)
+((COMMAND, SHOWN),) = re.findall(r"^    \$ (paxiom .*)\n((?:    .*\n|\n)+)", README, re.MULTILINE)
+# A command, its exit code, and a part of its output.
+EXAMPLES = (
+    (COMMAND, 1, dedent(SHOWN).strip()),
+    ("pytest test_vote.py", 1, "2 failed in"),
+    ("pytest test_vote.py -k TestElection", 1, "violates one leader"),
+    ("paxiom check paxos --nodes 3 --ballots 2", 0, "HOLDS"),  # make check, which needs the engine
+    ("paxiom prove paxos", 0, "PROVED"),
+)
+
+with TemporaryDirectory() as directory:
+    for source, name in FILES:
+        Path(directory, name).write_text(source, encoding="utf-8")
+    for command, code, expected in EXAMPLES:
+        ran = subprocess.run(  # noqa: S603 - our own commands
+            [sys.executable, "-X", "utf8", "-m", *command.split()],
+            cwd=directory,
+            capture_output=True,
+            encoding="utf-8",
+            check=False,
+        )
+        if ran.returncode != code or expected not in ran.stdout:
+            sys.exit(f"{ran.stdout}{ran.stderr}{command}: expected exit {code}, and:\n{expected}")
+        print(f"as expected: {command}")
