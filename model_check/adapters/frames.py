@@ -23,7 +23,7 @@ from typing import Any
 from paxiom.model_check.adapters.running import module_name, stack
 from paxiom.model_check.semantics.purity.user_code import is_standard
 
-NEWEST = 3, 14  # the last version whose frames are tested
+NEWEST = 3, 15  # the last version whose frames are tested
 UNREADABLE = (
     "The frames of this version of Python cannot be read, so no states with suspended code are "
     "merged. For a search, use CPython {}.{} or older."

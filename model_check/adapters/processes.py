@@ -7,6 +7,7 @@ from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from functools import partial
 from hashlib import blake2b
+from itertools import zip_longest
 from numbers import Real
 from typing import Any, ClassVar, TypeAlias
 
@@ -355,7 +356,7 @@ def _difference(*lines: bytes) -> str:
     keys = "error", "choose", "effects", "show", "timers", "dump"
     parts = ((key, encode(one.get(key)), encode(other.get(key))) for key in keys)
     key, first, second = next(each for each in parts if each[1] != each[2])
-    at = len(os.path.commonprefix([first, second]))  # noqa: RUF071 - these are not paths
+    at = next(at for at, (a, b) in enumerate(zip_longest(first, second)) if a != b)
     start, end = max(at - EXCERPT, 0), at + EXCERPT
     head = "..." if start else ""
     excerpts = (head + t[start:end] + ("..." if len(t) > end else "") for t in (first, second))
