@@ -104,8 +104,8 @@ def check(
         workers: The number of threads; by default, one per core. It does not affect the result.
         max_states: Stop after about this many distinct states.
         max_seconds: Stop after this many seconds.
-        max_memory: A limit on resident memory, in bytes; by default 90% of physical memory. The
-            engine first spills states to disk, and stops if that is not enough.
+        max_memory: A limit on resident memory, in bytes; by default 90% of the machine's or the
+            container's. The engine first spills states to disk, and stops if that is not enough.
         checkpoint: A directory in which to save the search periodically.
         checkpoint_seconds: The interval between checkpoints.
         resume: The directory of a checkpoint to resume from.

@@ -41,7 +41,7 @@ def explore(
     result's traces then begin. ``reduce`` applies only after GST, and ``new_search``
     only before. ``keywords`` are the other fields of :class:`..plan.Options`.
     """
-    options = Options(reduce=reduce, **keywords)
+    options = Options(reduce=reduce, **keywords).with_default_memory()
     search = new_search(model, initial_states(model) if after is None else [after.end])
     search.visit_all(options)
     result = search.result() if after is None else _continuing(model, after, search.result())

@@ -36,7 +36,7 @@ def explore(model: Model, **keywords: Any) -> Result | None:
     The search after GST is not limited, since the engine would run the same one. Symmetry is not
     used, but if the engine would use it, the initial states and handlers must respect it.
     """
-    options = Options(**keywords).with_default_memory()
+    options = Options(**keywords)
     symmetry = plan(model, options, Explorer.ENGINE).uses(Reduction.SYMMETRY)
     attempt = partial(_Attempt, symmetry=symmetry)
     try:

@@ -72,7 +72,7 @@ def simulate(
         seed=seed,
         fault_one_in=FAULT_ONE_IN if fault_one_in is None else fault_one_in,
         **resources,
-    )
+    ).with_default_memory()
     if model.has_liveness:
         if fault_one_in is not None:
             raise UserError("each fair run draws its own rate of faults: omit --fault-one-in")
