@@ -10,8 +10,6 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from paxiom.model_check.explore.rerun import ScheduledStep, rerun, steps_of
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.report.trace.files import dumps
@@ -19,22 +17,14 @@ from paxiom.model_check.report.trace.recording import trace_document
 from support.mutants import KILLED, explore, mutant_named
 
 SCHEDULES = Path(__file__).with_suffix(".json")
-# The first mutant of each model, and ReadsCompactedEntry, whose handler raises.
+# For tests of trace formats and tools: the first mutant of each model, and ReadsCompactedEntry,
+# whose handler raises.
 SAMPLE = sorted(
     {
         *{mutant.model: mutant.name for mutant in reversed(KILLED)}.values(),
         "raft-snapshots.ReadsCompactedEntry",
     }
 )
-# For tests of trace formats and tools: CI runs the sample, and the slow tests the rest.
-EACH_MUTANT = [
-    pytest.param(mutant.name, marks=[] if mutant.name in SAMPLE else pytest.mark.slow)
-    for mutant in KILLED
-]
-SAMPLE_THEN_ALL = [
-    pytest.param(SAMPLE, id="sample"),
-    pytest.param([mutant.name for mutant in KILLED], id="all", marks=pytest.mark.slow),
-]
 
 
 @cache

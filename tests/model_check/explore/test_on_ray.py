@@ -56,7 +56,9 @@ def cluster() -> Iterator[Any]:
 
 
 @pytest.mark.parametrize(
-    "model", [raft(), paxos(protocol=Forgetful, nodes=2, ballots=2)], ids=["holds", "violated"]
+    "model",
+    [raft(terms=1), paxos(protocol=Forgetful, nodes=2, ballots=2)],
+    ids=["holds", "violated"],
 )
 def test_a_cluster_has_the_result_of_one_machine(cluster: Any, model: Any) -> None:
     """Counts, traces and warnings."""

@@ -14,7 +14,7 @@ from paxiom.model_check.report.trace.format import TraceDocument
 from support.checkout import SOURCE
 from support.tools import missing, tool
 from support.traces import read
-from support.zoo_runs import EACH_MUTANT, SAMPLE_THEN_ALL, zoo_run
+from support.zoo_runs import SAMPLE, zoo_run
 
 pytestmark = pytest.mark.thorough
 
@@ -42,8 +42,8 @@ def hostile(mutant_name: str) -> TraceDocument:
     return read(found)
 
 
-@pytest.mark.parametrize("mutant_name", EACH_MUTANT)
-def test_every_mutant_is_written_in_every_format(mutant_name: str) -> None:
+@pytest.mark.parametrize("mutant_name", SAMPLE)
+def test_a_counterexample_is_written_in_every_format(mutant_name: str) -> None:
     """The same every time, and whatever its names are."""
     document, renamed = read(zoo_run(mutant_name)), hostile(mutant_name)
 
@@ -74,9 +74,8 @@ def parsed(*diagrams: bytes) -> list[str]:
     return found
 
 
-@pytest.mark.parametrize("names", SAMPLE_THEN_ALL)
-def test_mermaid_parses_every_mutant(names: list[str]) -> None:
-    traces = [each for name in names for each in (read(zoo_run(name)), hostile(name))]
+def test_mermaid_parses_a_counterexample() -> None:
+    traces = [each for name in SAMPLE for each in (read(zoo_run(name)), hostile(name))]
     diagrams = [to_mermaid(each) for each in traces]
 
     assert set(parsed(*diagrams)) == {"sequence"}

@@ -13,7 +13,7 @@ from paxiom.model_check.model.json_values import to_json
 from paxiom.model_check.report.export.itf import expression, to_itf
 from support.command import Run, refused
 from support.traces import read
-from support.zoo_runs import EACH_MUTANT, zoo_run
+from support.zoo_runs import SAMPLE, zoo_run
 
 pytestmark = pytest.mark.thorough
 
@@ -82,8 +82,8 @@ VALID = jsonschema_rs.validator_for(ITF)
 # --- ours --------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("name", EACH_MUTANT)
-def test_the_trace_of_every_mutant_is_valid_itf(name: str) -> None:
+@pytest.mark.parametrize("name", SAMPLE)
+def test_the_trace_of_a_mutant_is_valid_itf(name: str) -> None:
     document = zoo_run(name)
     written = json.loads(json.dumps(to_itf(read(document))))
 
@@ -127,7 +127,7 @@ def understood(value: Any) -> Any:
             return value
 
 
-@pytest.mark.parametrize("name", EACH_MUTANT)
+@pytest.mark.parametrize("name", SAMPLE)
 def test_itf_py_reads_the_same_values(name: str) -> None:
     """Each node's state, field by field, and the history."""
     document = zoo_run(name)

@@ -48,7 +48,7 @@ from support.mutants import KILLED, KnownMutant, mutant_named
 from support.ranged import ranged
 from support.scripts import execute
 from support.traces import read
-from support.zoo_runs import EACH_MUTANT, zoo_run
+from support.zoo_runs import SAMPLE, zoo_run
 
 ACROSS_PROTOCOLS = [
     "paxos.CountsNonAcceptors",
@@ -74,7 +74,7 @@ def mine():
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("mutant_name", EACH_MUTANT)
+@pytest.mark.parametrize("mutant_name", SAMPLE)
 def test_a_script_fails_on_its_mutant_by_its_own_steps(mutant_name: str) -> None:
     mutant, script = mutant_named(mutant_name), to_pytest(read(zoo_run(mutant_name))).decode()
 

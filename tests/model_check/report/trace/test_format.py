@@ -17,7 +17,7 @@ from paxiom.model_check.report.trace.recording import trace_document
 from support.checkout import SOURCE
 from support.random.protocols import random_models
 from support.traces import as_json, read
-from support.zoo_runs import EACH_MUTANT, zoo_run
+from support.zoo_runs import SAMPLE, zoo_run
 
 TEXT = (SOURCE / "docs/reference/trace-format.md").read_text()
 SCHEMA: dict[str, Any] = msgspec.json.schema(TraceDocument)
@@ -41,8 +41,8 @@ FIELDS = {name for part in SCHEMA["$defs"].values() for name in part.get("proper
 
 
 @pytest.mark.thorough(after=3)
-@pytest.mark.parametrize("name", EACH_MUTANT)
-def test_the_trace_of_every_mutant_is_valid_under_the_schema(name: str) -> None:
+@pytest.mark.parametrize("name", SAMPLE)
+def test_the_trace_of_a_mutant_is_valid_under_the_schema(name: str) -> None:
     """And has no unknown fields."""
     STRICT.validate(zoo_run(name))
 

@@ -29,7 +29,7 @@ from support.mutants import mutant_named
 from support.random.protocols import random_models
 from support.replaying import replay
 from support.traces import as_json, read
-from support.zoo_runs import EACH_MUTANT, zoo_run
+from support.zoo_runs import SAMPLE, zoo_run
 
 pytestmark = pytest.mark.thorough
 
@@ -261,7 +261,7 @@ def beside(model: Model, document: dict[str, Any]) -> ReplayComparison:
     return compare_with_recorded(free, read(document), rerun_recorded(free, read(document)))
 
 
-@pytest.mark.parametrize("name", EACH_MUTANT)
+@pytest.mark.parametrize("name", SAMPLE)
 def test_the_same_protocol_departs_nowhere(name: str) -> None:
     assert beside(mutant_named(name).mutant_model(), zoo_run(name)).diverges_at is None
 

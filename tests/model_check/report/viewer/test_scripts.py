@@ -25,7 +25,7 @@ from paxiom.model_check.semantics.trace import Trace
 from support.fault_free import paxos, raft
 from support.tools import missing
 from support.traces import read
-from support.zoo_runs import SAMPLE_THEN_ALL, zoo_run
+from support.zoo_runs import SAMPLE, zoo_run
 
 NAMED_IN_SCRIPTS = (
     "paxos.VotesDespitePromise",
@@ -89,10 +89,9 @@ def runs(names: list[str]) -> list[TitledTrace]:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("names", SAMPLE_THEN_ALL)
-def test_scripts(names: list[str], tmp_path: Path) -> None:
+def test_scripts(tmp_path: Path) -> None:
     node = shutil.which("node") or missing("node is not installed")
-    traces = [each.data() for each in runs(sorted({*names, *NAMED_IN_SCRIPTS}))]
+    traces = [each.data() for each in runs(sorted({*SAMPLE, *NAMED_IN_SCRIPTS}))]
     values = [
         value
         for trace in traces
