@@ -21,6 +21,10 @@ from paxiom.model_check.cli.main import main
 from paxiom.model_check.explore.reference import plain
 from support.command import CommandResult, Run
 
+TESTS = Path(__file__).parent
+ABOUT_THE_ENGINE = TESTS / "model_check/explore", TESTS / "soundness"
+USERS_MAX_WORK = plain.MAX_WORK
+
 # An example may be an entire search, so there are no deadlines (the first call of a kernel compiles
 # it) and no explain phase (it traces every line of every search while shrinking).
 settings.register_profile(
@@ -72,22 +76,25 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
                 item.own_markers.remove(mark)
 
 
-@pytest.fixture(scope="session", autouse=True)
-def compiled() -> Iterator[int]:
-    """Send even small models to the engine, or most tests of it would never reach it.
-
-    Yields the budget that users have. Subprocesses are not affected.
-    """
+@pytest.fixture(scope="module", autouse=True)
+def explorer_for_small_models(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Send even small models to the engine in its own tests, or most would never reach it."""
     with pytest.MonkeyPatch.context() as patch:
-        budget = plain.MAX_WORK
-        patch.setattr(plain, "MAX_WORK", 0)
-        yield budget
+        if any(map(request.path.is_relative_to, ABOUT_THE_ENGINE)):
+            patch.setattr(plain, "MAX_WORK", 0)
+        yield
 
 
 @pytest.fixture
-def plain_first(compiled: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Search small models in plain Python, as for a user."""
-    monkeypatch.setattr(plain, "MAX_WORK", compiled)
+def compiled(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Send even small models to the engine. Subprocesses are not affected."""
+    monkeypatch.setattr(plain, "MAX_WORK", 0)
+
+
+@pytest.fixture
+def plain_first(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Search small models in plain Python, as for a user, also in the engine's own tests."""
+    monkeypatch.setattr(plain, "MAX_WORK", USERS_MAX_WORK)
 
 
 @pytest.fixture

@@ -234,6 +234,7 @@ def test_a_crash_between_two_effects_is_explored_under_symmetry() -> None:
 
 
 @pytest.mark.parametrize(("symmetry", "mirror_images"), [(False, 2), (True, 1)])
+@pytest.mark.usefixtures("compiled")
 def test_symmetry_merges_mirror_images(mirror_images: int, *, symmetry: bool) -> None:
     nodes = node_ids(2)
     model = Model(protocol=Objects(Voter, nodes), properties=(), symmetry=(nodes,))
@@ -245,6 +246,7 @@ def test_symmetry_merges_mirror_images(mirror_images: int, *, symmetry: bool) ->
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("compiled")
 def test_a_search_resumes_with_a_new_protocol(tmp_path: Path) -> None:
     whole = search(election(Voter), workers=1)
     assert check(election(Voter), workers=1, max_states=20, checkpoint=tmp_path).stopped

@@ -156,6 +156,7 @@ def test_the_engine_resumes_with_new_nodes(kind: type, tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("compiled")
 def test_symmetry_merges_mirror_images(kind: type) -> None:
     def search(kind: type, *, symmetry: bool) -> Any:
         model = replace(election(kind), symmetry=(node_ids(2),))

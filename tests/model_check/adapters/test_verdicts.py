@@ -435,6 +435,7 @@ def test_an_adapter_can_be_sent_to_another_process(adapter: str) -> None:
     assert (second.states, second.audit_checks) == (first.states, first.audit_checks)
 
 
+@pytest.mark.usefixtures("compiled")
 def test_symmetry_applies_to_properties_of_views() -> None:
     model = pair("objects", "Voter", one_leader, symmetry=(node_ids(2),))
     result = search(model, reduce=False)
@@ -445,6 +446,7 @@ def test_symmetry_applies_to_properties_of_views() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("compiled")
 def test_a_resumed_search_has_the_same_states_and_is_audited(adapter: str, tmp_path: Path) -> None:
     whole = search(pair(adapter, "Voter", one_leader))
     model = pair(adapter, "Voter", one_leader)

@@ -465,6 +465,7 @@ MISTAKES: list[tuple[Callable[[], Model], str]] = [
 
 
 @pytest.mark.parametrize(("model", "message"), MISTAKES)
+@pytest.mark.usefixtures("compiled")
 def test_a_mistake_is_rejected(model: Callable[[], Model], message: str) -> None:
     with pytest.raises(ModelError, match=re.escape(message)):
         check(model())

@@ -119,6 +119,7 @@ def test_a_relation_that_keeps_its_initial_tuples_is_reported() -> None:
     assert [each.name for each in report.parts if not each] == ["holds varies"]
 
 
+@pytest.mark.usefixtures("compiled")
 def test_several_initial_values_of_a_variable_do_not_break_a_symmetry() -> None:
     report = check(pointing(), workers=1)
 

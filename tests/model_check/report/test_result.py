@@ -334,6 +334,7 @@ def test_a_boolean_observation_is_shown_with_its_state() -> None:
     )
 
 
+@pytest.mark.usefixtures("compiled")
 def test_a_result_with_only_temporal_properties_counts_no_evaluations() -> None:
     @eventually(Subject.NODE)
     def written(state: Writer) -> bool:

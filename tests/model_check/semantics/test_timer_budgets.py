@@ -85,6 +85,7 @@ def test_a_timer_without_a_budget_never_runs_and_gives_no_warning(explore: Explo
     assert "heartbeat" not in " ".join(result.warnings)
 
 
+@pytest.mark.usefixtures("compiled")
 def test_symmetry_permutes_the_budgets() -> None:
     """The states are the multisets of two counts from 0 to 2."""
     assert search(beating(symmetry=(node_ids(2),)), reduce=False).states == 6
