@@ -1,5 +1,5 @@
 # Needs make and Python >= 3.11, and no active environment: every target creates .venv first.
-# make test TESTS=tests/spec ARGS='-k quorum' runs a part of the tests.
+# make test-thorough TESTS=tests/spec ARGS='-k quorum' runs a part of the tests.
 
 PYTHON ?= python3
 TESTS  ?=
@@ -14,8 +14,10 @@ MODEL     ?= model.py
 OXIDEDB   := build/oxidedb/0.1.0
 
 BIN       := .venv/bin
-INSTALLED := .venv/installed
 RUNNABLE  := .venv/runnable
+TESTABLE  := .venv/testable
+INSTALLED := .venv/installed
+LINKS     := $(addprefix src/paxiom/,impl model_check proofs spec)
 
 # Variables of the caller's environment that would redirect imports or packages.
 unexport PYTHONHOME PYTHONPATH VIRTUAL_ENV PIP_PREFIX PIP_TARGET
@@ -34,12 +36,12 @@ install = $(pip) || { echo 'once more:'; $(pip); }
 
 .DELETE_ON_ERROR:
 .PHONY: help dev check check-deep test test-thorough test-slow lint types layers docs wheel tools constraints \
-        mutants libraries pysyncobj oxidedb clean
+        lowest newest dist sdist mutants libraries pysyncobj oxidedb clean
 
 help:  ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' Makefile
 
-dev: $(INSTALLED)  ## .venv with paxiom (editable) and every tool; other targets make it too
+dev: $(INSTALLED)  ## .venv with paxiom (editable) and every tool; other targets install what they need
 
 check: $(RUNNABLE)  ## model-check Paxos: 3 nodes, 2 ballots
 	$(BIN)/paxiom check paxos --nodes 3 --ballots 2
@@ -59,13 +61,17 @@ PARALLEL = -n $(JOBS) --dist worksteal
 # Lists the slowest cases over a budget in seconds. Time never fails a test.
 budget = --durations=10 --durations-min=$(1)
 
-test: $(INSTALLED)  ## the quick tests
-	$(BIN)/pytest $(PARALLEL) $(call budget,0.25) -m 'not (thorough or browser or slow)' $(ARGS) $(TESTS)
+QUICK := not (thorough or browser or slow)
+# These need only pytest, and no compiled kernel.
+CORE_TESTS := tests/stateful tests/test_protocols.py tests/spec $(wildcard tests/impl/test_*.py) \
+              tests/proofs/test_prove.py
+
+test: $(TESTABLE)  ## the specs, each protocol checked and tested, and proofs: under a minute
+	$(BIN)/pytest $(PARALLEL) -m '$(QUICK)' $(ARGS) $(or $(TESTS),$(CORE_TESTS))
 
 test-thorough: export HYPOTHESIS_PROFILE ?= thorough
-test-thorough: $(INSTALLED)  ## the other tests that CI runs, and Hypothesis with more examples
-	$(BIN)/pytest $(PARALLEL) $(call budget,2) -m '(thorough or browser or hypothesis) and not slow' \
-	    $(ARGS) $(TESTS)
+test-thorough: $(INSTALLED)  ## every test that is not slow, and Hypothesis with more examples
+	$(BIN)/pytest $(PARALLEL) $(call budget,2) -m 'not slow' $(ARGS) $(TESTS)
 
 test-slow: $(INSTALLED)  ## the slow tests alone: hours
 	$(BIN)/pytest -m slow $(ARGS) $(TESTS)
@@ -90,20 +96,44 @@ WHEEL_TESTS := tests/test_packaging.py tests/docs/test_example.py tests/soundnes
                tests/model_check/explore/test_engine_random.py::test_engine_and_reference_agree \
                tests/model_check/explore/liveness/test_engine_runs.py::test_engine_and_reference_agree \
                tests/model_check/protocols/test_built_in_models.py
-# The copy contains no package folder, so the tests can import only the wheel.
-wheel: $(INSTALLED)  ## build the wheel, and test it without the source, on WHEEL_PYTHON
-	rm -rf build/wheel dist
+
+dist: $(INSTALLED)  ## build the sdist, and the wheel from it, in dist/
+	rm -rf dist
 	$(BIN)/python -m build --quiet
 	$(BIN)/check-wheel-contents dist/*.whl
-	$(WHEEL_PYTHON) -m venv build/wheel/venv
-	@$(call install,build/wheel/venv/bin/python,"$$(echo dist/*.whl)[test]")
-	mkdir build/wheel/copy
-	for each in tests examples benchmarks *.md pyproject.toml; do \
-	    if [ -e $$each ]; then cp -R $$each build/wheel/copy/; fi; \
-	done
-	find build/wheel/copy -name __pycache__ -prune -exec rm -rf {} +
-	cd build/wheel/copy && PAXIOM_SOURCE='$(CURDIR)' ../venv/bin/pytest $(PARALLEL) -m 'not slow' \
-	    $(ARGS) $(or $(TESTS),$(WHEEL_TESTS))
+
+sdist: dist  ## run make test in the unpacked sdist
+	rm -rf build/sdist && mkdir -p build/sdist
+	tar -xzf dist/*.tar.gz -C build/sdist --strip-components 1
+	$(MAKE) -C build/sdist test
+
+wheel: dist  ## test the wheel without the source, on WHEEL_PYTHON
+	$(WHEEL_PYTHON) -m venv --clear build/$@/venv
+	@$(call install,build/$@/venv/bin/python,"$$(echo dist/*.whl)[test-thorough]")
+	$(call test_installed,-m 'not slow' $(or $(TESTS),$(WHEEL_TESTS)))
+
+lowest: RESOLUTION := --resolution lowest-direct
+lowest: dist  ## the wheel and all quick tests, with the lowest versions that it allows; needs uv
+	$(test_unpinned)
+
+newest: dist  ## the same with the newest versions; choose the Python with WHEEL_PYTHON
+	$(test_unpinned)
+
+define test_unpinned
+$(UV) venv --quiet --clear --python $(WHEEL_PYTHON) build/$@/venv
+$(UV) pip install --python build/$@/venv $(RESOLUTION) --requirements pyproject.toml --extra test-thorough
+$(UV) pip install --quiet --python build/$@/venv --no-deps dist/*.whl
+$(call test_installed,-m '$(QUICK)' $(TESTS))
+endef
+
+# The copy contains no package folder, so the tests can import only the wheel.
+define test_installed
+build/$@/venv/bin/python .ci/readme.py
+rm -rf build/$@/copy && mkdir build/$@/copy
+cp -R tests examples benchmarks *.md pyproject.toml build/$@/copy/
+find build/$@/copy -name __pycache__ -prune -exec rm -rf {} +
+cd build/$@/copy && PAXIOM_SOURCE='$(CURDIR)' ../venv/bin/pytest $(PARALLEL) $(ARGS) $(1)
+endef
 
 tools: $(INSTALLED) libraries build/node_modules/mermaid  ## programs that some tests need; without them these are skipped
 	@$(call install,$(BIN)/python,--editable '.[cluster]')
@@ -147,16 +177,25 @@ clean:  ## remove everything that make created
 	rm -rf .hypothesis .import_linter_cache .mypy_cache .pytest_cache .ruff_cache
 	find . -name __pycache__ -prune -exec rm -rf {} +
 
-# Only what the command needs.
-$(RUNNABLE): pyproject.toml .ci/constraints.txt | $(BIN)/python
+# An sdist has no symbolic links.
+$(LINKS):
+	ln -s ../../$(@F) $@
+
+# Only what the command needs. Python compiles the few modules that it imports.
+$(RUNNABLE): pyproject.toml .ci/constraints.txt | $(BIN)/python $(LINKS)
 	@echo 'installing paxiom into .venv'
 	@$(call install,$(BIN)/python,--no-compile --editable .)
 	@touch $@
 
-$(INSTALLED): pyproject.toml .ci/constraints.txt | $(BIN)/python
-	@echo 'installing paxiom and its tools into .venv'
-	@$(call install,$(BIN)/python,--editable '.[dev]')
+$(TESTABLE): pyproject.toml .ci/constraints.txt | $(BIN)/python $(LINKS)
+	@echo 'installing paxiom and pytest into .venv'
+	@$(call install,$(BIN)/python,--no-compile --editable '.[test]')
 	@touch $@ $(RUNNABLE)
+
+$(INSTALLED): pyproject.toml .ci/constraints.txt | $(BIN)/python $(LINKS)
+	@echo 'installing paxiom and its tools into .venv'
+	@$(call install,$(BIN)/python,--no-compile --editable '.[dev]')
+	@touch $@ $(TESTABLE) $(RUNNABLE)
 
 $(BIN)/python:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \

@@ -3,6 +3,7 @@
 ``make wheel`` runs this file beside a wheel, with PAXIOM_SOURCE naming the checkout it came from.
 """
 
+import re
 import shutil
 import subprocess
 import sys
@@ -13,6 +14,11 @@ from pathlib import Path
 
 import pytest
 
+from paxiom.impl.runtime import messages
+from paxiom.impl.runtime.disk import data_dir
+from paxiom.model_check.adapters import processes
+from paxiom.model_check.report import baseline
+from paxiom.model_check.report.trace import format as trace_format
 from support.checkout import SOURCE
 
 FOLDERS = ("spec", "impl", "model_check", "proofs")
@@ -43,12 +49,17 @@ def test_a_folder_is_not_importable_by_its_bare_name(folder: str) -> None:
     assert found is None or found.origin is None  # tests/spec is not a package, only a portion
 
 
-def test_a_clone_without_symbolic_links_says_what_to_do(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("file", "remedy"),
+    [("impl", "git config core.symlinks true && git checkout -- src"), ("py.typed", "make test")],
+    ids=["clone", "sdist"],
+)
+def test_a_tree_without_links_says_what_to_do(file: str, remedy: str, tmp_path: Path) -> None:
     """Git writes a link as a file with its target where links are off, as on Windows."""
     package = tmp_path / "paxiom"
     package.mkdir()
     shutil.copy(SOURCE / "src/paxiom/__init__.py", package)
-    (package / "impl").write_text("../../impl")
+    (package / file).write_text("../../impl")
 
     ran = subprocess.run(
         [sys.executable, "-c", "import paxiom"],
@@ -58,10 +69,7 @@ def test_a_clone_without_symbolic_links_says_what_to_do(tmp_path: Path) -> None:
         check=False,
     )
 
-    assert ran.stderr.splitlines()[-1] == (
-        "ImportError: this clone of paxiom has no symbolic links; run: "
-        "git config core.symlinks true && git checkout -- src"
-    )
+    assert f"has no symbolic links; run: {remedy}" in ran.stderr.splitlines()[-1]
 
 
 def test_the_command_is_installed() -> None:
@@ -75,3 +83,28 @@ def test_the_pytest_plugin_is_installed() -> None:
     (plugin,) = distribution("paxiom").entry_points.select(group="pytest11")
 
     assert callable(plugin.load().pytest_addoption)
+
+
+def test_the_notices_are_installed() -> None:
+    assert "mypyvy developers" in (distribution("paxiom").read_text("licenses/NOTICE") or "")
+
+
+def test_the_licence_of_every_required_dependency_is_listed() -> None:
+    required = (each for each in distribution("paxiom").requires or () if "extra ==" not in each)
+    table = (SOURCE / "docs/reference/sources.md").read_text().partition("## Dependencies")[2]
+    cells = re.findall(r"^\| [A-Z].* \| (.*) \|$", table, re.MULTILINE)
+
+    assert set(", ".join(cells).split(", ")) == {re.split("[<>]", each)[0] for each in required}
+
+
+def test_the_changelog_has_this_version_and_those_of_its_formats() -> None:
+    changelog = (SOURCE / "CHANGELOG.md").read_text()
+
+    assert f"\n## {distribution('paxiom').version}\n" in changelog
+    assert [*map(int, re.findall(r" \| (\d+) \| ", changelog))] == [
+        trace_format.VERSION,
+        baseline.VERSION,
+        processes.VERSION,
+        messages.VERSION,
+        data_dir.FORMAT,
+    ]

@@ -14,6 +14,8 @@ if Path(__file__).with_name("impl").is_file():  # Git checked out symlinks as pl
         "this clone of paxiom has no symbolic links; run: "
         "git config core.symlinks true && git checkout -- src"
     )
+if not Path(__file__).with_name("impl").exists():
+    raise ImportError("an sdist of paxiom has no symbolic links; run: make test, which adds them")
 
 # The names are listed in __init__.pyi.
 __getattr__, __dir__, __all__ = lazy_loader.attach_stub(__name__, __file__)

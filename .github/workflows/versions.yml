@@ -1,0 +1,24 @@
+name: Lowest and newest versions
+on:
+  schedule:
+    - cron: "43 2 * * 1"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  unpinned:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { target: lowest, python: "3.11" }
+          - { target: newest, python: "3.15" }
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: ${{ matrix.python }}
+      - run: pip install uv
+      - run: make ${{ matrix.target }}
