@@ -65,7 +65,7 @@ def pytest_collection() -> Generator[None, object, object]:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Keep the first n cases of a test marked ``thorough(after=n)`` in ``make test``."""
+    """Keep the first n cases of a test marked ``thorough(after=n)`` among the quick tests."""
     cases = Counter[str]()
     for item in items:
         mark = item.get_closest_marker("thorough")
