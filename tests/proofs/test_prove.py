@@ -86,6 +86,7 @@ class WatchedLock(Lock):
         return when(self.holds(m)).then(self.watched.add(m))
 
 
+@pytest.mark.thorough  # it needs cvc5
 def test_the_solver_is_not_called_where_an_action_does_not_affect_a_formula() -> None:
     proofs = list(prove_all(WatchedLock().system, Options(cross_check=True)))
 
