@@ -16,9 +16,8 @@ from paxiom.impl.protocol import Protocol
 from paxiom.model_check import protocols
 from paxiom.model_check.model.errors import ModelError, UserError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.model.options import (
-    suggestion,
-)
+from paxiom.model_check.model.options import suggestion
+from paxiom.model_check.model.packages import run_as_module
 from paxiom.model_check.model.parameters import Parameters
 from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.protocols import MODELS
@@ -242,21 +241,17 @@ def import_file(path: Path) -> ModuleType:
         source = path.read_bytes()
     except (OSError, ValueError) as error:
         raise UserError(f"cannot read {path}: {getattr(error, 'strerror', error)}") from None
-    module = ModuleType(_module_name(path))
-    module.__file__ = str(path.resolve())
-    sys.modules[module.__name__] = module  # @dataclass looks up a class's module here
     directory = str(path.resolve().parent)
     if directory not in sys.path:
         sys.path.append(directory)  # at the end, so that it shadows nothing that paxiom imports
     try:
-        exec(compile(source, module.__file__, "exec"), vars(module))  # noqa: S102 - this is an import
+        return run_as_module(_module_name(path), str(path.resolve()), source)
     except ModelError as error:
         raise ModelError(f"{path}, line {line_in(error, path)}: {error}") from None
     except KeyboardInterrupt:
         raise
     except BaseException as error:  # noqa: BLE001 - the user's file may raise anything
         raise UserError(f"cannot import {path}: {explain(error, path)}") from None
-    return module
 
 
 def _module_name(path: Path) -> str:

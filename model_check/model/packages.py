@@ -1,7 +1,10 @@
-"""Packages that are optional, or that cannot be installed on every platform."""
+"""Imports that need care: of optional packages, and of the user's files."""
 
 import sys
 from importlib import import_module
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from importlib.util import module_from_spec
+from types import ModuleType
 
 from paxiom.model_check.model.errors import UserError
 
@@ -21,3 +24,12 @@ def require(module: str, purpose: str, alternative: str = "") -> None:
         ) from None
     if module == "numba" and imported.config.DISABLE_JIT:
         raise UserError(f"{purpose} needs Numba's compiler: unset NUMBA_DISABLE_JIT{remedy}")
+
+
+def run_as_module(name: str, file: str, source: bytes) -> ModuleType:
+    """Run the source of a file as a new entry of ``sys.modules``, without cached bytecode."""
+    module = module_from_spec(ModuleSpec(name, SourceFileLoader(name, file), origin=file))
+    module.__file__ = file
+    sys.modules[name] = module  # @dataclass looks up a class's module here
+    exec(compile(source, file, "exec"), vars(module))  # noqa: S102 - this is an import
+    return module

@@ -15,6 +15,7 @@ from typing import NamedTuple
 import cloudpickle
 
 from paxiom.model_check.model.errors import UserError
+from paxiom.model_check.model.packages import run_as_module
 
 
 def pickled(value: object) -> bytes:
@@ -50,9 +51,7 @@ def _load_after_import(name: str, file: str, content: bytes) -> object:
     try:
         import_module(name)
     except ModuleNotFoundError:  # a model file or a test has a name that no finder knows
-        module = sys.modules[name] = ModuleType(name)
-        module.__file__ = file
-        exec(compile(Path(file).read_bytes(), file, "exec"), vars(module))  # noqa: S102 - an import
+        run_as_module(name, file, Path(file).read_bytes())
     return pickle.loads(content)  # noqa: S301 - from our parent process
 
 

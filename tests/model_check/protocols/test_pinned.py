@@ -20,6 +20,7 @@ def test_every_model_is_pinned() -> None:
         for name, (_, states, _) in PINNED["models"].items()
     ],
 )
+@pytest.mark.usefixtures("compiled")
 def test_a_model_has_its_pinned_verdict_and_counts(name: str) -> None:
     result = check(built_in()[name]())
 

@@ -132,6 +132,7 @@ def test_a_changed_claim_is_reported_as_such(
     assert "The claim is the same" not in said(ran)
 
 
+@pytest.mark.usefixtures("compiled")
 def test_the_engine_counts_what_the_reference_explorer_counts(counter: Run) -> None:
     """Except local states, which the latter does not count."""
     words = ("check", "counter.py", "--no-reduction", "--baseline", "counts.json")

@@ -228,6 +228,7 @@ def test_a_trace_that_cannot_be_saved_is_shown(pytester: pytest.Pytester) -> Non
     ran.stdout.fnmatch_lines(["VIOLATED  counter: tiny*", "Not saved: *"])
 
 
+@pytest.mark.usefixtures("compiled")
 def test_counts_are_in_the_junit_file(pytester: pytest.Pytester) -> None:
     text = """
 def test_it(model_check):
