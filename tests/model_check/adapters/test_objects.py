@@ -227,6 +227,7 @@ def election(voter: type[Voter]) -> Model:
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("compiled")
 def test_a_crash_between_two_effects_is_explored_under_symmetry() -> None:
     assert check(election(Voter), workers=1).verdict is Verdict.PASSED
     assert check(election(HastyVoter), workers=1).verdict is Verdict.VIOLATED

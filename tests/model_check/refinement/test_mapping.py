@@ -186,6 +186,7 @@ def not_both_halfway(history: Any) -> bool:
 
 
 @pytest.mark.parametrize("options", [{"reference": True}, {"symmetry": False}, {}], ids=str)
+@pytest.mark.usefixtures("compiled")
 def test_a_monitor_sees_every_state_before_its_effects(options: dict[str, Any]) -> None:
     model = replace(counting(1), monitor=Order(), symmetry=(NODES,), faults=Faults(crashes=1))
 
