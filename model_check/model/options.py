@@ -240,12 +240,13 @@ def parse_options(
             raise UserError(f"unexpected argument {arg!r}: options of {owner} start with --")
         name, equals, text = arg[2:].partition("=")
         option, implied = _find_option(owner, options, name)
+        takes_word = implied is None or (implied and option.nullable)  # a flag may be "none"
         if equals and implied is not False:
             values[option] = option.convert(text)
+        elif not equals and takes_word and remaining and not remaining[0].startswith("--"):
+            values[option] = option.convert(remaining.pop(0))
         elif implied is not None and not equals:
             values[option] = implied
-        elif not equals and remaining and not remaining[0].startswith("--"):
-            values[option] = option.convert(remaining.pop(0))
         else:
             problem = "takes no value" if equals else "needs a value"
             raise UserError(f"{option} {problem}: {option.usage()}")

@@ -9,7 +9,7 @@ from typing import Annotated
 import pytest
 
 from paxiom import Delivery, Faults, Model, Network, UserError, Vary, after_gst
-from paxiom.model_check.model.options import options_of, parse_options
+from paxiom.model_check.model.options import flags, options_of, parse_options
 from paxiom.model_check.model.ranges import ModelFunction, Space
 from paxiom.model_check.target import Target
 from paxiom.protocols import paxos
@@ -197,3 +197,16 @@ def test_a_result_lists_its_faults(paxiom: Run, command: str, faults: str) -> No
     ran = paxiom(*command.split(), "--reference")
 
     assert f" faults {faults}" in " ".join(ran.out.split())
+
+
+@pytest.mark.parametrize(("noop", "limit"), [*product((True, False, None), (-1, 2, None))])
+def test_printed_options_are_read_back(limit: int | None, *, noop: bool | None) -> None:
+    """A sweep prints the configuration that it found, and then parses it."""
+
+    def model(noop: bool | None = False, limit: int | None = 1) -> None: ...  # noqa: FBT001, FBT002
+
+    values = {"noop": noop, "limit": limit}
+
+    parsed = parse_options("mine", options_of(model), shlex.split(flags(values)))
+
+    assert {option.name: value for option, value in parsed.items()} == values
