@@ -91,7 +91,9 @@ docs: $(INSTALLED)  ## the site, in build/docs; warnings are errors
 
 WHEEL_PYTHON ?= $(BIN)/python
 # Packaging, an example, the tests that detect false verdicts, and coroutines on this Python.
-WHEEL_TESTS := tests/test_packaging.py tests/docs/test_example.py tests/soundness \
+# The metamorphic tests depend on neither the packaging nor the version of Python.
+WHEEL_TESTS := tests/test_packaging.py tests/docs/test_example.py \
+               tests/soundness --ignore-glob='*metamorphic*' \
                tests/docs/test_async_paxos.py \
                tests/model_check/explore/test_engine_random.py::test_engine_and_reference_agree \
                tests/model_check/explore/liveness/test_engine_runs.py::test_engine_and_reference_agree \
