@@ -16,7 +16,7 @@ FILES = re.findall(r"^```python\n(# (\w+\.py)\n.*?)^```$", README, re.MULTILINE 
 # A command, its exit code, and a part of its output.
 EXAMPLES = (
     (COMMAND, 1, dedent(SHOWN).strip()),
-    ("pytest test_vote.py", 1, "2 failed in"),
+    ("pytest test_vote.py::test_election", 1, "VIOLATED"),
     ("pytest test_vote.py -k TestElection", 1, "violates one leader"),
     ("paxiom check paxos --nodes 3 --ballots 2", 0, "HOLDS"),  # make check, which needs the engine
     ("paxiom prove paxos", 0, "PROVED"),

@@ -22,7 +22,11 @@ from paxiom.model_check.explore.reference import plain
 from support.command import CommandResult, Run
 
 TESTS = Path(__file__).parent
-ABOUT_THE_ENGINE = TESTS / "model_check/explore", TESTS / "soundness"
+ABOUT_THE_ENGINE = (
+    TESTS / "model_check/explore",
+    TESTS / "model_check/adapters/test_verdicts.py",  # each search must confirm and audit
+    TESTS / "soundness",
+)
 USERS_MAX_WORK = plain.MAX_WORK
 
 # An example may be an entire search, so there are no deadlines (the first call of a kernel compiles

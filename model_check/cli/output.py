@@ -21,7 +21,7 @@ from paxiom.model_check.report.layout import width_of, write
 from paxiom.model_check.report.progress import progress
 from paxiom.model_check.report.report import Report, lines
 from paxiom.model_check.report.trace.files import dumps
-from paxiom.model_check.report.trace.lanes import ASCII, UNICODE
+from paxiom.model_check.report.trace.lanes import glyphs_for
 from paxiom.model_check.report.trace.text import Detail, View
 from paxiom.model_check.report.viewer.page import page_of
 
@@ -105,8 +105,7 @@ def show(render: Callable[[int], Iterable[Text]]) -> None:
 
 def view_of(detail: Detail) -> View:
     """Return the settings for showing a trace; use ASCII unless standard output is Unicode."""
-    unicode = (sys.stdout.encoding or "").lower().replace("-", "").startswith("utf")
-    return View(detail, glyphs=UNICODE if unicode else ASCII)
+    return View(detail, glyphs=glyphs_for(sys.stdout))
 
 
 def write_out(content: bytes, path: Path | None) -> None:

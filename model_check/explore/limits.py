@@ -1,5 +1,6 @@
 """The limits at which a search or a random walk gives up."""
 
+import os
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -67,7 +68,7 @@ def _cgroup_memory_limits() -> Iterator[int]:
     """
     if not OWN_CGROUPS.exists():
         return
-    for line in OWN_CGROUPS.read_text().splitlines():
+    for line in os.fsdecode(OWN_CGROUPS.read_bytes()).splitlines():
         _, controllers, name = line.split(":", 2)
         group = Path(name.lstrip("/"))
         file = "memory.limit_in_bytes" if controllers else "memory.max"

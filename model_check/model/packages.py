@@ -8,7 +8,7 @@ from types import ModuleType
 
 from paxiom.model_check.model.errors import UserError
 
-DISTRIBUTIONS = {"pysat": "python-sat"}  # those whose module has another name
+DISTRIBUTIONS = {"pysat.solvers": "python-sat"}  # those whose module has another name
 
 
 def require(module: str, purpose: str, alternative: str = "") -> None:
@@ -16,7 +16,7 @@ def require(module: str, purpose: str, alternative: str = "") -> None:
     remedy = f", or {alternative}" if alternative else ""
     try:
         imported = import_module(module)
-    except ImportError as error:
+    except (ImportError, OSError) as error:  # the latter from a shared library
         name = DISTRIBUTIONS.get(module, module)
         raise UserError(
             f"{purpose} needs {name}, which cannot be imported ({error}): "

@@ -48,7 +48,7 @@ def inference_report(
         numbers = ", ".join(count(number, noun) for noun, number in counts.items())
         on_progress(Progress(f"{last.activity}: {numbers}"))
 
-    require("pysat", "--infer")
+    require("pysat.solvers", "--infer")
     require("numba", "--infer")
     max_seconds = max_seconds or DEFAULT_SECONDS
     try:

@@ -20,7 +20,7 @@ def contain(root: Path, patch: pytest.MonkeyPatch, own: str, files: dict[str, ob
     """Simulate /proc/self/cgroup, and these files of /sys/fs/cgroup."""
     for name, content in (files | {"own": own}).items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
-        (root / name).write_text(f"{content}\n")
+        (root / name).write_bytes(os.fsencode(f"{content}\n"))
     patch.setattr(limits, "OWN_CGROUPS", root / "own")
     patch.setattr(limits, "CGROUPS", root)
 
@@ -36,8 +36,9 @@ def contain(root: Path, patch: pytest.MonkeyPatch, own: str, files: dict[str, ob
             "4:memory:/job",
             {"memory/memory.limit_in_bytes": NO_LIMIT_V1, "memory/job/memory.limit_in_bytes": GB},
         ),
+        ("0::/caf\udce9", {"memory.max": GB}),
     ],
-    ids=["v2 container", "v2 parent", "v2 own", "v1 container", "v1 own"],
+    ids=["v2 container", "v2 parent", "v2 own", "v1 container", "v1 own", "not UTF-8"],
 )
 def test_the_default_memory_is_within_the_tightest_cgroup(
     own: str, files: dict[str, object], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -103,6 +104,7 @@ def test_one_usable_core_gives_one_worker(tmp_path: Path) -> None:
         ("numba", "simulate paxos", "numba"),
         ("numba", "prove paxos --infer", "numba"),
         ("pysat", "prove paxos --infer", "python-sat"),
+        ("pysolvers", "prove paxos --infer", "python-sat"),
     ],
 )
 def test_a_missing_package_is_refused(
@@ -111,6 +113,15 @@ def test_a_missing_package_is_refused(
     ran = spawn(*words.split(), cwd=tmp_path, command=after(f"sys.modules[{module!r}] = None"))
 
     assert f"-m pip install {package}" in refused(ran)
+
+
+@pytest.mark.thorough
+def test_a_package_whose_library_does_not_load_is_refused(tmp_path: Path) -> None:
+    (tmp_path / "llvmlite.py").write_text("raise OSError('wrong ELF class')")
+
+    ran = spawn("check", "paxos", cwd=tmp_path, command=after("sys.path.insert(0, '.')"))
+
+    assert "(wrong ELF class): run" in refused(ran)
 
 
 @pytest.mark.thorough
@@ -141,3 +152,21 @@ def test_a_terminal_keeps_the_stream_of_python() -> None:
     finally:
         for descriptor in descriptors:
             os.close(descriptor)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("encoding", "step"), [("cp1252", "1. *"), ("utf-8", "1. ●")])
+def test_pytest_shows_a_trace_in_the_encoding_of_its_output(
+    encoding: str, step: str, tmp_path: Path
+) -> None:
+    (tmp_path / "test_it.py").write_text(
+        "from paxiom.model_check.protocols.raft.mutants import elections\n"
+        "from paxiom.model_check.protocols.raft.model import raft\n"
+        "def test_it(model_check):\n"
+        "    model_check(raft(nodes=2, protocol=elections.WinsWithHalfTheVotes), reference=True)\n"
+    )
+
+    ran = spawn(cwd=tmp_path, command=(sys.executable, "-m", "pytest"), PYTHONIOENCODING=encoding)
+
+    assert step in ran.out
+    assert "\\u25" not in ran.out

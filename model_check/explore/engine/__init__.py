@@ -2,7 +2,11 @@
 
 from paxiom.model_check.model.packages import require
 
-require("numba", "the engine", "check without it, slowly: paxiom check --reference")
+require(
+    "numba",
+    "the engine, which runs large checks, sweeps and random walks,",
+    "make a single, slower check with --reference (in Python, reference=True)",
+)
 
 from paxiom.model_check.explore.engine.explorer import explore  # noqa: E402 - it imports Numba
 

@@ -5,6 +5,7 @@ A message is drawn at the step that delivers it, as an arrow from the sender's l
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from typing import TextIO
 
 from rich.text import Text
 
@@ -41,6 +42,12 @@ class Glyphs:
 
 UNICODE = Glyphs()
 ASCII = Glyphs("|", ":", "-", "+", "++", "><", "*", "x", "o", ":")
+
+
+def glyphs_for(stream: TextIO | None) -> Glyphs:
+    """Return ASCII, unless the stream's encoding is Unicode."""
+    encoding = getattr(stream, "encoding", None) or ""
+    return UNICODE if encoding.lower().startswith("utf") else ASCII
 
 
 class Lanes:

@@ -1,8 +1,9 @@
 """Traces as text: numbered steps, each with its node, event and state changes."""
 
+import sys
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum
 from itertools import groupby
 
@@ -29,7 +30,7 @@ from paxiom.model_check.report.trace.format import (
     TraceDocument,
     ViolatedProperty,
 )
-from paxiom.model_check.report.trace.lanes import UNICODE, Glyphs, Lanes
+from paxiom.model_check.report.trace.lanes import Glyphs, Lanes, glyphs_for
 from paxiom.model_check.report.trace.messages import END_OF_STREAM, discards
 from paxiom.model_check.semantics.declarations import Alternative
 from paxiom.spec.property import Kind
@@ -60,7 +61,8 @@ class View:
     """How to show a trace."""
 
     detail: Detail = Detail.RELEVANT
-    glyphs: Glyphs = UNICODE
+    # Under pytest, sys.stdout is a capture, which accepts any character.
+    glyphs: Glyphs = field(default_factory=lambda: glyphs_for(sys.__stdout__))
 
 
 DEFAULT = View()

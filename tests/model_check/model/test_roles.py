@@ -97,6 +97,7 @@ def test_each_node_runs_the_protocol_of_its_role(explore: Explore) -> None:
     assert explore(system()).states == 3 * 3
 
 
+@pytest.mark.usefixtures("compiled")
 def test_a_role_can_be_a_symmetry_set() -> None:
     """There are six multisets of two stages."""
     assert engine.explore(system(symmetry=("server",)), reduce=False).states == 6
