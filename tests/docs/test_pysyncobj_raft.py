@@ -72,14 +72,17 @@ def test_a_published_bug_is_fixed(release: str, name: str, bounds: str, tmp_path
     assert "no hidden state found" in ran.out
 
 
-@slow
 @pytest.mark.parametrize(
     ("command", "name"),
     [
-        ("model.py --only durability --terms 1 --requests 3 --batch 30", "durability"),
-        ("model.py --only durability --terms 1 --requests 1 --crashes 1", "durability"),
-        ("hints.py:snapshot", "state machine safety"),
-        ("hints.py:stale_reply", "durability"),
+        ("model.py --only durability --terms 1 --requests 3 --batch 20", "durability"),
+        pytest.param(
+            "model.py --only durability --terms 1 --requests 1 --crashes 1",
+            "durability",
+            marks=slow,
+        ),
+        pytest.param("hints.py:snapshot", "state machine safety", marks=slow),
+        pytest.param("hints.py:stale_reply", "durability", marks=slow),
     ],
     ids=["A-batches", "A-crash", "B", "C"],
 )

@@ -161,7 +161,7 @@ def model(
         heartbeats: Maximum number of heartbeats per node.
         network: Connection resets and capacity.
         faults: Maximum number of faults of each kind.
-        batch: The size in bytes at which a batch of entries ends. Two commands exceed 30.
+        batch: The size in bytes at which a batch of entries ends. Two commands exceed 20.
         compaction: Whether leaders compact their logs.
         eager: Whether a tick follows every message. Otherwise it may, which adds behaviours.
         only: The name of the one property to check; by default, all.
