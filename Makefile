@@ -48,7 +48,7 @@ check: $(RUNNABLE)  ## model-check Paxos: 3 nodes, 2 ballots
 
 # A search that reaches its limits reports INCOMPLETE, and the next one starts.
 DEEP := --network duplicating --lossy --max-memory 10GB --max-seconds 1200
-check-deep: $(RUNNABLE)  ## model-check Raft at larger bounds: 90 seconds, 1 GB
+check-deep: $(RUNNABLE)  ## model-check Raft at larger bounds: minutes
 	$(call deep,--terms 3 --max-log 2)
 	$(call deep,--terms 2 --max-log 2 --crashes 3)
 	$(call deep,--nodes 5 --terms 1 --max-log 2)

@@ -1,6 +1,6 @@
 """Speed and memory of the engine, compared with Spin and Rumur.
 
-    python benchmarks/run.py             about eight minutes; comparisons need spin, rumur and gcc
+    python benchmarks/run.py             about twelve minutes; comparisons need spin, rumur and gcc
     python benchmarks/run.py --large     and 148 million states: five minutes more, 6 GB
 
 The main model is single-decree Paxos with three acceptors. P proposers with one ballot each and V

@@ -3,8 +3,7 @@
 A literal is the number of a variable, or its bitwise complement; variable 0 is false. Gates are
 shared, and defined by the Tseitin encoding, so a formula constrains nothing until it is assumed.
 
-The solver is CaDiCaL. With Z3's SAT solver instead, inference took twice as long; the figures are
-in benchmarks/README.md.
+The solver is CaDiCaL. With Z3's SAT solver, reading its models into Python dominated the time.
 """
 
 from collections.abc import Iterable, Sequence

@@ -75,7 +75,11 @@ def test_a_published_bug_is_fixed(release: str, name: str, bounds: str, tmp_path
 @pytest.mark.parametrize(
     ("command", "name"),
     [
-        ("model.py --only durability --terms 1 --requests 3 --batch 20", "durability"),
+        pytest.param(
+            "model.py --only durability --terms 1 --requests 3 --batch 20",
+            "durability",
+            marks=thorough,
+        ),
         pytest.param(
             "model.py --only durability --terms 1 --requests 1 --crashes 1",
             "durability",
