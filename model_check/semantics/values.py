@@ -1,5 +1,6 @@
 """Compare immutable values more strictly than ``==`` does, and rebuild them from their fields."""
 
+import sys
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import fields, is_dataclass
@@ -28,6 +29,20 @@ class HashedOnce:
                 self, "_hash", hash(tuple(map(self.__getattribute__, self.__match_args__)))
             )
             return self._hash
+
+
+def current_hash(value: object) -> int:
+    """Return a hash that changes when a mutable part of the value does.
+
+    From Python 3.14 on, a tuple remembers its first hash, so ``hash`` no longer does that.
+    """
+    if sys.version_info >= (3, 14):
+        if isinstance(value, tuple):
+            return hash(tuple(map(current_hash, value)))
+        if is_dataclass(value) and not isinstance(value, type | HashedOnce):
+            parts = (getattr(value, each.name) for each in fields(value) if each.compare)
+            return current_hash(tuple(each for each in parts if isinstance(each, Hashable)))
+    return hash(value)
 
 
 def difference(first: Any, second: Any) -> Pair | None:

@@ -20,7 +20,7 @@ The parameters of a decorated method are the free variables of its formula::
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from inspect import cleandoc, signature
+from inspect import cleandoc, signature, unwrap
 from typing import (
     Any,
     ClassVar,
@@ -409,7 +409,7 @@ class Spec(metaclass=SpecType):
         method = getattr(type(self), name)
         if method is Spec.initial:
             return {}
-        hints, inputs = get_type_hints(method), dict[str, Input]()
+        hints, inputs = get_type_hints(unwrap(method)), dict[str, Input]()
         for each in list(signature(method).parameters)[1:]:
             hint = hints.get(each)
             if isinstance(hint, type) and issubclass(hint, Sort):

@@ -23,7 +23,7 @@ from paxiom.model_check.semantics.purity.dependencies import (
     runs_user_code,
 )
 from paxiom.model_check.semantics.purity.iteration_order import orders, rotated, rotating, rotation
-from paxiom.model_check.semantics.values import difference
+from paxiom.model_check.semantics.values import current_hash, difference
 from paxiom.spec.property import truth
 
 MAX_LOGGED = 100_000  # the most calls to the user's code that are repeated after a search
@@ -194,13 +194,13 @@ def call_pure(
     """
     call, log = Invocation(function, arguments, convert, views), _log.get()
     is_user_defined = runs_user_code(function)
-    digest = hash(arguments) if is_user_defined or not once else None
+    digest = current_hash(arguments) if is_user_defined or not once else None
     result = call()
     if interrupted and get_ident() in interrupted:  # the function has caught the interrupt
         raise Interrupt
     if log and log.listener:
         log.listener(call, result)
-    if digest is not None and hash(arguments) != digest:
+    if digest is not None and current_hash(arguments) != digest:
         raise ModelError(f"{describe_call()} modified its arguments: use frozen dataclasses")
     if log and is_user_defined and len(log.calls) < (MAX_LOGGED_VIEWS if views else MAX_LOGGED):
         once |= not log.add(call, result) and unordered is _unchanged

@@ -155,6 +155,14 @@ def test_a_handler_that_breaks_a_rule(
     [
         pytest.param(Slippery, lambda state: Step(state.increase()), id="hashed by value"),
         pytest.param(
+            lambda: (Slippery(),), lambda state: Step((state[0].increase(),)), id="in a tuple"
+        ),
+        pytest.param(
+            lambda: Step((Slippery(),)),
+            lambda state: Step(Step((state.state[0].increase(),))),
+            id="in a tuple in a dataclass",
+        ),
+        pytest.param(
             lambda kept=Identical(): kept,  # noqa: B008 - the shared default is intended
             lambda state: Step(state.append(1)),
             id="hashed by identity",

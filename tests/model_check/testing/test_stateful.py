@@ -213,9 +213,7 @@ def test_a_handler_that_raises_is_reported_with_its_trace() -> None:
 
     assert found.violation.name == RAISED
     assert [step.outcome.action for step in found.violation.trace.steps] == ["request"] * 3
-    assert found.violation.trace.steps[-1].outcome.error == (
-        "ZeroDivisionError: integer division or modulo by zero"
-    )
+    assert str(found.violation.trace.steps[-1].outcome.error).startswith("ZeroDivisionError: ")
     assert "and its handler raises" in str(found)
 
 
