@@ -39,18 +39,17 @@ def supervised() -> Iterator[None]:
     if now.is_supervised or not (is_main and hasattr(signal, "setitimer")):
         yield
         return
-    interrupts = list[int]()
+    interrupts, is_ticking = list[int](), False
 
     def tick(*_: object) -> None:
-        is_excused = is_exempt() or any(module_name(each) == "bdb" for each in callers())
-        now.ticks += not is_excused
-        is_over = not is_excused and (now.ticks >= TICKS or interrupts or thread in interrupted)
-        if is_over and now.node and library_frame():
-            problem = (
-                f"has not yielded for {MAX_SECONDS} s: let it await or sleep, and replace any real "
-                "lock, queue or call that it waits for"
-            )
-            fail(StuckError(f"{culprit()} {problem}"))
+        nonlocal is_ticking
+        if is_ticking:  # the running frames are those of a tick, perhaps in somebody's audit hook
+            return
+        try:
+            is_ticking = True
+            _count_tick(is_interrupted=bool(interrupts) or thread in interrupted)
+        finally:
+            is_ticking = False
 
     polling.add(thread)
     is_default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
@@ -70,6 +69,18 @@ def supervised() -> Iterator[None]:
         polling.discard(thread)
         if interrupts or thread in interrupted:
             raise (KeyboardInterrupt if interrupts else Interrupt) from None
+
+
+def _count_tick(*, is_interrupted: bool) -> None:
+    if is_exempt() or any(module_name(each) == "bdb" for each in callers()):
+        return
+    now.ticks += 1
+    if (now.ticks >= TICKS or is_interrupted) and now.node and library_frame():
+        problem = (
+            f"has not yielded for {MAX_SECONDS} s: let it await or sleep, and replace any real "
+            "lock, queue or call that it waits for"
+        )
+        fail(StuckError(f"{culprit()} {problem}"))
 
 
 @contextmanager

@@ -2,7 +2,7 @@
 
 import pytest
 
-from paxiom.model_check.adapters import loop, supervision
+from paxiom.model_check.adapters import loop, running, supervision
 from support.command import Run, refused, write
 
 LIBRARY = """\
@@ -85,6 +85,22 @@ def test_code_that_never_yields_is_stopped(
 
     assert "(library.py, line " in error
     assert "has not yielded for 0.05 s: let it await or sleep" in error
+
+
+def test_foreign_code_that_a_tick_runs_is_not_blamed(
+    paxiom: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    loops = [500_000]  # longer than a tick
+
+    def slow_audit_hook() -> bool:
+        if loops and running.now.ticks == supervision.TICKS - 1:
+            sum(range(loops.pop()))
+        return False
+
+    monkeypatch.setattr(supervision, "MAX_SECONDS", 0.05)
+    monkeypatch.setattr(supervision, "is_exempt", slow_audit_hook)
+
+    assert "(library.py, line " in error_of(paxiom, ASYNC, "while node: pass")
 
 
 def test_a_cleanup_that_never_yields_is_stopped(
