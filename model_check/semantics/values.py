@@ -1,7 +1,7 @@
 """Compare immutable values more strictly than ``==`` does, and rebuild them from their fields."""
 
 import sys
-from collections.abc import Callable, Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import fields, is_dataclass
 from functools import cache
@@ -37,12 +37,24 @@ def current_hash(value: object) -> int:
     From Python 3.14 on, a tuple remembers its first hash, so ``hash`` no longer does that.
     """
     if sys.version_info >= (3, 14):
-        if isinstance(value, tuple):
-            return hash(tuple(map(current_hash, value)))
-        if is_dataclass(value) and not isinstance(value, type | HashedOnce):
-            parts = (getattr(value, each.name) for each in fields(value) if each.compare)
-            return current_hash(tuple(each for each in parts if isinstance(each, Hashable)))
+        return hash(tuple(_hashes_of_parts(value)))
     return hash(value)
+
+
+def _hashes_of_parts(value: object) -> Iterator[int]:
+    """Open tuples and dataclasses, without recursion: a value may be deep, or cyclic."""
+    pending, opened = [value], set[int]()
+    while pending:
+        part = pending.pop()
+        if isinstance(part, tuple):
+            yield len(part)
+            pending += part
+        elif not is_dataclass(part) or isinstance(part, type | HashedOnce):
+            yield hash(part)
+        elif id(part) not in opened:
+            opened.add(id(part))
+            contents = (getattr(part, each.name) for each in fields(part) if each.compare)
+            pending += (each for each in contents if isinstance(each, Hashable))
 
 
 def difference(first: Any, second: Any) -> Pair | None:

@@ -257,17 +257,10 @@ def nested(value: Any) -> Any:
 
 
 @pytest.mark.parametrize("is_sent", [False, True], ids=["state", "message"])
-def test_a_value_that_only_a_budget_keeps_shallow(*, is_sent: bool) -> None:
-    """Whether the local graph closes depends on where this Python meets its recursion limit."""
-    model = letters({}, protocol=Growing((), nested, is_sent), timer_budgets={"grow": 2})
-    result, _ = covering_search(model, preorder=True)
-
-    assert result
-
-
-@pytest.mark.parametrize("is_sent", [False, True], ids=["state", "message"])
 @pytest.mark.parametrize(
-    ("first", "grown"), [(2, lambda x: x * x), ((0,), lambda x: x + x)], ids=["squared", "doubled"]
+    ("first", "grown"),
+    [(2, lambda x: x * x), ((0,), lambda x: x + x), ((), nested)],
+    ids=["squared", "doubled", "nested"],
 )
 def test_a_value_that_only_a_budget_keeps_small(first: Any, grown: Any, *, is_sent: bool) -> None:
     model = letters({}, protocol=Growing(first, grown, is_sent), timer_budgets={"grow": 2})
