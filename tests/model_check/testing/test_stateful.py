@@ -207,13 +207,15 @@ def test_a_handler_that_raises_is_reported_with_its_trace() -> None:
         properties=(),
         requests=Requests(nodes=node_ids(2), commands=("up",), per_node=9),
     )
+    with pytest.raises(ZeroDivisionError) as direct:  # its text depends on the version of Python
+        Countdown().request(2, "up")
     with pytest.raises(Violated) as caught:
         run_machine(machine_of(model))
     found = caught.value
 
     assert found.violation.name == RAISED
     assert [step.outcome.action for step in found.violation.trace.steps] == ["request"] * 3
-    assert str(found.violation.trace.steps[-1].outcome.error).startswith("ZeroDivisionError: ")
+    assert found.violation.trace.steps[-1].outcome.error == f"ZeroDivisionError: {direct.value}"
     assert "and its handler raises" in str(found)
 
 
