@@ -1,7 +1,6 @@
 """The monitors that the properties in :mod:`paxiom.spec.properties` require."""
 # ruff: noqa: D102 - the methods are documented in Monitor
 
-from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
@@ -232,13 +231,13 @@ class RequestMonitor(Monitor):
     """Records client requests, which may be retried, and their responses.
 
     A request and its retries are one call, completed by the first response. A different response to
-    a retry is recorded as another call. A read-only request may legitimately give another result,
-    so it is a new call at each node, and again once that node has answered all its copies. Until
-    then, a response may belong to an earlier copy.
+    a retry is recorded as another call. A retry of a read-only request is also a separate call,
+    since its result may legitimately differ. A known limit: with three copies of one read at a
+    node, a late response to the second may be taken for that to the third, which is a false alarm.
     """
 
-    def initial(self) -> replication.LoggedCalls:
-        return replication.LoggedCalls()
+    def initial(self) -> linearizability.Calls:
+        return linearizability.Calls()
 
     def watches(self, event: MonitorEvent) -> bool:
         match event:
@@ -250,39 +249,26 @@ class RequestMonitor(Monitor):
                 return False
 
     def record(self, history: Hashable, event: MonitorEvent) -> linearizability.Calls:
-        assert isinstance(history, replication.LoggedCalls)
+        assert isinstance(history, linearizability.Calls)
         calls = dict(history.of)
         match event:
             case Requested(node, Request(client, number, operation) as command):
                 request = Request(client, number)
                 if not read_only(command):
                     return history if request in calls else history.invoke(request, operation)
-                reader = (request, node)
-                if _has_pending_call(history, reader) or reader in dict(history.copies):
-                    return _add_copies(history, reader, 1)
-                return history.invoke(reader, operation)
+                is_pending = _has_pending_call(history, (request, node))
+                return history if is_pending else history.invoke((request, node), operation)
             case Emitted(node, Reply(Response(client, number, value))):
                 request = Request(client, number)
-                reader = (request, node)
-                if _has_pending_call(history, reader):
-                    return history.respond(reader, value)
-                if reader in calls:
-                    return _add_copies(history, reader, -1)
+                if read := calls.get((request, node)):
+                    return history if read[-1].result else history.respond((request, node), value)
                 client_calls = calls.get(request, ())
                 if not client_calls or any(
                     call.result and call.result.value == value for call in client_calls
                 ):
                     return history
                 if client_calls[-1].result:
-                    operation = client_calls[0].operation
-                    return history.invoke(request, operation).respond(request, value)
+                    history = history.invoke(request, client_calls[0].operation)
                 return history.respond(request, value)
             case _:
                 return history
-
-
-def _add_copies(
-    history: replication.LoggedCalls, reader: Hashable, change: int
-) -> replication.LoggedCalls:
-    copies = Counter(dict(history.copies)) + Counter({reader: change})  # keeps positive counts
-    return replace(history, copies=frozenset(copies.items()))

@@ -46,13 +46,9 @@ class Misapplied:
 
 @dataclass(frozen=True, slots=True)
 class LoggedCalls(Calls):
-    """The calls of clients to a replicated log, and the first entry applied out of order.
-
-    ``copies`` counts, for each reader, the retries that still await a response of their own.
-    """
+    """The calls of clients to a replicated log, and the first entry applied out of order."""
 
     misapplied: Misapplied | None = None
-    copies: frozenset[tuple[Hashable, int]] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
