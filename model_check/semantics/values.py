@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
-from dataclasses import fields, is_dataclass
+from dataclasses import Field, fields, is_dataclass
 from functools import cache
 from inspect import signature
 from itertools import zip_longest
@@ -42,19 +42,29 @@ def current_hash(value: object) -> int:
 
 
 def _hashes_of_parts(value: object) -> Iterator[int]:
-    """Open tuples and dataclasses, without recursion: a value may be deep, or cyclic."""
+    """Open what Python hashes by its parts, without recursion: a value may be deep, or cyclic."""
     pending, opened = [value], set[int]()
     while pending:
-        part = pending.pop()
-        if isinstance(part, tuple):
+        part: Any = pending.pop()
+        if id(part) in opened or not isinstance(part, Hashable):
+            continue
+        if isinstance(part, tuple) and type(part).__hash__ is tuple.__hash__:
             yield len(part)
             pending += part
-        elif not is_dataclass(part) or isinstance(part, type | HashedOnce):
-            yield hash(part)
-        elif id(part) not in opened:
+        elif is_dataclass(part) and _has_generated_hash(type(part)):
             opened.add(id(part))
-            contents = (getattr(part, each.name) for each in fields(part) if each.compare)
-            pending += (each for each in contents if isinstance(each, Hashable))
+            pending += (getattr(part, each.name) for each in fields(part) if _is_hashed(each))
+        else:
+            yield hash(part)
+
+
+def _has_generated_hash(kind: type) -> bool:
+    code = getattr(kind.__hash__, "__code__", None)
+    return code is not None and code.co_filename == "<string>"
+
+
+def _is_hashed(field: Field[Any]) -> bool:
+    return field.compare if field.hash is None else field.hash
 
 
 def difference(first: Any, second: Any) -> Pair | None:
