@@ -1,11 +1,12 @@
 """A shortest counterexample for each mutant, replayed from a recorded schedule.
 
 The schedules in zoo_runs.json are replayed through the current handlers. A mutant without one is
-found by a search. To record them all again, which takes minutes, run ``python -m support.zoo_runs``
-in tests/.
+found by a search. To record some again, run ``python -m support.zoo_runs MODEL.CLASS...`` in
+tests/. Without names it records all, which takes minutes.
 """
 
 import json
+import sys
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -61,12 +62,15 @@ def zoo_run(name: str) -> dict[str, Any]:
     return found
 
 
-def _schedule(name: str) -> str:
+def _schedule(name: str) -> dict[str, Any]:
     violation = counterexample(name)
     steps = [step._asdict() for step in steps_of(violation.trace)]
-    return json.dumps({"property": {"name": violation.name}, "steps": steps})
+    return {"property": {"name": violation.name}, "steps": steps}
 
 
 if __name__ == "__main__":
-    runs = [f"{json.dumps(mutant.name)}: {_schedule(mutant.name)}" for mutant in KILLED]
-    SCHEDULES.write_text("{\n" + ",\n".join(runs) + "\n}\n")
+    names = [mutant.name for mutant in KILLED]
+    runs = json.loads(SCHEDULES.read_text())
+    runs |= {name: _schedule(name) for name in sys.argv[1:] or names}
+    lines = [f"{json.dumps(name)}: {json.dumps(runs[name])}" for name in runs if name in names]
+    SCHEDULES.write_text("{\n" + ",\n".join(lines) + "\n}\n")
