@@ -64,7 +64,7 @@ budget = --durations=10 --durations-min=$(1)
 QUICK := not (thorough or browser or slow)
 # These need only pytest, and no compiled kernel.
 CORE_TESTS := tests/stateful tests/test_protocols.py tests/spec $(wildcard tests/impl/test_*.py) \
-              tests/proofs/test_prove.py
+              tests/impl/scenarios tests/proofs/test_prove.py
 
 test: $(TESTABLE)  ## the specs, each protocol checked and tested, and proofs: under a minute
 	$(BIN)/pytest $(PARALLEL) -m '$(QUICK)' $(ARGS) $(or $(TESTS),$(CORE_TESTS))

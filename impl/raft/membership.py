@@ -160,10 +160,9 @@ class Membership(Raft):
         )
 
     def is_removed(self, server: Server) -> bool:
-        """A removed leader steps down once its removal is committed (RAFT §6)."""
-        return server.id not in self.members_of(server).voters and self.is_configuration_committed(
-            server
-        )
+        """A leader steps down once a configuration without its vote is committed (RAFT §6)."""
+        is_voter = self.members_of(server).has_voter(server.id)
+        return not is_voter and self.is_configuration_committed(server)
 
     # Events.
 
@@ -199,13 +198,14 @@ class Membership(Raft):
             return Rejection("the last voter cannot be removed: add another one first")
         if not self.is_configuration_committed(state):
             return Rejection("another configuration change is not committed yet", retryable=True)
-        has_moved = not {*change.addresses} <= {*old.addresses}
-        if (new.voters, new.learners) == (old.voters, old.learners) and not has_moved:
-            return DONE
+        # Until then, an inherited joint configuration may still need the outgoing voters.
         if not self.has_committed_in_term(state):
             return Rejection(
                 "the leader has not committed anything in its term yet", retryable=True
             )
+        has_moved = not {*change.addresses} <= {*old.addresses}
+        if (new.voters, new.learners) == (old.voters, old.learners) and not has_moved:
+            return DONE
         return None
 
     def next_members(self, server: Server, change: ConfChange) -> Configuration:
@@ -244,12 +244,12 @@ class Membership(Raft):
                     before, Step(appended.state, (*step.effects, *appended.effects))
                 )
             if self.is_removed(server):
-                step = replace(step, state=self.step_down(server))
-        result = super().finish_step(before, step)
-        members = latest_configuration(result.state.log, before.applied, result.state.applied)
-        return (
-            replace(result, state=self.with_members(result.state, members)) if members else result
-        )
+                server = self.step_down(server)
+        # Record it before it is applied: from then on, ``members_of`` no longer finds it in the
+        # log, and the rest of this step may need a quorum to serve a read.
+        if members := latest_configuration(server.log, server.applied, server.commit):
+            server = self.with_members(server, members)
+        return super().finish_step(before, Step(server, step.effects))
 
     def with_members(self, server: Server, members: Hashable) -> Server:
         """Record the last applied configuration."""
