@@ -432,6 +432,12 @@ class Raft(LogProtocol[Server, Message]):
             case _:
                 return None
 
+    def is_heartbeat(self, state: Server, source: NodeId, message: Message) -> bool:
+        """Hearing from the leader or granting a vote resets the timeout (RAFT Figure 2)."""
+        if isinstance(message, RequestVote):
+            return (state.term, state.stable.vote) == (message.term, source)
+        return self.leader_hint(state) == source
+
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""
         if isinstance(state.role, Retired):

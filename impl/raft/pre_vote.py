@@ -119,6 +119,11 @@ class PreVoteRaft(Raft):
             return step
         return Step(replace(after, heard=after.heard | {source}), step.effects if step else ())
 
+    def is_heartbeat(self, state: Server, source: NodeId, message: Any) -> bool:
+        """A request for a pre-vote shows that its sender does not lead (hashicorp/raft#609)."""
+        is_pre_vote = isinstance(message, RequestPreVote)
+        return not is_pre_vote and super().is_heartbeat(state, source, message)
+
     def step_down(self, server: Server) -> Server:
         """Clear the set of peers heard from."""
         return replace(super().step_down(server), heard=frozenset())  # type: ignore[call-arg]
