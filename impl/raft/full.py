@@ -16,7 +16,12 @@ from paxiom.impl.raft import reads, snapshots, transfer
 from paxiom.impl.raft.core import AppendEntries, Follower, Peer, Server, Timer
 from paxiom.impl.raft.lease import LeaseServer, LeaseTransferRaft, LeaseTransferServer, leased
 from paxiom.impl.raft.membership import Configuration, MemberServer, Membership
-from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndex, ReadIndexResponse, ReadServer
+from paxiom.impl.raft.reads import (
+    FollowerReadRaft,
+    FollowerReadServer,
+    ReadIndex,
+    ReadIndexResponse,
+)
 from paxiom.impl.raft.snapshots import SnapshotServer, compacted
 from paxiom.impl.raft.transfer import TransferRaft, TransferServer
 from paxiom.impl.raft.witness import WitnessSnapshotRaft
@@ -28,7 +33,7 @@ TRAILING_BATCHES = 16  # compaction keeps at most this many full batches of trai
 
 
 @dataclass(frozen=True)
-class FullServer(SnapshotServer, MemberServer, ReadServer, TransferServer):
+class FullServer(SnapshotServer, MemberServer, FollowerReadServer, TransferServer):
     """One server, with the state of all extensions."""
 
 

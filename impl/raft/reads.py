@@ -24,7 +24,8 @@ from typing import Any, ClassVar
 from paxiom.impl.names import NodeId, Round
 from paxiom.impl.protocol import Effect, Reply, Send, Step
 from paxiom.impl.raft import core
-from paxiom.impl.raft.core import Leader, Raft, RequestVote, Server, Timer
+from paxiom.impl.raft.core import Leader, Raft, RequestVote, Server, Stable, Timer
+from paxiom.impl.requests import Request
 
 # --- messages ---------------------------------------------------------------------------------
 
@@ -46,11 +47,19 @@ class Confirmed:
 
 
 @dataclass(frozen=True, slots=True)
+class ReadId:
+    """The name of a follower's read: its ``number``, and the client's request if it has one."""
+
+    number: int
+    request: Request | None
+
+
+@dataclass(frozen=True, slots=True)
 class ReadIndex:
-    """Follower to leader: a request for a read index for the follower's read ``number``."""
+    """Follower to leader: a request for a read index for one ``read``."""
 
     term: Round
-    number: int
+    read: ReadId
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +67,7 @@ class ReadIndexResponse:
     """The response to ReadIndex, with the read index."""
 
     term: Round
-    number: int
+    read: ReadId
     index: int
 
 
@@ -78,6 +87,13 @@ class PendingRead:
     command: Hashable
     number: int
     index: int | None = None
+
+    @property
+    def id(self) -> ReadId:
+        """The name of this read in a follower's messages, which leave out the operation."""
+        if isinstance(self.command, Request):
+            return ReadId(self.number, replace(self.command, operation=None))
+        return ReadId(self.number, None)
 
 
 @dataclass(frozen=True)
@@ -212,32 +228,58 @@ class ForwardedRead:
     """A follower's read, pending at the leader until its read index can be sent."""
 
     source: NodeId
-    number: int
+    read: ReadId
+
+
+@dataclass(frozen=True)
+class FollowerReadServer(ReadServer):
+    """One server, which knows whether it has ``restarted`` in its current term."""
+
+    restarted: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
 class FollowerReadRaft(ReadIndexRaft):
     """Raft whose followers also serve reads, with a read index from the leader.
 
-    If a message is lost, the response to a later request covers the earlier read, or the client
-    retries. A known limit: a response from before a restart in this term covers new reads too.
+    A read index is valid only for a read that began before the follower asked for it. A follower
+    numbers its reads from 1 again after a restart, so messages also name the client's request.
     """
 
-    def read(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """Follower: request a read index from the leader (OD §6.4)."""
-        leader = self.leader_hint(state)
-        if leader in (None, state.id):
-            return super().read(state, command)
-        server = with_read(state, command, None)
-        return Step(server, (Send(leader, ReadIndex(server.term, server.rounds)),))
+    state: ClassVar[type[Server]] = FollowerReadServer
+
+    # Rules.
+
+    def may_forward(self, server: Server, command: Hashable) -> bool:
+        """After a restart in this term, only a ``Request`` tells a new read from an earlier one."""
+        assert isinstance(server, FollowerReadServer)
+        return isinstance(command, Request) or not server.restarted
+
+    def is_covered_by(self, read: PendingRead, response: ReadIndexResponse) -> bool:
+        """A response covers only the read that it names (OD §6.4)."""
+        return read.index is None and read.id == response.read
 
     def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
         """Only a leader needs confirmation; a follower just waits for its read index."""
         return not isinstance(server.role, Leader) or super().is_confirmed(server, read)
 
-    def is_covered_by(self, read: PendingRead, response: ReadIndexResponse) -> bool:
-        """A response covers every read that started no later than the ReadIndex it answers."""
-        return read.index is None and read.number <= response.number
+    # Events.
+
+    def read(self, state: Server, command: Hashable) -> Step[Server] | None:
+        """Follower: request a read index from the leader (OD §6.4)."""
+        leader = self.leader_hint(state)
+        if leader in (None, state.id) or not self.may_forward(state, command):
+            return super().read(state, command)
+        server = with_read(state, command, None)
+        return Step(server, (Send(leader, ReadIndex(server.term, server.reads[-1].id)),))
+
+    def after_restart(self, node: NodeId, stable: Stable) -> Server:
+        """Remember that responses to forgotten reads may still arrive."""
+        return replace(super().after_restart(node, stable), restarted=True)  # type: ignore[call-arg]
+
+    def step_down(self, server: Server) -> Server:
+        """Forget the restart: the next leader has a higher term."""
+        return replace(super().step_down(server), restarted=False)  # type: ignore[call-arg]
 
     def receive(
         self, state: Server, source: NodeId, message: Message | ReadIndex | ReadIndexResponse
@@ -255,21 +297,33 @@ class FollowerReadRaft(ReadIndexRaft):
         ):
             return None
         if isinstance(message, ReadIndex):
-            request = ForwardedRead(source, message.number)
+            request = ForwardedRead(source, message.read)
             return self.start_round(server, request, self.read_index(server))
+        return self.on_read_index(as_read_server(server), source, message)
+
+    def on_read_index(
+        self, server: ReadServer, leader: NodeId, response: ReadIndexResponse
+    ) -> Step[Server] | None:
+        """Follower: record a read index. If an earlier read still has none, ask for it again."""
         reads = tuple(
-            replace(each, index=message.index) if self.is_covered_by(each, message) else each
-            for each in as_read_server(server).reads
+            replace(read, index=response.index) if self.is_covered_by(read, response) else read
+            for read in server.reads
         )
-        return Step(replace(as_read_server(server), reads=reads))
+        if reads == server.reads:
+            return None
+        server = replace(server, reads=reads)
+        earlier = (read for read in reads if read.number < response.read.number)
+        if skipped := [read for read in earlier if read.index is None]:
+            return Step(server, (Send(leader, ReadIndex(server.term, skipped[-1].id)),))
+        return Step(server)
 
     def serve_read(self, server: Server, read: PendingRead) -> Effect:
         """Reply to the client, or send the read index to the follower."""
         if not isinstance(read.command, ForwardedRead):
             return super().serve_read(server, read)
         assert read.index is not None
-        source, number = read.command.source, read.command.number
-        return Send(source, ReadIndexResponse(server.term, number, read.index))
+        response = ReadIndexResponse(server.term, read.command.read, read.index)
+        return Send(read.command.source, response)
 
     def start_election(
         self, server: Server, request: type[RequestVote] = RequestVote

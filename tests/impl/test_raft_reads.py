@@ -7,7 +7,7 @@ from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import Reply, Send
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import Timer
-from paxiom.impl.raft.reads import FollowerReadRaft, ReadIndexResponse
+from paxiom.impl.raft.reads import FollowerReadRaft
 from support.cluster import Cluster
 
 N1, N2, N3 = NODES = node_ids(3)
@@ -49,20 +49,3 @@ def test_a_confirmation_of_an_earlier_term_does_not_count_for_a_new_read() -> No
     read(cluster, N1, "stale")
 
     assert (N1, Reply("stale")) not in cluster.effects
-
-
-def test_a_known_limit_a_read_index_from_before_a_restart_counts_for_a_new_read() -> None:
-    cluster = Cluster(RAFT)
-    cluster.fire(N1, Timer.ELECTION)
-    cluster.is_lost = lambda send: isinstance(send.message, ReadIndexResponse)
-    read(cluster, N2, "first")
-    delayed = last_send(cluster)
-    restart(cluster, N2)
-    cluster.fire(N1, Timer.HEARTBEAT)
-    cluster.is_lost = lambda send: send.to == N2
-    write(cluster, N1)
-    read(cluster, N2, "stale")
-
-    cluster.take(N2, RAFT.receive(cluster.nodes[N2], N1, delayed.message))
-
-    assert (N2, Reply("stale")) in cluster.effects
