@@ -2,7 +2,7 @@
 # ruff: noqa: D102 - the methods are documented in Monitor
 
 from collections.abc import Callable, Hashable, Iterable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import count, takewhile
 from typing import Any
@@ -22,6 +22,7 @@ from paxiom.model_check.model.events import (
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.consensus import ConsensusHistory
+from paxiom.spec.properties.linearizability import Returned
 from paxiom.spec.properties.raft import RaftReplica
 
 
@@ -227,13 +228,34 @@ def register_operation(command: Read | Write) -> Hashable:
     return linearizability.Read()
 
 
+@dataclass(frozen=True, slots=True)
+class Retry:
+    """The client of a further call: a copy of the read ``request`` that returned ``value``."""
+
+    request: Request
+    value: Hashable
+
+    def __str__(self) -> str:
+        return f"{self.request} (retried)"
+
+
+@dataclass(frozen=True, slots=True)
+class Conflicting:
+    """Two results of one write. No sequential specification returns this."""
+
+    first: Hashable
+    second: Hashable
+
+    def __str__(self) -> str:
+        return f"both {self.first} and {self.second}"
+
+
 class RequestMonitor(Monitor):
     """Records client requests, which may be retried, and their responses.
 
-    A request and its retries are one call, completed by the first response. A different response to
-    a retry is recorded as another call. A retry of a read-only request is also a separate call,
-    since its result may legitimately differ. A known limit: with three copies of one read at a
-    node, a late response to the second may be taken for that to the third, which is a false alarm.
+    All copies of a request are one call, which begins with the first copy. The client may accept
+    any response, so each must be valid for that call. A write takes effect once, so its responses
+    must also be equal. To check two reads, a model needs two requests.
     """
 
     def initial(self) -> linearizability.Calls:
@@ -252,23 +274,28 @@ class RequestMonitor(Monitor):
         assert isinstance(history, linearizability.Calls)
         calls = dict(history.of)
         match event:
-            case Requested(node, Request(client, number, operation) as command):
+            case Requested(command=Request(client, number, operation)):
                 request = Request(client, number)
-                if not read_only(command):
-                    return history if request in calls else history.invoke(request, operation)
-                is_pending = _has_pending_call(history, (request, node))
-                return history if is_pending else history.invoke((request, node), operation)
-            case Emitted(node, Reply(Response(client, number, value))):
+                return history if request in calls else history.invoke(request, operation)
+            case Emitted(effect=Reply(Response(client, number, value))):
                 request = Request(client, number)
-                if read := calls.get((request, node)):
-                    return history if read[-1].result else history.respond((request, node), value)
-                client_calls = calls.get(request, ())
-                if not client_calls or any(
-                    call.result and call.result.value == value for call in client_calls
-                ):
-                    return history
-                if client_calls[-1].result:
-                    history = history.invoke(request, client_calls[0].operation)
-                return history.respond(request, value)
+                return _with_response(history, request, value) if request in calls else history
             case _:
                 return history
+
+
+def _with_response(
+    history: linearizability.Calls, request: Request, value: Hashable
+) -> linearizability.Calls:
+    calls = dict(history.of)
+    (call,) = calls[request]
+    if call.result is None:
+        return history.respond(request, value)
+    first = call.result.value
+    if value == first or isinstance(first, Conflicting):
+        return history
+    if read_only(call.operation):
+        calls[Retry(request, value)] = (replace(call, result=Returned(value)),)
+    else:
+        calls[request] = (replace(call, result=Returned(Conflicting(first, value))),)
+    return replace(history, of=frozenset(calls.items()))

@@ -6,7 +6,7 @@ etcd, PySyncObj, RaftOS and WRaft; see docs/reference/zoo.md.
 """
 
 from collections.abc import Hashable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from paxiom.spec.properties import replicated_log as replication
 from paxiom.spec.properties.replicated_log import (
@@ -27,7 +27,7 @@ from paxiom.spec.properties.replicated_log import (
     stable_committed_prefix,
     state_machine_safety,
 )
-from paxiom.spec.property import Explanation, Subject, always, step
+from paxiom.spec.property import Explanation, Observations, Subject, always, step
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,15 +53,29 @@ class PeerProgress:
 
 @dataclass(frozen=True, slots=True)
 class RaftReplica(replication.LogReplica):
-    """The observation of a node. ``progress`` is None unless the node is a leader."""
+    """The observation of a node. ``progress`` is None unless the node is a leader.
+
+    A ``retired`` node has found its disk empty after a restart, and no longer takes part.
+    """
 
     log: tuple[Entry, ...]
     progress: frozenset[PeerProgress] | None = None
+    retired: bool = field(default=False, kw_only=True)
 
     @property
     def leads(self) -> bool:
         """Whether the node is the leader of its term."""
         return self.progress is not None
+
+    @property
+    def may_campaign(self) -> bool:
+        """Whether the node is allowed to start an election."""
+        return True
+
+    @property
+    def last_entry(self) -> tuple[int, int]:
+        """The term and index of the last entry, by which voters compare logs."""
+        return (self.log[-1].term if self.log else 0), len(self.log)
 
 
 def raft_replica(
@@ -213,6 +227,31 @@ def commits_in_own_term(before: RaftReplica | None, after: RaftReplica | None) -
     if before is None or after is None or not after.leads or after.commit <= before.commit:
         return True
     return after.commit <= len(after.log) and after.log[after.commit - 1].term == after.term
+
+
+# --- availability -------------------------------------------------------------------------------
+
+
+def _retired(names: Names, _: RaftReplica) -> Explanation:
+    return Explanation(f"{names[0]} has retired, but this model was built without disk losses.")
+
+
+@always(Subject.NODE, explain=_retired)
+def no_node_is_retired(replica: RaftReplica) -> bool:
+    """Unless a node has lost its disk, it takes part again after a restart."""
+    return not replica.retired
+
+
+@always(Subject.NODES)
+def some_server_is_electable(replicas: Observations) -> bool:
+    """While all servers run, a quorum would vote for some server that may campaign."""
+    nodes = frozenset(replicas.names)
+
+    def could_win(candidate: RaftReplica) -> bool:
+        voters = (node for node in nodes if replicas[node].last_entry <= candidate.last_entry)
+        return candidate.may_campaign and candidate.is_quorum(frozenset(voters), nodes)
+
+    return None in replicas or any(map(could_win, replicas))
 
 
 # --- leadership transfer ------------------------------------------------------------------------

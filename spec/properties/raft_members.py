@@ -61,17 +61,18 @@ class MemberReplica(raft.RaftReplica):
         """Whether ``some`` are a quorum of the latest configuration."""
         return _majorities(some, self.voters)
 
-    def is_electable(self, group: Mapping[str, Self], nodes: frozenset[str]) -> bool:
-        """Nodes may differ in their configurations, so only that of the latest log counts.
-
-        The node must be a voter, or have been one until a change that it does not know to be
-        committed.
-        """
+    @property
+    def may_campaign(self) -> bool:
+        """It is a voter, or was one until a change that it does not know to be committed."""
         is_committed = not any(isinstance(entry, ConfigEntry) for entry in self.log[self.commit :])
         in_force = self.configurations[-1 if is_committed else -2 :]
+        return any(self.node in voters for each in in_force for voters in each.voters)
+
+    def is_electable(self, group: Mapping[str, Self], nodes: frozenset[str]) -> bool:
+        """Nodes may differ in their configurations, so only that of the latest log counts."""
         return (
-            any(self.node in voters for each in in_force for voters in each.voters)
-            and _last_term_and_index(self) == max(map(_last_term_and_index, group.values()))
+            self.may_campaign
+            and self.last_entry == max(replica.last_entry for replica in group.values())
             and self.is_quorum(frozenset(group), nodes)
         )
 
@@ -82,11 +83,7 @@ def _electable_without(
     """Yield the nodes that could win an election although they lack the entry ``lost``."""
     running = [each for each in replicas if each]
     for candidate in running:
-        possible_voters = {
-            each.node
-            for each in running
-            if _last_term_and_index(each) <= _last_term_and_index(candidate)
-        }
+        possible_voters = {each.node for each in running if each.last_entry <= candidate.last_entry}
         if _majorities(possible_voters, candidate.voters) and not has(candidate, lost):
             yield candidate
 
@@ -95,19 +92,23 @@ def _electable_without(
 class MemberMachine(MemberReplica):
     """A replica with a state machine that records every entry applied.
 
-    ``voters_in_use`` is the configuration from which the node forms its quorums.
+    ``voters_in_use`` is the configuration from which the node forms its quorums. A leader has
+    ``served`` the reads of some confirmation rounds, and each peer has ``confirmed`` a last round.
     """
 
     machine: tuple[raft.Entry, ...] = ()
     voters_in_use: Voters = ()
+    served: frozenset[int] = frozenset()
+    confirmed: frozenset[tuple[Hashable, int]] = frozenset()
+    holds_lease: bool = False
+
+    def confirmers(self, number: int) -> set[Hashable]:
+        """Return the nodes that have confirmed a round of this leader, including the leader."""
+        return {self.node, *(peer for peer, last in self.confirmed if last >= number)}
 
 
 def _majorities(nodes: AbstractSet[Hashable], voters: Voters) -> bool:
     return all(2 * len(nodes & each) > len(each) for each in voters)
-
-
-def _last_term_and_index(replica: MemberReplica) -> tuple[int, int]:
-    return (replica.log[-1].term if replica.log else 0), len(replica.log)
 
 
 def _electable_node_lacks_entry(
@@ -135,6 +136,31 @@ def electable_nodes_are_complete(
 def uses_latest_configuration(replica: MemberMachine) -> bool:
     """A node uses the latest configuration in its log or snapshot."""
     return replica.voters_in_use == replica.voters
+
+
+def _unconfirmed_read(names: Names, before: MemberMachine, after: MemberMachine) -> Explanation:
+    confirmers = ", ".join(sorted(map(str, after.confirmers(max(after.served - before.served)))))
+    return Explanation(
+        f"{names[0]} served a read that only {confirmers} had confirmed, but its latest "
+        f"configuration has the {after.configurations[-1]}."
+    )
+
+
+@step(Subject.NODE, explain=_unconfirmed_read)
+def reads_are_confirmed(before: MemberMachine | None, after: MemberMachine | None) -> bool:
+    """Without a lease, a read is confirmed by a quorum of the leader's latest configuration."""
+    if before is None or after is None:
+        return True
+    served = after.served - before.served
+    return all(_majorities(after.confirmers(number), after.voters) for number in served)
+
+
+@step(Subject.NODE)
+def lease_ends_with_configuration(
+    before: MemberMachine | None, after: MemberMachine | None
+) -> bool:
+    """A leader gives up its lease when the voters change, since new voters have not granted it."""
+    return before is None or after is None or before.voters == after.voters or not after.holds_lease
 
 
 @step(Subject.NODES)

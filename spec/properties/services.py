@@ -7,7 +7,6 @@ Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Sta
 from collections.abc import Hashable
 from dataclasses import dataclass
 
-from paxiom.spec.properties.linearizability import Calls
 from paxiom.spec.property import Explanation, Subject, always, reachable
 
 Names = tuple[Hashable, ...]  # the nodes that a property was evaluated on
@@ -91,21 +90,6 @@ def _replicas_differ(names: Names, one: ServiceReplica, other: ServiceReplica) -
 def replicas_agree(one: ServiceReplica, other: ServiceReplica) -> bool:
     """Two replicas with the same applied index have the same state."""
     return one.index != other.index or one.state == other.state
-
-
-def _responses_differ(calls: Calls) -> Explanation:
-    request, attempts = min((each for each in calls.of if len(each[1]) > 1), key=str)
-    values = [str(call.result.value) for call in attempts if call.result]
-    return Explanation(f"{request} was answered {' and then '.join(values)}.")
-
-
-@always(Subject.HISTORY, explain=_responses_differ)
-def retry_gets_same_response(calls: Calls) -> bool:
-    """A retried request gets the original response.
-
-    The history records an extra call for each response that differs from the first.
-    """
-    return all(len(attempts) == 1 for _, attempts in calls.of)
 
 
 @reachable(Subject.NODE)

@@ -1,6 +1,7 @@
 """Raft in a bounded environment."""
 
-from dataclasses import fields
+from collections.abc import Hashable
+from dataclasses import fields, replace
 from functools import partial
 from typing import Annotated, Any, TypeVar
 
@@ -37,7 +38,7 @@ from paxiom.spec.properties.replicated_log import (
     some_leader,
     termination,
 )
-from paxiom.spec.property import DOWN, Down, Property
+from paxiom.spec.property import DOWN, Property
 
 Observed = TypeVar("Observed", bound=spec.RaftReplica)
 raft_after_gst = partial(after_gst, election_timers=(Timer.ELECTION,), empty_at_gst=True)
@@ -48,15 +49,16 @@ def observe_entry(entry: Entry) -> spec.Entry:
     return spec.Entry(entry.term, entry.command)
 
 
-def replica(server: Server) -> spec.RaftReplica | Down:
-    """Return the part of a server that properties observe. After disk loss it counts as down."""
-    if isinstance(server.role, Retired):
-        return DOWN
+def replica(server: Server) -> spec.RaftReplica:
+    """Return the part of a server that properties observe."""
     log = tuple(map(observe_entry, server.log))
     progress = None
     if isinstance(server.role, Leader):
         progress = frozenset(spec.PeerProgress(p.node, p.next, p.match) for p in server.role.peers)
-    return spec.RaftReplica(server.term, log, server.commit, server.applied, progress)
+    retired = isinstance(server.role, Retired)
+    return spec.RaftReplica(
+        server.term, log, server.commit, server.applied, progress, retired=retired
+    )
 
 
 def server_of(node: Server | Replica) -> Server:
@@ -64,12 +66,14 @@ def server_of(node: Server | Replica) -> Server:
     return node.server if isinstance(node, Replica) else node
 
 
-def with_fields(
-    observed: spec.RaftReplica | Down, cls: type[Observed], **extra: Any
-) -> Observed | Down:
+def observe_unless_retired(observe: Any, node: Server | Replica) -> Hashable:
+    """Observe a server as down once it has retired."""
+    observed: Hashable = DOWN if isinstance(server_of(node).role, Retired) else observe(node)
+    return observed
+
+
+def with_fields(observed: spec.RaftReplica, cls: type[Observed], **extra: Any) -> Observed:
     """Convert the observation of a server to the subclass ``cls``, adding fields."""
-    if isinstance(observed, Down):
-        return observed
     return cls(**{each.name: getattr(observed, each.name) for each in fields(observed)} | extra)
 
 
@@ -172,6 +176,9 @@ class RaftModel(ProtocolModel):
     def build(self) -> Model:
         """Return the safety model, with the liveness and refinement checks that were asked for."""
         model = self.safety_model()
+        if model.faults.disk_losses:
+            model = model.without({spec.no_node_is_retired.name})
+            model = replace(model, observe=partial(observe_unless_retired, model.observe))
         if self.liveness:
             model = self.with_liveness(model)
         return self.with_refinement(model) if self.refinement else model
@@ -183,7 +190,7 @@ class RaftModel(ProtocolModel):
         return Model(
             name=self.model_name,
             protocol=self.server(),
-            properties=(*spec.SAFETY, some_leader, some_commit),
+            properties=(*spec.SAFETY, spec.no_node_is_retired, some_leader, some_commit),
             network=self.network
             or default_network(liveness=self.liveness, refinement=self.refinement),
             faults=self.faults or self.default_faults(),

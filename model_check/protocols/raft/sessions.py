@@ -6,7 +6,7 @@ from functools import reduce
 from typing import Annotated, Any
 
 from paxiom.impl.names import values
-from paxiom.impl.raft import Raft, Retired, Server
+from paxiom.impl.raft import Raft, Server
 from paxiom.impl.raft.snapshots import SnapshotRaft
 from paxiom.impl.requests import Client, Request
 from paxiom.impl.service import Open, Replica, Replicated, Service, Sessions, Table, time_request
@@ -22,7 +22,6 @@ from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import services as spec
 from paxiom.spec.properties.linearizability import linearizable
 from paxiom.spec.properties.replicated_log import applied_in_order
-from paxiom.spec.property import DOWN, Down
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,13 +42,11 @@ class Preloaded:
         return self.service.apply(state, operation)
 
 
-def observe_replica(node: Replica) -> spec.ServiceReplica | Down:
+def observe_replica(node: Replica) -> spec.ServiceReplica:
     """Return the part of a replica that properties observe."""
     server, table = node.server, node.machine
     assert isinstance(server, Server)
     assert isinstance(table, Table)
-    if isinstance(server.role, Retired):
-        return DOWN
     entries = [each.command for each in server.log[0 : node.applied]]
     requests = tuple(
         spec.Sent(each.client, each.number, each.operation)
@@ -103,7 +100,6 @@ class RaftSessionsModel(RaftExtensionModel, fixed=("value_count", "liveness", "r
             properties=(
                 spec.at_most_once,
                 spec.replicas_agree,
-                spec.retry_gets_same_response,
                 linearizable(spec.Queue()),
                 applied_in_order,
                 spec.some_session_expires if self.session_expiries else spec.latest_takes_effect,

@@ -5,15 +5,19 @@ from functools import partial
 from typing import Annotated, Any
 
 from paxiom.impl.protocol import SNAPSHOT
-from paxiom.impl.raft.full import FullRaft
+from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.service import Replica
+from paxiom.model_check.model.environment import Bound
+from paxiom.model_check.model.errors import ModelError, require_counts
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
-from paxiom.model_check.protocols.parameters import LowCapacityFirst
+from paxiom.model_check.protocols.parameters import CAPACITY_ONE, LowCapacityFirst
+from paxiom.model_check.protocols.raft.extensions import clients
+from paxiom.model_check.protocols.raft.extensions.leases import holds_lease
 from paxiom.model_check.protocols.raft.extensions.membership import (
     RaftMembershipModel,
     observe_entry,
@@ -42,34 +46,35 @@ from paxiom.model_check.protocols.raft.model import with_fields
 from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft_members as spec
+from paxiom.spec.properties.leases import no_election_during_lease
 from paxiom.spec.properties.raft import state_machine_matches_log
-from paxiom.spec.properties.services import Queue
-from paxiom.spec.property import Down
 
 
-def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine | Down:
+def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine:
     """Return the part of a server and its state machine that properties observe."""
-    initial_voters = frozenset(protocol.quorum.members)
-    observed = observe_member(
-        initial_voters, replace(node.server, stable=uncompacted(node.server.stable))
-    )
-    voters_in_use = majorities(protocol.members_of(node.server))
+    server, initial_voters = node.server, frozenset(protocol.quorum.members)
+    observed = observe_member(initial_voters, replace(server, stable=uncompacted(server.stable)))
+    served = frozenset(range(1, server.rounds + 1)) - {read.number for read in server.reads}
     return with_fields(
         observed,
         spec.MemberMachine,
         machine=tuple(map(observe_entry, node.machine)),
-        voters_in_use=voters_in_use,
+        voters_in_use=majorities(protocol.members_of(server)),
+        served=served if observed.leads else frozenset(),
+        confirmed=server.confirmed,
+        holds_lease=holds_lease(server),
     )
 
 
-class RaftFullModel(RaftMembershipModel, fixed=("learners", "batch", "noop")):
+class RaftFullModel(RaftMembershipModel, fixed=("noop",)):
     """Raft with the extensions that the runtime uses.
 
-    Combines the models raft-membership, raft-snapshots, raft-pre-vote and raft-transfer. Clients
-    request only configuration changes and leadership transfers.
+    Combines membership changes, snapshots, pre-vote and leadership transfer. ``writers`` and
+    ``readers`` add clients with sessions, which call a register at any node and may retry. The
+    model then also checks linearizability, and the rules for reads and ``leases``.
 
-    Unless a network is specified, it is duplicating. With ``liveness`` or ``refinement``, the
-    default is a lossy network with a capacity of one.
+    Unless a network is specified, it is duplicating. With ``writers``, ``readers``, ``liveness`` or
+    ``refinement``, the default is a lossy network with a capacity of one.
     """
 
     protocol: type[Any] = FullRaft
@@ -88,6 +93,14 @@ class RaftFullModel(RaftMembershipModel, fixed=("learners", "batch", "noop")):
     ] = None
     trailing_entries: TrailingEntries = 0
     requests: Annotated[int, "Maximum number of client requests per node."] = 1
+    writers: Annotated[int, "Number of clients that write.", Limits(0), Vary(0, 1, 2)] = 0
+    readers: Annotated[int, "Number of clients that read.", Limits(0), Vary(0, 1, 2)] = 0
+    leases: Annotated[
+        bool,
+        "Leaders serve reads under leases of three ticks, and clocks are up to one tick apart.",
+        Vary(False, True),
+        Vary(False, for_liveness=True),
+    ] = False
     broken_links: BrokenLinks = None
     network: LowCapacityFirst = None
     liveness: Annotated[
@@ -96,33 +109,57 @@ class RaftFullModel(RaftMembershipModel, fixed=("learners", "batch", "noop")):
     ] = False
 
     def server_class(self) -> type[FullRaft]:
-        """Return ``protocol``, unless it replaces another layer."""
-        return self.protocol if issubclass(self.protocol, FullRaft) else FullRaft
+        """Return ``protocol``, unless it is the default or replaces another layer."""
+        base = FullLeaseRaft if self.leases else FullRaft
+        if self.protocol is FullRaft or not issubclass(self.protocol, FullRaft):
+            return base
+        if issubclass(self.protocol, FullLeaseRaft) != self.leases:
+            raise ModelError(
+                f"{self.model_name}: set leases if and only if {self.protocol.__name__} is a "
+                "subclass of FullLeaseRaft"
+            )
+        return self.protocol
 
     def extra_fields(self) -> dict[str, Any]:
-        """Say when to take a snapshot, and how to send it."""
+        """Say when to take a snapshot and how to send it, and give the terms of a lease."""
         every = self.snapshot_every or (2 if self.liveness else 1)
-        return super().extra_fields() | snapshot_fields(every, self.trailing_entries)
+        lease = {"lease_ticks": 3, "margin": 2} if self.leases else {}
+        return super().extra_fields() | snapshot_fields(every, self.trailing_entries) | lease
 
     def build(self) -> Model:
         """Add the broken links."""
         return with_broken_links(super().build(), self.broken_links)
 
     def safety_model(self) -> Model:
-        """Add transfers, and a state machine that records every entry."""
+        """Add transfers, clients, and a state machine that records every entry."""
         model, server = super().safety_model(), self.server()
-        commands = (*model.commands, TransferLeadership())
+        calls = clients.client_requests(self.writers, self.readers)
+        protocol = EntryRecorder(log=server, service=clients.RecordingRegister(len(calls)))
+        if not issubclass(self.protocol, FullRaft):
+            protocol = with_rules(protocol, self.protocol)
+        properties = [*model.properties, state_machine_matches_log, spec.uses_latest_configuration]
+        bounds = [*model.bounds]
+        if calls:
+            require_counts(self.model_name, 1, requests=self.requests)
+            model = replace(model, network=self.network or CAPACITY_ONE)
+            properties.append(clients.linearizability)
+        if self.readers:
+            properties.append(spec.reads_are_confirmed)
+            # Each copy of a follower's request for a read index starts another round.
+            rounds = max(self.readers, self.requests)
+            bounds.append(Bound(f"read rounds <= {rounds}", lambda server: server.rounds <= rounds))
+        if self.leases:
+            properties += no_election_during_lease, spec.lease_ends_with_configuration
+        commands = (*model.commands, TransferLeadership(), *calls)
         return replace(
             model,
-            protocol=with_rules(EntryRecorder(log=server, service=Queue()), self.protocol),
-            properties=(
-                *model.properties,
-                state_machine_matches_log,
-                spec.uses_latest_configuration,
-            ),
+            protocol=protocol,
+            properties=tuple(properties),
             requests=replace(model.workloads[0], commands=commands) if self.requests else None,
+            monitor=clients.ClientMonitor(observe_entry),
             observe=partial(observe_replica, with_rules(server, FullRaft)),
-            bounds=tuple(map(of_server, model.bounds)),
+            bounds=tuple(map(of_server, bounds)),
+            skew=1 if self.leases else None,
             expected_actions=(
                 f"fire {SNAPSHOT}",
                 "receive InstallSnapshot",

@@ -1,11 +1,11 @@
 """Raft with leader leases, in a bounded environment with clocks."""
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Annotated, Any
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.raft import Candidate
-from paxiom.impl.raft.lease import LeaseRaft
+from paxiom.impl.raft import Candidate, Server
+from paxiom.impl.raft.lease import LeaseRaft, LeaseServer
 from paxiom.impl.raft.pre_vote import PreCandidate
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.impl.service import Replica
@@ -16,15 +16,37 @@ from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE, LeaseMargin, LeaseTicks
-from paxiom.model_check.protocols.raft.extensions.reads import RaftReadsModel
+from paxiom.model_check.protocols.raft.extensions.reads import READERS, RaftReadsModel
+from paxiom.model_check.protocols.raft.model import replica, with_fields
+from paxiom.spec.properties.leases import no_election_during_lease
+from paxiom.spec.properties.raft import RaftReplica
+
+
+@dataclass(frozen=True, slots=True)
+class Leasing(RaftReplica):
+    """The observation of a server that may hold a lease."""
+
+    holds_lease: bool = False
+
+
+def holds_lease(server: Server) -> bool:
+    """Whether a server has time left on a lease, and has not given it up for a transfer."""
+    is_leaving = isinstance(server, TransferServer) and server.leaving
+    return isinstance(server, LeaseServer) and server.lease > 0 and not is_leaving
+
+
+def observe_lease(node: Replica) -> Leasing:
+    """Return the part of a server that properties observe."""
+    return with_fields(replica(node.server), Leasing, holds_lease=holds_lease(node.server))
 
 
 class RaftLeasesModel(RaftReadsModel, fixed=("noop", "liveness")):
     """Raft with local reads under leader leases.
 
-    Extends the raft-reads model with clocks, and checks linearizability. Only the first two servers
-    receive requests and time out. If the protocol has leadership transfer, only the first server
-    times out. Source: Ongaro's thesis, section 6.4.1.
+    Extends the raft-reads model with clocks. Checks linearizability, and that no server is elected
+    during an earlier leader's lease. A leader's first read obtains the lease, so a local read needs
+    two ``requests``. Only the first two servers receive requests and time out. If the protocol has
+    leadership transfer, only the first server times out. Source: Ongaro's thesis, section 6.4.1.
     """
 
     protocol: type[LeaseRaft] = LeaseRaft
@@ -36,7 +58,7 @@ class RaftLeasesModel(RaftReadsModel, fixed=("noop", "liveness")):
         Limits(1),
     ] = 1
     max_log: int = 1
-    requests: Annotated[int, Vary(1, 2, 3)] = 2
+    requests: Annotated[int, Vary(1, 2, 3)] = 1
     noop: bool = False
     network: Network = CAPACITY_ONE
 
@@ -53,9 +75,11 @@ class RaftLeasesModel(RaftReadsModel, fixed=("noop", "liveness")):
         timeouts = restrict_timeouts(candidates[:1] if has_transfer else candidates)
         return replace(
             model,
+            properties=(*model.properties, no_election_during_lease),
+            observe=observe_lease,
             requests=Requests(nodes=candidates, commands=commands, per_node=self.requests),
             bounds=(*model.bounds, timeouts),
-            symmetry=() if has_transfer else (candidates,),
+            symmetry=(READERS,) if has_transfer else (candidates, READERS),
             skew=self.skew,
         )
 

@@ -32,7 +32,6 @@ from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as plain_spec
 from paxiom.spec.properties import raft_members as spec
 from paxiom.spec.properties.replicated_log import some_commit, some_leader
-from paxiom.spec.property import Down
 
 Nodes = tuple[NodeId, ...]
 
@@ -45,7 +44,7 @@ def observe_entry(entry: Entry) -> plain_spec.Entry:
     return observe_command(entry)
 
 
-def observe_member(initial_voters: frozenset[NodeId], server: Server) -> spec.MemberReplica | Down:
+def observe_member(initial_voters: frozenset[NodeId], server: Server) -> spec.MemberReplica:
     """Return the part of a server that properties observe."""
     log = tuple(map(observe_entry, server.log))
     return with_fields(
@@ -147,7 +146,13 @@ class RaftMembershipModel(RaftExtensionModel, fixed=("value_count",)):
         voters, spares = self.names[: self.nodes], self.names[self.nodes :]
         return replace(
             model,
-            properties=(*spec.SAFETY, some_leader, some_commit),
+            properties=(
+                *spec.SAFETY,
+                plain_spec.no_node_is_retired,
+                plain_spec.some_server_is_electable,
+                some_leader,
+                some_commit,
+            ),
             requests=replace(model.workloads[0], commands=self.conf_changes)
             if self.requests
             else None,

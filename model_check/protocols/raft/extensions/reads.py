@@ -17,9 +17,9 @@ from paxiom.model_check.protocols.replicas import of_server
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties.raft import RaftReplica
 from paxiom.spec.properties.replicated_log import applied_in_order
-from paxiom.spec.property import Down, Subject, always_eventually
+from paxiom.spec.property import Subject, always_eventually
 
-WRITER, READER = Client("writer"), Client("reader")
+WRITER, READERS = Client("writer"), (Client("reader1"), Client("reader2"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class Reading(RaftReplica):
     pending_reads: int = 0
 
 
-def observe_reads(node: Replica) -> Reading | Down:
+def observe_reads(node: Replica) -> Reading:
     """Return the part of a server that properties observe."""
     return with_fields(replica(node.server), Reading, pending_reads=len(node.server.reads))
 
@@ -64,7 +64,7 @@ def no_read_waits(replicas: tuple[Reading | None, ...]) -> bool:
 class RaftReadsModel(RaftExtensionModel, fixed=("value_count", "batch", "refinement")):
     """Raft with ReadIndex reads, which bypass the log.
 
-    Checks the linearizability of a register with one writer and one reader. Source: Ongaro's
+    Checks the linearizability of a register with one writer and two readers. Source: Ongaro's
     thesis, section 6.4.
 
     Unless a network is specified, it is duplicating. With ``liveness``, the default is a lossy
@@ -80,7 +80,7 @@ class RaftReadsModel(RaftExtensionModel, fixed=("value_count", "batch", "refinem
         """Put a register on the log."""
         model = super().safety_model()
         writes = (Request(WRITER, 1, Write(each)) for each in self.proposals)
-        commands = (*writes, Request(READER, 1, Read()))
+        commands = (*writes, *(Request(reader, 1, Read()) for reader in READERS))
         return replace(
             model,
             protocol=Replicated(log=model.log_protocol, service=RequestVariable()),
@@ -93,7 +93,7 @@ class RaftReadsModel(RaftExtensionModel, fixed=("value_count", "batch", "refinem
             monitor=LoggedCallMonitor(RequestMonitor()),
             observe=observe_reads,
             bounds=tuple(map(of_server, model.bounds)),
-            symmetry=(self.names,),
+            symmetry=(self.names, READERS),
         )
 
     def with_liveness(self, model: Model) -> Model:

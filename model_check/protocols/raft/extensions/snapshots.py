@@ -31,7 +31,6 @@ from paxiom.model_check.protocols.replicas import of_server
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.properties.services import Queue
-from paxiom.spec.property import Down
 
 Entries = tuple[Hashable, ...]
 TrailingEntries = Annotated[
@@ -122,7 +121,7 @@ class SnapshotMapping(Monitor):
                 return self.mapping.record(history, event)
 
 
-def observe_replica(node: Replica) -> spec.RaftMachine | Down:
+def observe_replica(node: Replica) -> spec.RaftMachine:
     """Return the part of a server and its state machine that properties observe."""
     observed = replica(replace(node.server, stable=uncompacted(node.server.stable)))
     return with_fields(observed, spec.RaftMachine, machine=tuple(map(observe_entry, node.machine)))

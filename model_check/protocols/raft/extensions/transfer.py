@@ -16,10 +16,9 @@ from paxiom.model_check.protocols.raft.model import (
     with_fields,
 )
 from paxiom.spec.properties import raft as spec
-from paxiom.spec.property import Down
 
 
-def observe_transfer(server: TransferServer) -> spec.Transferring | Down:
+def observe_transfer(server: TransferServer) -> spec.Transferring:
     """Return the part of a server that properties observe."""
     fields = {"name": server.id, "leaving": server.leaving, "transferee": server.transferee}
     return with_fields(replica(server), spec.Transferring, **fields)

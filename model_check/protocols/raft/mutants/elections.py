@@ -252,3 +252,11 @@ class KeepsVotesOfLostElection(Raft):
         if isinstance(server.role, Candidate):
             return Step(replace(step.state, role=server.role), step.effects)
         return step
+
+
+@mutant(raft, "no node is retired", nodes=1, terms=1, requests=0, faults=CRASH)
+class StartsWithoutWriting(Raft):
+    """A new server writes nothing, so after an early crash it believes that its disk is lost."""
+
+    def start(self, node: NodeId) -> Step[Server]:
+        return Step(self.state(node))

@@ -1,13 +1,24 @@
 """Mutants of ReadIndex and of leader leases in Raft. Most of them serve a stale read."""
 
+from dataclasses import replace
+from typing import Any
+
 from paxiom.impl.names import NodeId
 from paxiom.impl.raft import Leader, RequestVote, Server
+from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.lease import LeaseRaft, LeaseServer, LeaseTransferRaft
-from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft, ReadServer
+from paxiom.impl.raft.reads import (
+    FollowerReadRaft,
+    PendingRead,
+    ReadIndexRaft,
+    ReadIndexResponse,
+    ReadServer,
+)
 from paxiom.impl.raft.transfer import TransferServer
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
+from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 
@@ -57,6 +68,46 @@ class ReadsBeforeApplying(FollowerReadRaft):
         return read.index is not None
 
 
+FOLLOWER_READS: dict[str, Any] = {
+    "nodes": 2,
+    "terms": 1,
+    "max_log": 1,
+    "noop": False,
+    "requests": 2,
+    "network": CAPACITY_ONE,
+}
+
+
+@mutant(raft_reads, "linearizability", **FOLLOWER_READS)
+class SharesReadIndex(FollowerReadRaft):
+    """A follower also uses a read index for the reads that began after it asked for the index."""
+
+    def is_covered_by(self, read: PendingRead, response: ReadIndexResponse) -> bool:
+        return read.index is None
+
+
+@mutant(raft_reads, "linearizability", faults=Faults(crashes=1), **FOLLOWER_READS)
+class MatchesReadsByNumber(FollowerReadRaft):
+    """A follower recognises a response by the number of its read, which repeats after a restart.
+
+    (an earlier version of this project)
+    """
+
+    def is_covered_by(self, read: PendingRead, response: ReadIndexResponse) -> bool:
+        return read.index is None and read.number == response.read.number
+
+
+@mutant(raft_full, "reads are confirmed", nodes=1, readers=1, requests=2)
+class ConfirmsWithOldConfiguration(FullRaft):
+    """A leader confirms a read with a quorum of an earlier configuration.
+
+    (similar to an earlier version of this project)
+    """
+
+    def is_confirmed(self, server: ReadServer, read: PendingRead) -> bool:
+        return super().is_confirmed(replace(server, applied=server.last_index), read)
+
+
 @mutant(
     raft_reads,
     "no read waits",
@@ -74,12 +125,12 @@ class WritesNoNoop(ReadIndexRaft):
     """
 
 
-@mutant(raft_leases, "linearizability", skew=2)
+@mutant(raft_leases, "no election during lease", skew=2)
 class SkewExceedsMargin(LeaseRaft):
     """Clock skew exceeds what the margin allows for (tikv/tikv#964; etcd-io/etcd#8450)."""
 
 
-@mutant(raft_leases, "linearizability")
+@mutant(raft_leases, "no election during lease")
 class NoMargin(LeaseRaft):
     """A leader uses its lease for the full duration, with no margin for clock skew.
 
@@ -101,7 +152,7 @@ class LeaseLastsUntilItStepsDown(LeaseRaft):
         return isinstance(server.role, Leader)
 
 
-@mutant(raft_leases, "linearizability")
+@mutant(raft_leases, "no election during lease")
 class VotesDuringLease(LeaseRaft):
     """A server votes for another candidate before the lease that it granted has expired."""
 
@@ -109,7 +160,7 @@ class VotesDuringLease(LeaseRaft):
         return ReadIndexRaft.may_grant_vote(self, server, candidate, request)
 
 
-@mutant(raft_leases, "linearizability")
+@mutant(raft_leases, "no election during lease")
 class CampaignsDuringLease(LeaseRaft):
     """A server votes for itself before the lease that it granted has expired."""
 
@@ -117,7 +168,7 @@ class CampaignsDuringLease(LeaseRaft):
         return True
 
 
-@mutant(raft_leases, "linearizability", faults=Faults(crashes=1))
+@mutant(raft_leases, "no election during lease", faults=Faults(crashes=1))
 class ForgetsGrant(LeaseRaft):
     """A restarted server votes at once, although a lease that it granted may still be valid."""
 
@@ -136,7 +187,7 @@ class ReadsDuringTransfer(LeaseTransferRaft):
         return LeaseRaft.holds_lease(self, server)
 
 
-@mutant(raft_leases, "linearizability", requests=3, skew=None)
+@mutant(raft_leases, "no election during lease", requests=2, skew=None)
 class ResumesAfterTimeoutNow(LeaseTransferRaft):
     """A leader aborts a transfer and serves reads, although its TimeoutNow is still in flight.
 
@@ -145,3 +196,21 @@ class ResumesAfterTimeoutNow(LeaseTransferRaft):
 
     def may_resume(self, server: TransferServer) -> bool:
         return True
+
+
+@mutant(
+    raft_full,
+    "lease ends with configuration",
+    spare=0,
+    add=0,
+    remove=1,
+    snapshot_every=3,
+    readers=1,
+    requests=2,
+    leases=True,
+)
+class KeepsLeaseAfterChange(FullLeaseRaft):
+    """A leader keeps a lease that only the voters of an earlier configuration have granted."""
+
+    def lease_after_change(self, server: LeaseServer) -> LeaseServer:
+        return server

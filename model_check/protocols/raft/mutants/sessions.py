@@ -79,7 +79,7 @@ class StartsNewSession(Sessions):
         return table.sessions.get(client, Session(Response(client, 0, None), table.time))
 
 
-@mutant(raft_sessions, "retry gets same response", nodes=1, terms=1, requests=2)
+@mutant(raft_sessions, "linearizability", nodes=1, terms=1, requests=2)
 class CachesNoResponses(Sessions):
     """A retried request gets a different response than the original did.
 
