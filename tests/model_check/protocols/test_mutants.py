@@ -77,7 +77,7 @@ def test_a_mutant_derives_from_the_protocol_of_its_model_or_a_known_variant() ->
 
     assert variants == {
         *("CatchUpPaxos", "EmptyHeartbeats", "FollowerReadRaft", "LeaseTransferRaft"),
-        *("Replicated", "TwoPhaseHotStuff"),
+        *("FullLeaseRaft", "Replicated", "TwoPhaseHotStuff"),
         *("AnnouncesCommit", "TransferRaft"),
     }
 

@@ -83,6 +83,7 @@ class RaftFullModel(RaftMembershipModel, fixed=("noop",)):
         int, "Number of spare servers that a configuration change adds.", Vary(1, 0, 2)
     ] = 1
     remove: Annotated[int, "Number of initial voters that a configuration change removes."] = 0
+    learners: Annotated[bool, "Also allow spare servers to be added as learners."] = False
     terms: Annotated[int, "Maximum number of terms."] = 1
     snapshot_every: Annotated[
         int | None,

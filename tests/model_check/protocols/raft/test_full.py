@@ -1,18 +1,18 @@
 """Raft's extensions are correct in combination."""
 
+from collections.abc import Hashable
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
 import pytest
 
-from paxiom.impl.quorum import majority
+from paxiom import ModelError, Reply, Step, check
+from paxiom.impl.raft import Server
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
-from paxiom.impl.raft.transfer import TransferLeadership
-from paxiom.impl.requests import ConfChange
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
@@ -33,45 +33,72 @@ def test_a_server_joins_by_a_snapshot() -> None:
     assert_holds(raft_full(network=CAPACITY_ONE))
 
 
-def with_reads(members: int, nodes: int, **bounds: Any) -> Any:
-    """Return FullRaft with a register. Clients write, read, transfer and reconfigure."""
-    full: Any = partial(FullRaft, snapshot_every=1, trailing_entries=0)
-    made: Any = raft_reads(protocol=full, nodes=nodes, requests=2, network=CAPACITY_ONE, **bounds)
-    first, new = made.nodes[:members], frozenset(made.nodes[members:])
-    change = ConfChange(add=new) if new else ConfChange(remove=frozenset(first[-1:]))
-    log = replace(made.protocol.log, quorum=majority(first))
-    asked = replace(made.workloads[0], commands=(*made.commands, TransferLeadership(), change))
-    return replace(made, protocol=replace(made.protocol, log=log), requests=asked, symmetry=())
+CRASH = Faults(crashes=1)
+TWO_VOTERS = {"nodes": 2, "spare": 0, "add": 0}
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("members", "bounds"),
+    "bounds",
     [
-        pytest.param(1, {"terms": 1, "max_log": 3}, id="one joins"),
-        pytest.param(2, {"terms": 1, "max_log": 2}, id="one leaves", marks=pytest.mark.slow),
+        pytest.param({"max_log": 3, "requests": 2, "faults": CRASH}, id="one joins, one restarts"),
         pytest.param(
-            1, {"terms": 2, "max_log": 3}, id="one joins and leads", marks=pytest.mark.slow
+            {"requests": 2, "faults": CRASH, "leases": True, "snapshot_every": 3},
+            id="the same with leases",
         ),
-        pytest.param(2, {"terms": 2, "max_log": 2}, id="leader leaves", marks=pytest.mark.slow),
+        pytest.param(
+            {"max_log": 3, "requests": 2, "terms": 2},
+            id="one joins and leads",
+            marks=pytest.mark.slow,
+        ),
+        pytest.param(
+            {**TWO_VOTERS, "remove": 1, "requests": 2}, id="one leaves", marks=pytest.mark.slow
+        ),
     ],
 )
-def test_reads_of_full_raft_are_linearizable(members: int, bounds: dict[str, Any]) -> None:
-    assert_holds(with_reads(members, nodes=2, **bounds))
+def test_clients_write_and_read_while_the_members_change(bounds: dict[str, Any]) -> None:
+    assert_holds(raft_full(**{"nodes": 1, "writers": 1, "readers": 1} | bounds))
+
+
+class ReadsLocally(FullRaft):
+    """A server answers a read from its state machine at once."""
+
+    def read(self, state: Server, command: Hashable) -> Step[Server]:
+        return Step(state, (Reply(command),))
+
+
+def test_a_stale_read_at_any_node_violates_linearizability() -> None:
+    model = raft_full(protocol=ReadsLocally, nodes=1, writers=1, readers=1)
+
+    assert check(model).violated == "linearizability"
+
+
+def test_the_ranges_combine_clients_leases_restarts_and_changes() -> None:
+    options = "--remove 1 --writers 2 --readers 2 --leases --crashes 1"
+    space = Space(raft_full)
+    wanted = space.parse(options).items()
+    settings = [setting for axis in space.axes for setting in axis.settings]
+
+    assert all(dict([option]) in settings for option in wanted)
+
+
+def test_leases_are_refused_for_a_variant_that_lacks_them() -> None:
+    with pytest.raises(ModelError, match="ReadsLocally is a subclass of FullLeaseRaft"):
+        raft_full(protocol=ReadsLocally, leases=True)
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize("leases", [False, True])
 @pytest.mark.parametrize("walks", [10, pytest.param(3_000, marks=pytest.mark.slow)])
-def test_nothing_is_found_at_random_beyond_these_bounds(walks: int) -> None:
+def test_nothing_is_found_at_random_beyond_these_bounds(walks: int, *, leases: bool) -> None:
     """Three servers, of which one may crash, and a fourth; several terms and snapshots."""
-    large: dict[str, Any] = {"nodes": 3, "terms": 3, "max_log": 5, "requests": 2}
-    for model in (
-        raft_full(**large, faults=Faults(crashes=1), network=CAPACITY_ONE),
-        with_reads(members=3, nodes=4, terms=3, max_log=5),
-    ):
-        found = simulate(model, walks=walks, depth=120)
-        assert found.violation is None
-        assert found.examples
+    model = raft_full(
+        nodes=3, terms=3, max_log=5, requests=2, writers=2, readers=2, leases=leases, faults=CRASH
+    )
+    found = simulate(model, walks=walks, depth=120)
+
+    assert found.violation is None
+    assert found.examples
 
 
 @pytest.mark.thorough

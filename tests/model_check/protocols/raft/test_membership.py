@@ -5,10 +5,12 @@ from typing import Any
 
 import pytest
 
-from paxiom.impl.raft import Raft, Server
+from paxiom import Requests, Subject, always, step
+from paxiom.impl.raft import Candidate, Follower, Leader, Raft, Server
 from paxiom.impl.raft.membership import Membership
-from paxiom.impl.requests import ConfChange
+from paxiom.impl.requests import DONE, ConfChange, Rejection
 from paxiom.model_check.model.environment import Faults
+from paxiom.model_check.protocols.parameters import LOW_CAPACITY
 from paxiom.model_check.protocols.raft.extensions.membership import (
     raft_membership,
     tolerates_new_voters,
@@ -43,6 +45,70 @@ def test_a_server_is_added_though_another_crashes() -> None:
 @pytest.mark.thorough
 def test_a_server_may_begin_as_a_learner() -> None:
     assert_holds(raft_membership(nodes=2, learners=True, requests=2, terms=1, max_log=3))
+
+
+class StepsDownWhileOutgoing(Membership):
+    """An outgoing voter steps down once the joint configuration is committed."""
+
+    def is_removed(self, server: Server) -> bool:
+        is_voter = server.id in self.members_of(server).voters
+        return not is_voter and self.is_configuration_committed(server)
+
+
+class ReportsSuccessEarly(Membership):
+    """A new leader reports a change as done once the joint configuration is committed."""
+
+    def rejection(self, state: Server, change: ConfChange) -> Rejection | None:
+        members = self.members_of(state)
+        is_done = members.after(change).voters == members.voters
+        if is_done and self.is_configuration_committed(state):
+            return DONE
+        return super().rejection(state, change)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("protocol", "violated"),
+    [
+        (Membership, None),
+        (StepsDownWhileOutgoing, "a voter that wins leads"),
+        (ReportsSuccessEarly, "done means not joint"),
+    ],
+)
+def test_a_new_leader_inherits_a_committed_joint_configuration(
+    protocol: type[Membership], violated: str | None
+) -> None:
+    """These rules concern a role and an answer that the built-in model does not observe."""
+    model = raft_membership(
+        protocol=protocol, spare=0, add=0, remove=2, max_log=3, network=LOW_CAPACITY
+    )
+    raft: Any = model.protocol
+
+    @step(Subject.NODE)
+    def a_voter_that_wins_leads(before: Server, after: Server) -> bool:
+        has_resigned = isinstance(before.role, Candidate) and after.role == Follower()
+        is_joint = bool(raft.members_of(after).outgoing)
+        return not (has_resigned and before.term == after.term and is_joint)
+
+    @always(Subject.NODE)
+    def done_means_not_joint(server: Server) -> bool:
+        is_done = isinstance(server.role, Leader) and raft.rejection(server, ConfChange()) == DONE
+        return not (is_done and raft.members_of(server).outgoing)
+
+    first, second, _ = model.nodes
+    change = ConfChange(remove=frozenset({first, second}))
+    result = explore(
+        replace(
+            model,
+            properties=(a_voter_that_wins_leads, done_means_not_joint),
+            requests=Requests(nodes=(first,), commands=(change,)),
+            observe=lambda server: server,
+            symmetry=(),
+        )
+    )
+
+    assert not result.stopped
+    assert (result.violation and result.violation.name) == violated
 
 
 class ForgetsThatItWasAdded(Membership):

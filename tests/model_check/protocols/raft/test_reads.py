@@ -1,33 +1,69 @@
 """ReadIndex and lease reads are linearizable, and each of their rules is needed."""
 
+from collections.abc import Hashable
+from dataclasses import replace
+
 import pytest
 
-from paxiom.impl.raft import Raft
-from paxiom.impl.raft.lease import LeaseRaft, LeaseTransferRaft
-from paxiom.impl.raft.reads import ReadIndexRaft
+from paxiom import Reply, Requests, Step, check
+from paxiom.impl.protocol import Effect
+from paxiom.impl.raft import Raft, Server
+from paxiom.impl.raft.lease import LeaseRaft
+from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
-from support.agreement import both_hold, no_violation
-from support.mutants import assert_holds, explore, killed, rules
+from paxiom.model_check.protocols.raft.mutants.reads import FOLLOWER_READS
+from support.agreement import both_hold
+from support.mutants import assert_holds, killed, rules
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
+@pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
+def test_local_reads_under_leases_are_linearizable(nodes: int) -> None:
+    assert_holds(raft_leases(nodes=nodes, requests=2))
+
+
+class PlainCommands(FollowerReadRaft):
+    """Hides the client's request from the protocol, which can then name a read only by number."""
+
+    def read(self, state: Server, command: Hashable) -> Step[Server] | None:
+        return super().read(state, (command,))
+
+    def serve_read(self, server: Server, read: PendingRead) -> Effect:
+        if isinstance(read.command, tuple):
+            return Reply(*read.command)
+        return super().serve_read(server, read)
+
+
+class ForwardsAfterRestart(PlainCommands):
+    """A restarted follower asks for a read index under a number that it may have used before."""
+
+    def may_forward(self, server: Server, command: Hashable) -> bool:
+        return True
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize(
-    "model",
-    [
-        raft_leases(),
-        raft_leases(
-            requests=1, faults=Faults(crashes=1)
-        ),  # with two, over a hundred million states
-        raft_leases(protocol=LeaseTransferRaft, requests=3, skew=None),
-    ],
-    ids=["clocks", "a crash", "transfers"],
+    ("protocol", "verdict"), [(PlainCommands, "HOLDS"), (ForwardsAfterRestart, "VIOLATED")]
 )
-def test_reads_under_leases_are_linearizable(model: Model) -> None:
-    assert no_violation(explore(model))
+def test_plain_commands_at_a_follower_that_restarts(
+    protocol: type[PlainCommands], verdict: str
+) -> None:
+    model = raft_reads(protocol=protocol, **FOLLOWER_READS)
+    (leader, follower), (write, *reads) = model.nodes, model.commands
+    model = replace(
+        model,
+        requests=(
+            Requests(nodes=(leader,), commands=(write, reads[0]), per_node=2),
+            Requests(nodes=(follower,), commands=tuple(reads), per_node=2),
+        ),
+        faults=Faults(crashes=1, nodes=(follower,)),
+        symmetry=(),
+    )
+
+    assert check(model).verdict.name == verdict
 
 
 def test_every_rule_has_a_mutant() -> None:
