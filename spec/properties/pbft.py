@@ -12,7 +12,7 @@ from paxiom.spec.properties.replicated_log import (
     some_commit,
     state_machine_safety,
 )
-from paxiom.spec.property import Property, Subject, always, eventually
+from paxiom.spec.property import Property, Subject, always, eventually, step
 
 Executed = tuple[Hashable, ...]
 
@@ -28,6 +28,12 @@ def same_order(one: Executed, other: Executed) -> bool:
 def executed_once(executed: Executed) -> bool:
     """No honest replica executes a request twice."""
     return len(set(executed)) == len(executed)
+
+
+@step(Subject.NODE)
+def execution_is_final(before: Executed | None, after: Executed | None) -> bool:
+    """No honest replica undoes a request that it has executed."""
+    return before is None or after is None or after[: len(before)] == before
 
 
 def termination_of(requests: Iterable[Hashable]) -> Property:
@@ -46,6 +52,7 @@ PROPERTIES = (
     state_machine_safety,
     same_order,
     executed_once,
+    execution_is_final,
     applied_was_requested,
     applied_in_order,
     some_commit,

@@ -2,9 +2,17 @@
 
 from dataclasses import replace
 
-from paxiom.impl.byzantine.pbft import Executed, Pbft, Propose, Replica, Stable, ViewChange
+from paxiom.impl.byzantine.pbft import (
+    Committed,
+    Executed,
+    Pbft,
+    Propose,
+    Replica,
+    Stable,
+    ViewChange,
+)
 from paxiom.impl.names import NodeId, node_ids
-from paxiom.impl.protocol import Restore, Send, Step
+from paxiom.impl.protocol import Apply, Reply, Restore, Send, Step
 from paxiom.impl.quorum import byzantine
 from paxiom.impl.requests import Client, Request
 
@@ -12,10 +20,15 @@ N1, N2, N3, N4 = NODES = node_ids(4)
 A, B = Request(Client("c"), 1), Request(Client("d"), 1)
 PBFT = Pbft(nodes=NODES, quorum=byzantine(NODES).first, weak=byzantine(NODES).shared)
 ALONE = Replica(N4, frozenset({A}), view=1, active=False)
+FIRST, SECOND = Committed(0, 1, A), Committed(0, 2, B)
 
 
 def report(view: int) -> ViewChange:
     return ViewChange(view, Stable(), frozenset())
+
+
+def answer(*committed: Committed) -> Executed:
+    return Executed(Stable(), frozenset(committed))
 
 
 def after(state: Replica, *received: tuple[NodeId, Executed | ViewChange]) -> Step[Replica]:
@@ -38,28 +51,32 @@ def test_a_new_primary_proposes_every_request_that_it_knows() -> None:
 
 
 def test_only_a_replica_that_waits_for_nothing_answers_a_report() -> None:
-    idle = Replica(N2, executed=1, state=(A,))
+    idle = Replica(N2, executed=1, state=(A,), committed=frozenset({FIRST}))
 
-    assert after(idle, (N4, report(1))).effects == (Send(N4, Executed(1, (A,))),)
+    assert after(idle, (N4, report(1))).effects == (Send(N4, answer(FIRST)),)
     assert after(replace(idle, waiting=frozenset({B})), (N4, report(1))).effects == ()
 
 
-def test_a_replica_catches_up_with_equal_states_from_two_others() -> None:
-    step = after(ALONE, (N1, Executed(1, (A,))), (N2, Executed(1, (A,))))
+def test_a_replica_executes_what_a_certificate_shows_to_be_committed() -> None:
+    step = after(ALONE, (N1, answer(FIRST)))
 
-    assert step.effects == (Restore(1, (A,)),)
+    assert step.effects == (Apply(1, A, 0), Reply(A))
     assert not PBFT.timers(step.state)
 
 
-def test_one_replica_cannot_make_another_catch_up() -> None:
-    assert after(ALONE, (N1, Executed(1, (A,))), (N1, Executed(2, (A,)))).effects == ()
-    assert after(ALONE, (N1, Executed(2, (A, B))), (N2, Executed(2, (B, A)))).effects == ()
+def test_a_replica_catches_up_from_a_checkpoint_and_the_slots_after_it() -> None:
+    step = after(ALONE, (N1, Executed(Stable(1, (A,)), frozenset({SECOND}))))
+
+    assert step.effects == (Restore(1, (A,)), Apply(2, B, 0), Reply(B))
 
 
-def test_an_overstated_slot_is_not_believed() -> None:
-    step = after(ALONE, (N1, Executed(1, (A,))), (N2, Executed(9, (A,))))
+def test_an_incomplete_certificate_is_not_believed() -> None:
+    assert PBFT.receive(ALONE, N1, answer(replace(FIRST, complete=False))) is None
+    assert PBFT.receive(ALONE, N1, Executed(Stable(1, (A,), complete=False), frozenset())) is None
 
-    assert step.effects == (Restore(1, (A,)),)
+
+def test_catching_up_skips_no_slot() -> None:
+    assert PBFT.receive(ALONE, N1, answer(SECOND)) is None
 
 
 def test_only_the_latest_view_of_each_replica_is_kept() -> None:

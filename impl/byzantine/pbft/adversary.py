@@ -7,6 +7,7 @@ from itertools import combinations, permutations, product
 from paxiom.impl.byzantine.pbft.core import (
     Checkpoint,
     Commit,
+    Committed,
     Entry,
     Executed,
     Message,
@@ -69,11 +70,9 @@ class Pbft(ViewChanges):
             )
 
     def _answers(self) -> Iterator[Executed]:
-        """Yield each order of all requests, at any slot; no other state is counted."""
-        if self.views == 1 or self.slots < len(self.initial_requests):
-            return  # no correct replica answers
-        for slot in range(1, self.slots + 1):
-            yield from (Executed(slot, each) for each in permutations(self.initial_requests))
+        """Yield answers with an incomplete certificate."""
+        for slot, request in product(range(1, self.slots + 1), self.initial_requests):
+            yield Executed(Stable(), frozenset({Committed(0, slot, request, complete=False)}))
 
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message

@@ -18,12 +18,13 @@ Departures. A signature is represented by the sender's name, and messages carry 
 instead of their digests. A certificate records only whether its signatures are ``complete``;
 signatures cannot be forged. A replica does not buffer a message that arrives early, so such a
 message must be delivered again. Clients send their requests to all replicas. Timeouts have no
-duration: a timer may fire at any time.
+duration: a timer may fire at any time. Unlike in PBFT 4.5.2, the timer for a new view runs without
+2f+1 reports, and a replica whose timer runs does not join f+1 others before it fires.
 
 Three rules are added, so that every correct replica executes every request. A new primary proposes
 the requests that it knows, without waiting for their clients to retry. The primary has a timer too.
-A replica that has left its view alone gets the state from f+1 others; as published, it waits for a
-view change or a checkpoint that may never come.
+A replica that has left its view alone is sent the certificates of what it has missed; as published,
+it waits for a view change or a checkpoint that may never come.
 
 Left out: message authentication codes, and the optimisations of section 5.
 """
@@ -100,6 +101,16 @@ class Prepared:
 
 
 @dataclass(frozen=True, slots=True)
+class Committed:
+    """A commit certificate; ``complete`` if it has 2f+1 matching COMMITs."""
+
+    view: Round
+    slot: int
+    request: Proposal
+    complete: bool = True
+
+
+@dataclass(frozen=True, slots=True)
 class ViewChange:
     """To all: the sender has left all views below ``view``, and reports its certificates."""
 
@@ -130,10 +141,10 @@ class Propose:
 
 @dataclass(frozen=True, slots=True)
 class Executed:
-    """The answer to a report: the sender waits for no request, and has this state at this slot."""
+    """The answer to a report: the certificates of all that the sender has executed."""
 
-    slot: int
-    state: State
+    stable: Stable
+    committed: frozenset[Committed]
 
 
 Message = PrePrepare | Prepare | Commit | Checkpoint | ViewChange | NewView | Propose | Executed
@@ -178,13 +189,13 @@ class Replica:
     active: bool = True
     log: frozenset[Entry] = frozenset()
     prepared: frozenset[Prepared] = frozenset()  # the latest certificate per slot above ``stable``
+    committed: frozenset[Committed] = frozenset()  # one per executed slot above ``stable``
     executed: int = 0  # the last slot executed
     state: State = ()
     stable: Stable = Stable()
     checkpoints: frozenset[tuple[NodeId, Checkpoint]] = frozenset()
     reports: Reports = frozenset()  # for the view that this replica will start as primary
     ahead: frozenset[tuple[NodeId, Round]] = frozenset()  # who is in a later view, and in which
-    answers: frozenset[tuple[NodeId, Executed]] = frozenset()  # to this replica's reports
 
 
 def entry_at(replica: Replica, slot: int) -> Entry | None:
@@ -225,6 +236,10 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         """Execute a request only if it is newer than its client's last executed one (PBFT 4.1)."""
         return request.number > last_number(replica.state, request.client)
 
+    def still_waiting(self, replica: Replica) -> frozenset[Request]:
+        """Wait for a request until it or a later one of its client is executed (PBFT 4.1)."""
+        return frozenset(request for request in replica.waiting if self.is_new(replica, request))
+
     # Rules: agreement on a slot.
 
     def is_in_window(self, replica: Replica, slot: int) -> bool:
@@ -264,6 +279,10 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
     def is_stable(self, senders: frozenset[NodeId]) -> bool:
         """A checkpoint is stable once 2f+1 replicas have the same state (PBFT 4.3)."""
         return self.quorum.is_quorum(senders)
+
+    def may_restore(self, replica: Replica, stable: Stable) -> bool:
+        """Take the state of a stable checkpoint only if its slot is not executed (PBFT 4.3)."""
+        return stable.slot > replica.executed
 
     # Events.
 
@@ -314,6 +333,7 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         """Accept the primary's proposal, and broadcast PREPARE (PBFT 4.2)."""
         if (
             source != self.primary(proposal.view)
+            or proposal.request is None  # no client has signed it
             or not self.takes_part_in(replica, proposal.view)
             or not self.is_in_window(replica, proposal.slot)
             or not self.may_accept(replica, proposal)
@@ -373,23 +393,28 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         return Step(step.state, (*effects, *step.effects))
 
     def execute(self, replica: Replica) -> Step[Replica]:
-        """Execute committed entries in order, and reply to the clients (PBFT 4.2)."""
+        """Execute committed entries in order (PBFT 4.2)."""
         effects: list[Effect] = []
         while ready := [each for each in replica.log if self.may_execute(replica, each)]:
             entry = min(ready, key=lambda each: each.slot)
-            effects.append(Apply(entry.slot, entry.request, replica.view))
-            replica = replace(replica, executed=entry.slot)
-            if entry.request is not None and self.is_new(replica, entry.request):
-                replica = replace(
-                    replica,
-                    state=(*replica.state, entry.request),
-                    waiting=replica.waiting - {entry.request},
-                )
-                effects.append(Reply(entry.request))
-            if entry.slot % self.interval == 0:
-                step = self.take_checkpoint(replica)
-                replica, effects = step.state, [*effects, *step.effects]
+            step = self.execute_slot(replica, Committed(entry.view, entry.slot, entry.request))
+            replica, effects = step.state, [*effects, *step.effects]
         return Step(replica, tuple(effects))
+
+    def execute_slot(self, replica: Replica, proof: Committed) -> Step[Replica]:
+        """Execute one slot, reply to the client, and take a checkpoint if due (PBFT 4.2, 4.3)."""
+        effects: list[Effect] = [Apply(proof.slot, proof.request, proof.view)]
+        replica = replace(replica, executed=proof.slot, committed=replica.committed | {proof})
+        if proof.request is not None and self.is_new(replica, proof.request):
+            replica = self.with_state(replica, (*replica.state, proof.request))
+            effects.append(Reply(proof.request))
+        step = self.take_checkpoint(replica) if proof.slot % self.interval == 0 else Step(replica)
+        return Step(step.state, (*effects, *step.effects))
+
+    def with_state(self, replica: Replica, state: State) -> Replica:
+        """Change the state of the service, and with it the requests that the replica waits for."""
+        after = replace(replica, state=state)
+        return replace(after, waiting=self.still_waiting(after))
 
     # Checkpoints.
 
@@ -423,25 +448,20 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         """Discard the log up to a stable checkpoint, and fetch its state if needed (PBFT 4.3)."""
         if stable.slot <= replica.stable.slot:
             return Step(replica)
-        restored = self.restore(replica, stable.slot, stable.state)
         after = replace(
-            restored.state,
+            replica,
             stable=stable,
             log=frozenset(each for each in replica.log if each.slot > stable.slot),
             prepared=frozenset(cert for cert in replica.prepared if cert.slot > stable.slot),
+            committed=frozenset(cert for cert in replica.committed if cert.slot > stable.slot),
             checkpoints=frozenset(
                 checkpoint for checkpoint in replica.checkpoints if checkpoint[1].slot > stable.slot
             ),
         )
-        return Step(after, restored.effects)
-
-    def restore(self, replica: Replica, slot: int, state: State) -> Step[Replica]:
-        """Continue from the state at a slot, unless that slot is already executed."""
-        if slot <= replica.executed:
-            return Step(replica)
-        waiting = replica.waiting - frozenset(state)
-        after = replace(replica, executed=slot, state=state, waiting=waiting)
-        return Step(after, (Restore(slot, state),))
+        if not self.may_restore(replica, stable):
+            return Step(after)
+        after = replace(self.with_state(after, stable.state), executed=stable.slot)
+        return Step(after, (Restore(stable.slot, stable.state),))
 
     # Views.
 

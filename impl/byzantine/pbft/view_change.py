@@ -58,6 +58,10 @@ class ViewChanges(NormalCase):
             each.complete and each.view < report.view for each in report.prepared
         )
 
+    def is_report_for(self, report: ViewChange, view: int) -> bool:
+        """Accept a NEW-VIEW only if each report is for the view that it starts (PBFT 4.4)."""
+        return report.view == view
+
     def may_start_view(self, senders: frozenset[NodeId]) -> bool:
         """Start a view with the reports of 2f+1 replicas, including this one (PBFT 4.4)."""
         return self.quorum.is_quorum(senders)
@@ -81,12 +85,12 @@ class ViewChanges(NormalCase):
     # Rules: catching up.
 
     def answer_report(self, replica: Replica) -> Executed | None:
-        """Send the state to a replica that still waits, as in a state transfer (PBFT 4.3)."""
-        return Executed(replica.executed, replica.state)
+        """Pass on the stable checkpoint, and the COMMITs of each later slot (after PBFT 4.3)."""
+        return Executed(replica.stable, replica.committed)
 
-    def may_catch_up(self, senders: frozenset[NodeId]) -> bool:
-        """Accept a state from f+1 replicas, as a client accepts a result (PBFT 4.1)."""
-        return self.weak.is_quorum(senders)
+    def may_catch_up(self, answer: Executed) -> bool:
+        """Catch up only from complete certificates, whoever passes them on (PBFT 4.2, 4.3)."""
+        return answer.stable.complete and all(each.complete for each in answer.committed)
 
     # Events.
 
@@ -108,7 +112,7 @@ class ViewChanges(NormalCase):
             case Propose():
                 return self.on_propose(state, source, message)
             case Executed():
-                return self.on_executed(state, source, message)
+                return self.on_executed(state, message)
             case _:
                 return NormalCase.receive(self, state, source, message)
 
@@ -194,6 +198,7 @@ class ViewChanges(NormalCase):
             source != self.primary(message.view)
             or not (message.view > replica.view or self.waits_for(replica, message.view))
             or not self.may_start_view(senders)
+            or not all(self.is_report_for(each, message.view) for _, each in message.reports)
             or not all(self.is_valid_report(each) for _, each in message.reports)
             or not self.is_valid_new_view(message)
         ):
@@ -214,23 +219,14 @@ class ViewChanges(NormalCase):
 
     # Catching up.
 
-    def on_executed(
-        self, replica: Replica, source: NodeId, answer: Executed
-    ) -> Step[Replica] | None:
-        """Count a state in which all that the replica waits for is executed; f+1 of them suffice.
-
-        Equal states may have different slots, since a null or repeated request changes no state.
-        The replica continues from the lowest. If a Byzantine replica has understated it, the slots
-        in between hold only requests that are no longer new.
-        """
-        ends_wait = replica.waiting and replica.waiting <= frozenset(answer.state)
-        if not ends_wait or (source, answer) in replica.answers:
+    def on_executed(self, replica: Replica, answer: Executed) -> Step[Replica] | None:
+        """Between views: adopt the checkpoint, and execute the committed slots that follow it."""
+        if replica.active or not self.may_catch_up(answer):
             return None
-        answers = replica.answers | {(source, answer)}
-        slots = [(each.slot, node) for node, each in answers if each.state == answer.state]
-        if not self.may_catch_up(frozenset(node for _, node in slots)):
-            return Step(replace(replica, answers=answers))
-        slot = max(min(slots)[0], replica.executed + 1)
-        restored = self.restore(replace(replica, answers=frozenset()), slot, answer.state)
-        step = self.execute(restored.state)
-        return Step(step.state, (*restored.effects, *step.effects))
+        adopted = self.adopt(replica, answer.stable)
+        after, effects = adopted.state, list(adopted.effects)
+        proofs = {each.slot: each for each in sorted(answer.committed, key=lambda each: each.view)}
+        while proof := proofs.get(after.executed + 1):
+            step = self.execute_slot(after, proof)
+            after, effects = step.state, [*effects, *step.effects]
+        return Step(after, tuple(effects)) if after != replica else None

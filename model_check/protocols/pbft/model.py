@@ -64,7 +64,8 @@ def is_stale(replica: Replica, message: Message) -> bool:
         case Propose():
             return message.view < replica.view or message.request not in replica.waiting
         case Executed():
-            return True
+            is_executed = all(cert.slot <= replica.executed for cert in message.committed)
+            return is_executed and message.stable.slot <= replica.stable.slot
         case _:
             entry = entry_at(replica, message.slot)
             is_obsolete = (

@@ -163,11 +163,11 @@ class TrustsOneCheckpoint(Pbft):
         return True
 
 
-@mutant(pbft, "same order", slots=2)
+@mutant(pbft, "state machine safety")
 class TrustsOneAnswer(Pbft):
-    """A replica that has fallen behind takes the state of the first replica that answers."""
+    """A replica that has fallen behind executes what another sends it, without certificates."""
 
-    def may_catch_up(self, senders: frozenset[NodeId]) -> bool:
+    def may_catch_up(self, answer: Executed) -> bool:
         return True
 
 
