@@ -10,7 +10,7 @@ from typing import Any, TypeVar, get_args, get_origin
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
 from paxiom.impl.log_protocol import LogProtocol
-from paxiom.impl.protocol import Protocol, Step
+from paxiom.impl.protocol import Protocol, Send, Step
 from paxiom.impl.transition_system import TransitionSystem
 from paxiom.model_check.explore.diagnostics.gaps import Gap
 from paxiom.model_check.explore.diagnostics.growth import growth_warnings
@@ -43,6 +43,12 @@ def _open(gaps: list[Gap]) -> list[str]:
     return [gap.text + gap.advice for gap in gaps if gap.is_open]
 
 
+def _kinds_sent(result: object) -> Iterator[str]:
+    for step in offered(result):
+        if isinstance(step, Step) and isinstance(step.effects, tuple):  # it is not validated yet
+            yield from (kind_name(each.message) for each in step.effects if isinstance(each, Send))
+
+
 def too_many_byzantine(model: Model) -> Iterator[str]:
     """Warn if more nodes may be Byzantine than the protocol tolerates."""
     if not model.faults.byzantine:
@@ -63,6 +69,7 @@ class Coverage:
         self.model = model
         # Maps (handler, kind of event) to whether such an event ever had an effect.
         self.events: dict[tuple[str, str], bool] = {}
+        self.sent_by_correct = set[str]()  # kinds of messages; recorded only with Byzantine faults
         self.overrides = Overrides(model)
         after = model.after_gst or model
         rules = filter(None, map(after.heartbeat_rule, after.nodes))
@@ -93,6 +100,8 @@ class Coverage:
             for timer in result:
                 if timer == TIME_PASSES or self.model.timer_budgets.get(kind_name(timer)) == 0:
                     self.events["fire", kind_name(timer)] = True  # it need have no effect
+        if self.model.faults.byzantine and name and not name.startswith("byzantine_"):
+            self.sent_by_correct.update(_kinds_sent(result))
         if name not in NO_EFFECT:
             return
         self.handled += 1
@@ -164,6 +173,9 @@ class Coverage:
                 yield Gap(text, name not in result.actions)
             return
         for (handler, kind), had_effect in sorted(self.events.items()):
+            may_be_attack = handler == "receive" and self.model.faults.byzantine
+            if may_be_attack and not had_effect and kind not in self.sent_by_correct:
+                continue  # it is right to ignore what only Byzantine nodes send
             yield Gap(NO_EFFECT[handler].format(kind), not had_effect)
         synchrony = self.model.after_gst and self.model.after_gst.synchrony
         defaults = Protocol.is_heartbeat, LogProtocol.is_heartbeat
