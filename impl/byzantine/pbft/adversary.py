@@ -1,4 +1,22 @@
-"""PBFT: the messages that a Byzantine replica can send."""
+"""PBFT: the messages that a Byzantine replica sends, including those that receivers must reject.
+
+Whatever its role, it sends every PRE-PREPARE, PREPARE, COMMIT and Propose within the bounds. Its
+certificates may lack signatures. Its NEW-VIEW messages may have too few reports, invalid reports,
+those of another view, or wrong proposals. The receiver's rules never filter a message; they only
+say whether the signatures at hand make a certificate ``complete``.
+
+Left out, to keep the search small:
+
+- It collects the reports of others only if it is the ``byzantine_node``, or leads some view after
+  the first. It then uses each report in every view.
+- A NEW-VIEW has one report of its sender, for that view. If the proposals are wrong, that report is
+  empty, and there is at most one proposal, for slot 1.
+- It collects no PREPAREs of the last view, and no COMMITs. Complete commit certificates occur only
+  in the answers that it replays.
+- A report has at most one certificate per slot, and at most one that is incomplete.
+- An answer of its own has one certificate.
+- The state of a checkpoint has a different request for each slot.
+"""
 
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
@@ -15,6 +33,7 @@ from paxiom.impl.byzantine.pbft.core import (
     Prepare,
     Prepared,
     PrePrepare,
+    Propose,
     Reports,
     Stable,
     ViewChange,
@@ -36,7 +55,7 @@ class Evidence:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pbft(ViewChanges):
-    """PBFT, with all Byzantine messages for the first ``views`` views and ``slots`` slots.
+    """PBFT, with Byzantine messages for the first ``views`` views and ``slots`` slots.
 
     Fewer than a third of the ``nodes`` may be Byzantine. A ``quorum`` has 2f+1 of 3f+1 nodes. If
     ``byzantine_node`` is given, any other Byzantine replica stays silent.
@@ -49,18 +68,15 @@ class Pbft(ViewChanges):
     byzantine_node: NodeId | None = None
 
     def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
-        """Yield every message that ``node`` can sign on its own, for every view and slot."""
+        """Yield the messages that ``node`` can sign on its own, for every view and slot."""
         if self.byzantine_node not in (None, node):
             return
-        for view, slot in product(range(self.views), range(1, self.slots + 1)):
-            fillers = self.fill_gap() if view else ()
-            for request in (*self.initial_requests, *fillers):
-                if node == self.primary(view) and request is not None:
-                    yield PrePrepare(view, slot, request)
-                yield Prepare(view, slot, request)
-                yield Commit(view, slot, request)
+        views, slots = range(self.views), range(1, self.slots + 1)
+        for view, slot, request in product(views, slots, (*self.initial_requests, None)):
+            yield from (kind(view, slot, request) for kind in (PrePrepare, Prepare, Commit))
+            yield Executed(Stable(), frozenset({Committed(view, slot, request, complete=False)}))
+        yield from (Propose(*each) for each in product(views, self.initial_requests))
         yield from self._checkpoints()
-        yield from self._answers()
         yield from self._provable(node, Evidence())
 
     def _checkpoints(self) -> Iterator[Checkpoint]:
@@ -68,11 +84,6 @@ class Pbft(ViewChanges):
             yield from (
                 Checkpoint(slot, each) for each in permutations(self.initial_requests, slot)
             )
-
-    def _answers(self) -> Iterator[Executed]:
-        """Yield answers with an incomplete certificate."""
-        for slot, request in product(range(1, self.slots + 1), self.initial_requests):
-            yield Executed(Stable(), frozenset({Committed(0, slot, request, complete=False)}))
 
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
@@ -82,12 +93,12 @@ class Pbft(ViewChanges):
             return None
         before = collected if isinstance(collected, Evidence) else Evidence()
         match message:
-            case Prepare() if source != self.primary(message.view):
+            case Prepare():
                 after = self._count(before, node, source, message)
             case Checkpoint() if self.views > 1:
                 vote = source, message
                 after = replace(before, checkpoints=before.checkpoints | {vote})
-            case ViewChange() if self.primary(message.view) == node:
+            case ViewChange() if self._collects_reports(node):
                 after = replace(before, reports=before.reports | {(source, message)})
             case _:
                 return None
@@ -96,6 +107,10 @@ class Pbft(ViewChanges):
         new = set(self._provable(node, after)) - set(self._provable(node, before))
         sent = (each for message in new for each in broadcast(self.others(node), message))
         return Step(after, tuple(sent))
+
+    def _collects_reports(self, node: NodeId) -> bool:
+        """Collecting multiplies the states, so a search of all replicas leaves it to a few."""
+        return node == self.byzantine_node or node in map(self.primary, range(1, self.views))
 
     def _count(
         self, evidence: Evidence, node: NodeId, source: NodeId, prepare: Prepare
@@ -113,15 +128,15 @@ class Pbft(ViewChanges):
         return replace(evidence, prepares=rest, prepared=evidence.prepared | {proof})
 
     def _provable(self, node: NodeId, evidence: Evidence) -> Iterator[Message]:
-        """Yield every report that the evidence supports and, for a primary, every NEW-VIEW."""
+        """Yield the answers, reports and NEW-VIEW messages that forge no signature."""
+        yield from (Executed(stable, frozenset()) for stable in self._stable(node, evidence))
         for view in range(1, self.views):
             reports = [*self._reports(node, view, evidence)]
             yield from reports
-            if node == self.primary(view):
-                yield from self._new_views(node, view, reports, evidence)
+            yield from self._new_views(node, view, reports, evidence)
 
     def _reports(self, node: NodeId, view: int, evidence: Evidence) -> Iterator[ViewChange]:
-        """Yield every report that would be accepted, with at most one certificate per slot."""
+        """Yield reports, valid or not, with at most one certificate per slot."""
         claims = [
             [
                 None,
@@ -134,31 +149,27 @@ class Pbft(ViewChanges):
             for slot in range(1, self.slots + 1)
         ]
         for stable, chosen in product(self._stable(node, evidence), product(*claims)):
-            report = ViewChange(view, stable, frozenset(each for each in chosen if each))
-            if self.is_valid_report(report):
-                yield report
+            prepared = frozenset(each for each in chosen if each)
+            if [stable.complete, *(each.complete for each in prepared)].count(False) <= 1:
+                yield ViewChange(view, stable, prepared)
 
     def _stable(self, node: NodeId, evidence: Evidence) -> Iterator[Stable]:
-        """Yield every checkpoint that is provably stable, counting the node's own signature."""
+        """Yield every checkpoint, complete or not, counting the node's own signature."""
         yield Stable()
         for checkpoint in self._checkpoints():
             senders = frozenset(
                 each for each, message in evidence.checkpoints if message == checkpoint
             )
-            if self.is_stable(senders | {node}):
-                yield Stable(checkpoint.slot, checkpoint.state)
+            yield Stable(checkpoint.slot, checkpoint.state, self.is_stable(senders | {node}))
 
     def _new_views(
         self, node: NodeId, view: int, own_reports: list[ViewChange], evidence: Evidence
     ) -> Iterator[NewView]:
-        """Yield NEW-VIEW messages that would be accepted, for every quorum of reports."""
-        received = [each for each in evidence.reports if each[1].view == view]
-        proposals = [frozenset(((1, request),)) for request in self.initial_requests]
-        for count in range(len(received) + 1):
-            for others, report in product(combinations(received, count), own_reports):
+        """Yield NEW-VIEW messages, valid or not, for every subset of the others' reports."""
+        arbitrary = [frozenset(), *(frozenset({(1, each)}) for each in self.initial_requests)]
+        for count in range(len(evidence.reports) + 1):
+            for others, report in product(combinations(evidence.reports, count), own_reports):
                 reports = frozenset((*others, (node, report)))
-                if self.may_start_view(frozenset(each for each, _ in reports)):
-                    for each in {self.proposals(reports), frozenset(), *proposals}:
-                        message = NewView(view, reports, each)
-                        if self.is_valid_new_view(message):
-                            yield message
+                yield NewView(view, reports, self.proposals(reports))
+                if report == ViewChange(view, Stable(), frozenset()):
+                    yield from (NewView(view, reports, each) for each in arbitrary)

@@ -3,6 +3,8 @@
 Each mutant is checked with the smallest number of views that exposes its bug.
 """
 
+from dataclasses import replace
+
 from paxiom.impl.byzantine.pbft import (
     Commit,
     Entry,
@@ -16,6 +18,7 @@ from paxiom.impl.byzantine.pbft import (
     Proposal,
     Replica,
     Reported,
+    Stable,
     ViewChange,
 )
 from paxiom.impl.names import NodeId
@@ -139,6 +142,31 @@ class ForgetsEarlierViews(Pbft):
         return frozenset(each for each in replica.prepared if each.view == replica.view)
 
 
+@mutant(pbft, "refines Pbft", views=3, requests=1, refinement=True)
+class AcceptsOldReports(Pbft):
+    """A NEW-VIEW may carry the reports of an earlier view, which miss what was prepared since."""
+
+    def is_report_for(self, report: ViewChange, view: int) -> bool:
+        return True
+
+
+@mutant(pbft, "applied was requested", requests=1, faults=Faults())
+class RenumbersRequests(Pbft):
+    """A new view proposes a prepared request under a new number, which no client has sent."""
+
+    def choose(self, reported: Reported) -> Proposal:
+        request = Pbft.choose(self, reported)
+        return None if request is None else replace(request, number=request.number + 1)
+
+
+@mutant(pbft, "execution is final", slots=2, interval=1, nodes=2, faults=Faults())
+class RestoresOldCheckpoint(Pbft):
+    """A replica takes the state of a stable checkpoint although it has executed later slots."""
+
+    def may_restore(self, replica: Replica, stable: Stable) -> bool:
+        return True
+
+
 @mutant(pbft, "executed once", views=1, slots=2)
 class ExecutesAgain(Pbft):
     """A request that is committed in two slots is executed twice."""
@@ -231,6 +259,14 @@ class HasNoWindow(Pbft):
 
     def is_in_window(self, replica: Replica, slot: int) -> bool:
         return slot > replica.stable.slot
+
+
+@mutant(pbft, None, views=1)
+class WaitsForSupersededRequests(Pbft):
+    """A replica waits forever for a request that its client has given up; the model has none."""
+
+    def still_waiting(self, replica: Replica) -> frozenset[Request]:
+        return replica.waiting - frozenset(replica.state)
 
 
 @mutant(pbft, None)

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from paxiom import Faults, check, simulate
+from paxiom.impl.byzantine.pbft import Commit, Entry, Pbft
 from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.ranges import Space
@@ -25,12 +26,34 @@ def test_it_holds_without_a_warning(bounds: dict[str, Any]) -> None:
     assert (report.verdict, report.warnings) == (Verdict.HOLDS, ())
 
 
+class IgnoresCommits(Pbft):
+    """Counts no COMMIT."""
+
+    def counts_commit(self, entry: Entry, commit: Commit) -> bool:
+        return False
+
+
+@pytest.mark.thorough
+def test_ignored_messages_get_a_warning_only_if_a_correct_replica_sends_them() -> None:
+    """In one view, only the Byzantine replica sends Propose and Executed."""
+    warnings = check(pbft(protocol=IgnoresCommits, views=1, requests=1)).warnings
+
+    assert [each.split()[0] for each in warnings if "never handled" in each] == ["Commit"]
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("empty_at_gst", [True, False])
 def test_every_correct_replica_executes_although_one_stops(*, empty_at_gst: bool) -> None:
     model = pbft(liveness=True, views=2, requests=2, slots=2, empty_at_gst=empty_at_gst)
 
     assert model.faults == Faults(crash_stops=1)
+    assert simulate(model, walks=30).verdict is Verdict.PASSED
+
+
+@pytest.mark.thorough
+def test_every_correct_replica_executes_more_requests_than_the_window_holds() -> None:
+    model = pbft(liveness=True, views=2, requests=3, slots=3, interval=1, empty_at_gst=False)
+
     assert simulate(model, walks=30).verdict is Verdict.PASSED
 
 
