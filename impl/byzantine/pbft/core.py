@@ -291,13 +291,13 @@ class NormalCase(ByzantineProtocol[Replica, Message]):
         return Step(Replica(node, self.initial_requests))
 
     def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
-        """Primary: propose a new request. Backup: start a timer for it (PBFT 4.1)."""
+        """Start a timer for a new request. The primary also proposes it (PBFT 4.1)."""
         assert isinstance(command, Request), f"{command!r} is not a request"
         if not self.is_new(state, command):
             return Step(state, (Reply(command),)) if command in state.state else None
         after = replace(state, waiting=state.waiting | {command})
-        if self.is_primary(state):
-            return self.assign_slot(after, command)
+        if self.is_primary(state) and (proposed := self.assign_slot(after, command)):
+            return proposed
         return Step(after) if after != state else None
 
     def assign_slot(self, replica: Replica, request: Request) -> Step[Replica] | None:
