@@ -13,7 +13,11 @@ certificates are consecutive, so no other certificate can have been made in betw
 
 Departures. A replica ignores a proposal that does not arrive in its own view (as in section 5). It
 updates its lock even if views were skipped (as in section 6). The paper fills skipped views with
-dummy blocks, whereas here a branch has no block for a skipped view.
+dummy blocks, whereas here a branch has no block for a skipped view. A leader whose wait for votes
+times out leaves its view, whereas in Algorithm 3 it proposes.
+
+A decision takes four consecutive views with correct leaders. So if four replicas lead in turn and
+one of them is silent, nothing is decided, here as in Algorithm 3.
 """
 
 from collections.abc import Iterator
@@ -52,6 +56,17 @@ class ChainedHotStuff(HotStuff):
     def lock(self, replica: Replica, block: Block) -> Block:
         """Lock on the second certified block, unless the lock is higher (Algorithm 4, update)."""
         return max(replica.locked, block, key=lambda each: each.view)
+
+    def is_voting_phase(self, phase: Phase) -> bool:
+        """Count only votes to prepare, which stand for the generic phase (HS 5)."""
+        return phase is Phase.PREPARE
+
+    def may_propose(self, leader: Replica, received: Received) -> bool:
+        """Wait until a quorum has voted for one block, or a quorum has not voted (Algorithm 3)."""
+        votes = {(node, block) for node, block in received if block.view == leader.view - 1}
+        voters = [tuple(node for node, each in votes if each == block) for _, block in votes]
+        abstainers = tuple(node for node, _ in received - votes)
+        return any(map(self.is_certificate, voters)) or self.is_certificate(abstainers)
 
     def block_to_extend(self, leader: Replica, received: Received) -> Block:
         """Extend the highest block for which a quorum has voted (Algorithm 3)."""

@@ -16,9 +16,10 @@ later view.
 
 Departures. A block names its view, so there is one certificate for each block and phase. A replica
 may change views at any time: see :meth:`HotStuff.next_view`. A signature is represented by the
-sender's name.
+sender's name. A replica rejects a command that no client has submitted; the paper leaves that to
+the application.
 
-Left out: view synchronization (the pacemaker of section 6), clients.
+Left out: view synchronization (the pacemaker of section 6), replies to clients.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -57,7 +58,7 @@ class Block:
         return (*self.parent.branch, self) if self.parent else ()
 
     def below(self, steps: int) -> "Block":
-        """Return the ancestor at distance ``steps``, or the genesis block if there is none."""
+        """Return the ancestor at distance ``steps``, or the oldest one if there is none."""
         return self.parent.below(steps - 1) if self.parent and steps else self
 
     def extends(self, other: "Block") -> bool:
@@ -83,7 +84,7 @@ class Phase(Enum):
 
 @dataclass(frozen=True, slots=True)
 class NewView:
-    """Replica to the leader of ``view``: the sender's highest prepared block."""
+    """Replica to the leader of ``view``: the sender's highest prepared block, and its proof."""
 
     view: Round
     prepared: Block
@@ -160,8 +161,8 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
     """Basic HotStuff among ``nodes``.
 
     Any two quorums of ``quorum`` must share a correct node. The ``leaders`` take turns, one per
-    view. A correct leader proposes the first of ``commands``. A Byzantine leader equivocates only
-    in its first view, so a model needs as many leaders as views.
+    view. Clients have submitted the ``commands``, and a correct leader proposes the first one.
+    Byzantine replicas send messages for one turn of ``leaders``, so a model needs one per view.
     """
 
     nodes: tuple[NodeId, ...]
@@ -179,6 +180,22 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
     def is_certificate(self, signers: tuple[NodeId, ...]) -> bool:
         """A certificate has the signatures of a quorum of different replicas (HS 3)."""
         return self.quorum.is_quorum(set(signers))
+
+    def is_well_formed(self, block: Block) -> bool:
+        """A block carries the certificate of a parent from an earlier view (HS 4.2)."""
+        return block.parent is not None and block.parent.view < block.view
+
+    def is_requested(self, block: Block) -> bool:
+        """A block has a client's command, or is empty (HS 3)."""
+        return block.command is None or block.command in self.commands
+
+    def is_voting_phase(self, phase: Phase) -> bool:
+        """Count only votes to prepare, to pre-commit and to commit (Algorithm 2)."""
+        return phase in (Phase.PREPARE, Phase.PRE_COMMIT, Phase.COMMIT)
+
+    def may_propose(self, leader: Replica, received: Received) -> bool:
+        """Propose once a quorum has entered the view (Algorithm 2)."""
+        return self.is_certificate(tuple(node for node, _ in received))
 
     def block_to_extend(self, leader: Replica, received: Received) -> Block:
         """Extend the block of the highest certificate that a quorum reports (Algorithm 2)."""
@@ -250,13 +267,18 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
             case NewView(view, prepared):
                 return self.on_new_view(state, source, view, prepared)
             case Proposal(block):
-                return self.on_proposal(state, source, block)
-            case Vote():
-                return self.on_vote(state, source, message)
+                return self.on_proposal(state, source, block) if self.is_valid(block) else None
+            case Vote(phase, block):
+                is_valid = self.is_voting_phase(phase) and self.is_valid(block)
+                return self.on_vote(state, source, message) if is_valid else None
             case Certificate(vote):
                 return self.on_certificate(state, vote)
             case _:
                 assert_never(message)
+
+    def is_valid(self, block: Block) -> bool:
+        """Whether a block may be proposed or voted for, whatever the receiver's state."""
+        return self.is_well_formed(block) and self.is_requested(block)
 
     def waits_for(self, leader: Replica, view: int, phase: Phase) -> bool:
         """Whether a node leads ``view`` and is in ``phase``."""
@@ -270,7 +292,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         if not self.waits_for(leader, view, Phase.NEW_VIEW):
             return None
         received = leader.leading.received | {(source, prepared)}
-        if not self.is_certificate(tuple(node for node, _ in received)):
+        if not self.may_propose(leader, received):
             return Step(replace(leader, leading=Leading(Phase.NEW_VIEW, received)))
         parent = self.block_to_extend(leader, received)
         proposal = Proposal(Block(view, self.commands[0], parent))

@@ -124,7 +124,8 @@ def test_a_chained_leader_extends_the_last_block_only_if_a_quorum_has_voted_for_
 
     vote = Vote(Phase.PREPARE, branch(1, 2))
     assert proposed([vote, vote, vote]) == branch(1, 2, 3)
-    assert proposed([vote, vote, NewView(3, GENESIS)]) == branch(1, 3)
+    assert proposed([vote, vote, NewView(3, GENESIS), vote]) == branch(1, 2, 3)
+    assert proposed([vote, *[NewView(3, GENESIS)] * 3]) == branch(1, 3)
 
 
 # --- votes ------------------------------------------------------------------------------------
