@@ -36,6 +36,7 @@ from paxiom.impl.byzantine.hotstuff import (
     Replica,
     Vote,
     execute,
+    highest,
 )
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect, Send, Step
@@ -71,12 +72,12 @@ class ChainedHotStuff(HotStuff):
     def block_to_extend(self, leader: Replica, received: Received) -> Block:
         """Extend the highest block for which a quorum has voted (Algorithm 3)."""
 
-        def highest(block: Block) -> Block:
+        def certified(block: Block) -> Block:
             voters = tuple(node for node, vote in received if vote == block)
             is_new = block.view == leader.view - 1
             return block.below(1) if is_new and not self.is_certificate(voters) else block
 
-        return max((highest(block) for _, block in received), key=lambda block: block.view)
+        return highest(certified(block) for _, block in received)
 
     # Messages.
 
@@ -114,7 +115,7 @@ class ChainedHotStuff(HotStuff):
 
     def messages_enabled_by(self, vote: Vote) -> Iterator[Message]:
         """Return the messages that a Byzantine leader can send with a certificate."""
-        yield from self.proposals(vote.block)
+        yield from self.messages_built_on(vote.block)
 
 
 class TwoPhaseHotStuff(ChainedHotStuff):

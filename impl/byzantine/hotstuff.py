@@ -25,7 +25,6 @@ Left out: view synchronization (the pacemaker of section 6), replies to clients.
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum
-from itertools import chain
 from typing import assert_never
 
 from paxiom.impl.byzantine.protocol import ByzantineProtocol
@@ -67,6 +66,7 @@ class Block:
 
 
 GENESIS = Block(0)  # the genesis block is decided and certified
+UNREQUESTED = Value("unrequested")  # the command that a Byzantine replica makes up
 
 
 class Phase(Enum):
@@ -199,7 +199,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
 
     def block_to_extend(self, leader: Replica, received: Received) -> Block:
         """Extend the block of the highest certificate that a quorum reports (Algorithm 2)."""
-        return max((block for _, block in received), key=lambda block: block.view)
+        return highest(block for _, block in received)
 
     def phase_after(self, phase: Phase) -> Phase:
         """Lock on a block only once a quorum knows that it is prepared (HS 4.4, Algorithm 2)."""
@@ -280,16 +280,19 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         """Whether a block may be proposed or voted for, whatever the receiver's state."""
         return self.is_well_formed(block) and self.is_requested(block)
 
-    def waits_for(self, leader: Replica, view: int, phase: Phase) -> bool:
-        """Whether a node leads ``view`` and is in ``phase``."""
-        is_leader = leader.id == self.leader(view)
-        return is_leader and (leader.view, leader.leading.phase) == (view, phase)
+    def waits_for(self, leader: Replica, source: NodeId, view: int, phase: Phase) -> bool:
+        """Whether a node leads ``view``, is in ``phase``, and has not heard from ``source`` yet."""
+        return (
+            leader.id == self.leader(view)
+            and (leader.view, leader.leading.phase) == (view, phase)
+            and source not in dict(leader.leading.received)
+        )
 
     def on_new_view(
         self, leader: Replica, source: NodeId, view: int, prepared: Block
     ) -> Step[Replica] | None:
         """Leader: propose a block once a quorum has entered the view (prepare phase)."""
-        if not self.waits_for(leader, view, Phase.NEW_VIEW):
+        if not self.waits_for(leader, source, view, Phase.NEW_VIEW):
             return None
         received = leader.leading.received | {(source, prepared)}
         if not self.may_propose(leader, received):
@@ -312,7 +315,7 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
 
     def on_vote(self, leader: Replica, source: NodeId, vote: Vote) -> Step[Replica] | None:
         """Leader: broadcast a certificate once a quorum has voted for the block (each phase)."""
-        if not self.waits_for(leader, vote.block.view, vote.phase):
+        if not self.waits_for(leader, source, vote.block.view, vote.phase):
             return None
         received = leader.leading.received | {(source, vote.block)}
         if not self.is_certificate(tuple(node for node, block in received if block == vote.block)):
@@ -342,24 +345,26 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
     # Byzantine behaviour.
 
     def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
-        """Propose conflicting blocks, and report no prepared block."""
-        yield from (NewView(view, GENESIS) for view, _ in enumerate(self.leaders, start=1))
-        yield from self.proposals(GENESIS)
+        """Build on the genesis block, and sign blocks that have no parent."""
+        yield from self.messages_built_on(GENESIS)
+        for view in range(1, len(self.leaders) + 1):
+            yield from signatures_on(Block(view))
 
-    def proposals(self, parent: Block) -> Iterator[Proposal]:
-        """Return the possible children of a block."""
-        for view in range(parent.view + 1, len(self.leaders) + 1):
-            yield from (Proposal(Block(view, command, parent)) for command in self.commands)
+    def messages_built_on(self, certified: Block) -> Iterator[Message]:
+        """Report a certified block in every view, and sign its children, valid or not."""
+        for view in range(1, len(self.leaders) + 1):
+            yield NewView(view, certified)
+            for command in (*self.commands, UNREQUESTED):
+                yield from signatures_on(Block(view, command, certified))
 
     def byzantine_receive(
         self, collected: Hashable, node: NodeId, source: NodeId, message: Message
     ) -> Step[Hashable] | None:
-        """Vote for every proposed block, and broadcast every certificate that can be built."""
+        """Build on every block that a leader has certified, and combine votes into certificates."""
         match message:
-            case Proposal(block):
-                phases = (Phase.PREPARE, Phase.PRE_COMMIT, Phase.COMMIT)
-                return Step(collected, tuple(Send(source, Vote(each, block)) for each in phases))
-            case Vote() if node == self.leader(message.block.view):
+            case Proposal(Block(parent=Block() as block)) | Certificate(Vote(Phase.PREPARE, block)):
+                return Step(collected, self.send_all(node, *self.messages_built_on(block)))
+            case Vote():
                 assert collected is None or isinstance(collected, frozenset)
                 return self.collect_vote(collected or frozenset(), node, source, message)
         return None
@@ -373,7 +378,8 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
     ) -> Step[Hashable] | None:
         """Byzantine leader: collect a vote, and broadcast the certificate once it is complete.
 
-        The leader adds its own signature twice, to test that duplicates are counted only once. It
+        Here ``is_certificate`` is the threshold signature scheme: anything less is a forgery. The
+        leader adds its own signature twice, to test that duplicates are counted only once. It
         keeps only the votes of the latest phase, since a vote never depends on a later vote.
         """
         latest = max((each.time for _, each in votes), default=vote.time)
@@ -383,14 +389,27 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         votes = frozenset(each for each in votes if each[1].time == vote.time) | {(source, vote)}
         if not self.is_certificate((source, *signers)):
             return Step(votes)
-        sends = (broadcast(self.others(node), sent) for sent in self.messages_enabled_by(vote))
-        return Step(votes, tuple(chain.from_iterable(sends)))
+        return Step(votes, self.send_all(node, *self.messages_enabled_by(vote)))
 
     def messages_enabled_by(self, vote: Vote) -> Iterator[Message]:
         """Return the messages that the certificate for a vote makes possible."""
         yield Certificate(vote)
         if vote.phase is Phase.PREPARE:
-            yield from self.proposals(vote.block)
+            yield from self.messages_built_on(vote.block)
+
+    def send_all(self, node: NodeId, *messages: Message) -> tuple[Send, ...]:
+        """Send messages to all other nodes."""
+        return tuple(Send(to, message) for message in messages for to in self.others(node))
+
+
+def highest(blocks: Iterable[Block]) -> Block:
+    """Return the block of the latest view. The name breaks ties, which only mutants have."""
+    return max(blocks, key=lambda block: (block.view, str(block)))
+
+
+def signatures_on(block: Block) -> tuple[Message, ...]:
+    """Return the proposal of a block, and a vote for it in every phase."""
+    return Proposal(block), *(Vote(phase, block) for phase in Phase)
 
 
 def execute(decided: Block, block: Block, view: int) -> Iterator[Effect]:

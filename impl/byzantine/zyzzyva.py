@@ -290,6 +290,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         if (
             not isinstance(status, Starting)
             or report.view != replica.view
+            or any(each and each.view >= report.view for each in (report.certificate, report.order))
             or source in {node for node, _ in status.reports}
         ):
             return None
@@ -326,13 +327,12 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
 
     def byzantine_messages(self, node: NodeId) -> Iterator[Message]:
         """Return all orders, responses and reports that need no signature of another node."""
-        yield from (ViewChange(view) for view in range(1, self.views))
         for view in range(self.views):
+            yield ViewChange(view)
             for request in self.requests:
-                yield SpecResponse(view, request)
-                if self.primary(view) == node:
-                    order = OrderRequest(view, request)
-                    yield order
+                order = OrderRequest(view, request)
+                yield from (order, SpecResponse(view, request))
+                if self.primary(view) == node:  # an order in a report has the primary's signature
                     yield from self.reports_with(order)
 
     def byzantine_receive(
@@ -342,7 +342,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         assert collected is None or isinstance(collected, frozenset)
         responders: dict[SpecResponse, frozenset[NodeId]] = dict(collected or ())
         match message:
-            case OrderRequest():
+            case OrderRequest(view) if source == self.primary(view):
                 return Step(collected, self.send_all(node, *self.reports_with(message)))
             case SpecResponse(view, request) if view + 1 < self.views:
                 before = responders.get(message, frozenset({node}))
@@ -358,8 +358,8 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         return None
 
     def reports_with(self, proof: OrderRequest | Certificate) -> Iterator[ViewChange]:
-        """Yield the reports that carry only this proof; a second proof would gain nothing."""
-        for view in range(proof.view + 1, self.views):
+        """Yield a report with only this proof for every view, even one that precedes the proof."""
+        for view in range(self.views):
             if isinstance(proof, Certificate):
                 yield ViewChange(view, certificate=proof)
             else:

@@ -168,6 +168,12 @@ def test_a_replica_locks_on_a_block_that_a_quorum_knows_to_be_prepared() -> None
     assert locked.locked == block
 
 
+def test_a_leader_keeps_one_message_of_each_replica() -> None:
+    leader = receive(BASIC, Replica(N3, view=3), N4, NewView(3, GENESIS)).state
+
+    assert BASIC.receive(leader, N4, NewView(3, branch(1))) is None
+
+
 def test_a_certificate_needs_different_signers() -> None:
     assert BASIC.is_certificate((N1, N2, N3))
     assert not BASIC.is_certificate((N1, N2, N2))
@@ -214,7 +220,7 @@ def test_a_byzantine_leader_needs_correct_votes_for_a_certificate() -> None:
     two = again.byzantine_receive(one.state, N1, N3, vote)
 
     assert two is not None
-    assert {each.message for each in two.effects if isinstance(each, Send)} == {
+    assert {each.message for each in two.effects if isinstance(each, Send)} >= {
         Certificate(vote),
         Proposal(branch(1, 2)),
     }

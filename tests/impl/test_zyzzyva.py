@@ -149,6 +149,14 @@ def test_a_replica_accepts_only_what_was_reported() -> None:
     assert receive(ready, (N2, OrderRequest(1, A))).state.order == OrderRequest(1, A)
 
 
+@pytest.mark.parametrize(("view", "counts"), [(0, True), (1, False), (2, False)])
+def test_a_report_counts_only_with_proofs_of_earlier_views(view: int, *, counts: bool) -> None:
+    left = ZYZ.fire(ZYZ.start(N3).state, Timer.CHANGE_VIEW).state
+
+    assert bool(ZYZ.receive(left, N2, ViewChange(1, order=OrderRequest(view, A)))) is counts
+    assert bool(ZYZ.receive(left, N2, ViewChange(1, Certificate(view, A)))) is counts
+
+
 # --- the published violations ---------------------------------------------------------------------
 
 

@@ -10,16 +10,19 @@ on certificates of earlier views, so the steps of any behaviour can be sorted by
 most one certificate, and only minimal sets of voters need to be explored: an extra vote can only
 raise a lock, which restricts later votes. Extra votes are therefore omitted unless they cause a
 decision.
+
+A Byzantine leader can imitate a correct one, provided that a correct leader extends only certified
+blocks. ``hotstuff(protocol=ChainedHotStuff)`` checks that, message by message.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache
-from itertools import combinations
+from itertools import combinations, product
 from typing import Annotated, Never
 
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
-from paxiom.impl.byzantine.hotstuff import GENESIS, Block, Proposal, Replica, Vote
+from paxiom.impl.byzantine.hotstuff import GENESIS, UNREQUESTED, Block, Proposal, Replica, Vote
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Protocol, Send, Step
 from paxiom.impl.quorum import byzantine
@@ -28,14 +31,10 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.protocols.hotstuff.properties import SAFETY
 from paxiom.model_check.protocols.parameters import ByzantineNodeCount, ProtocolModel, Views
 from paxiom.model_check.semantics.outcomes import out_of_order
-from paxiom.spec.properties.replicated_log import (
-    LogHistory,
-    applied_in_order,
-    some_commit,
-    state_machine_safety,
-)
+from paxiom.spec.properties.replicated_log import LogHistory, some_commit
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,13 +108,13 @@ class ChainedViews(Protocol[ChainedState, Never]):
         """Do nothing: the single node receives no messages."""
 
     def timers(self, state: ChainedState) -> Iterator[ProposeTo | Skip]:
-        """Enumerate the leader's choices in this view."""
+        """Enumerate the leader's choices in this view, with valid and invalid blocks."""
         if state.view > self.views:
             return
         yield Skip()
         in_this_view = [index for index, each in enumerate(state.states) if each.view == state.view]
-        for parent in state.certified:
-            block = Block(state.view, parent=parent)
+        for command, parent in product((None, UNREQUESTED), (None, *state.certified)):
+            block = Block(state.view, command, parent)
             steps = {
                 index: on_proposal(self.protocol, state.states[index], block)
                 for index in in_this_view
@@ -172,8 +171,7 @@ class ChainedViews(Protocol[ChainedState, Never]):
 @cache
 def on_proposal(protocol: ChainedHotStuff, replica: Replica, block: Block) -> Step[Replica]:
     """Return a replica's step on receiving a proposal."""
-    step = protocol.receive(replica, protocol.leader(block.view), Proposal(block))
-    assert step is not None
+    step = protocol.receive(replica, protocol.leader(block.view), Proposal(block)) or Step(replica)
     # Only an honest leader reads ``prepared``, and no leader is honest. Reset it, so that states
     # that differ only in this field are merged.
     return Step(replace(step.state, prepared=GENESIS), step.effects)
@@ -202,7 +200,7 @@ def canonical(replicas: Iterable[Replica]) -> tuple[Replica, ...]:
 class HotstuffChainedModel(ProtocolModel):
     """Chained HotStuff with Byzantine leaders.
 
-    Checks state machine safety. The number of Byzantine replicas is the maximum that the protocol
+    Checks state machine safety and validity. As many replicas are Byzantine as the protocol
     tolerates, and they lead every view. Source: Yin et al., HotStuff, PODC 2019, section 5.
     """
 
@@ -223,7 +221,7 @@ class HotstuffChainedModel(ProtocolModel):
         return Model(
             name=self.model_name,
             protocol=ChainedViews(protocol=replicas, views=self.views),
-            properties=(state_machine_safety, applied_in_order, some_commit),
+            properties=(*SAFETY, some_commit),
             monitor=ExecutionMonitor(),
             assumptions=(
                 f"{replicas.tolerates} of {self.nodes} replicas are Byzantine and lead every view",

@@ -2,6 +2,7 @@
 
 from typing import Annotated
 
+from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff
 from paxiom.impl.byzantine.hotstuff import HotStuff
 from paxiom.impl.names import MAX_LABELS, values
 from paxiom.impl.quorum import Threshold, byzantine
@@ -12,6 +13,11 @@ from paxiom.model_check.model.monitors import LogMonitor
 from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
+from paxiom.model_check.protocols.hotstuff.properties import (
+    SAFETY,
+    VoteMonitor,
+    chained_leader_rules,
+)
 from paxiom.model_check.protocols.parameters import (
     DUPLICATING,
     ByzantineFaults,
@@ -19,18 +25,16 @@ from paxiom.model_check.protocols.parameters import (
     ProtocolModel,
     Views,
 )
-from paxiom.spec.properties.replicated_log import (
-    applied_in_order,
-    some_commit,
-    state_machine_safety,
-)
+from paxiom.spec.properties.replicated_log import some_commit
+from paxiom.spec.property import Property
 
 
 class HotstuffModel(ProtocolModel):
     """Basic HotStuff with a Byzantine replica.
 
-    Checks state machine safety. The first node leads every view: a Byzantine leader can imitate any
-    sequence of honest and Byzantine leaders. Source: Yin et al., HotStuff, PODC 2019.
+    Checks state machine safety and validity. The first node leads every view: a Byzantine leader
+    can imitate any sequence of honest and Byzantine leaders. If the protocol is a chained one, the
+    rules of its leader are checked too. Source: Yin et al., HotStuff, PODC 2019.
     """
 
     protocol: type[HotStuff] = HotStuff
@@ -51,21 +55,29 @@ class HotstuffModel(ProtocolModel):
     def build(self) -> Model:
         """Return the model."""
         require_counts(self.model_name, 1, self.nodes, quorum=self.quorum)
-        names, views = self.names, self.views
+        names, views, commands = self.names, self.views, values(self.value_count)
+        quorum = Threshold(names, self.quorum) if self.quorum else byzantine(names).first
+        monitor = LogMonitor
+        properties: tuple[Property, ...] = (*SAFETY, some_commit)
+        if issubclass(self.protocol, ChainedHotStuff):
+            assert isinstance(quorum, Threshold)
+            monitor = VoteMonitor
+            properties = *SAFETY, *chained_leader_rules(quorum.size, self.faults.byzantine)
         return Model(
             name=self.model_name,
             protocol=self.protocol(
                 nodes=names,
-                quorum=Threshold(names, self.quorum) if self.quorum else byzantine(names).first,
+                quorum=quorum,
                 leaders=names[:1] * views,
-                commands=values(self.value_count),
+                commands=commands,
                 **self.extra_fields(),
             ),
-            properties=(state_machine_safety, applied_in_order, some_commit),
+            properties=properties,
             network=self.network,
             faults=self.faults,
-            monitor=LogMonitor(),
+            monitor=monitor(initial_commands=commands),
             bounds=(Bound(f"views <= {views}", lambda replica: replica.view <= views),),
+            expected_actions=("receive NewView", "receive Proposal", "receive Vote"),
             symmetry=(names[1:],),
         )
 

@@ -1,7 +1,7 @@
 """Mutants of basic and chained HotStuff."""
 
 from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff, TwoPhaseHotStuff
-from paxiom.impl.byzantine.hotstuff import GENESIS, Block, HotStuff, Phase, Replica, Vote
+from paxiom.impl.byzantine.hotstuff import GENESIS, Block, HotStuff, Phase, Received, Replica, Vote
 from paxiom.impl.names import NodeId
 from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained
 from paxiom.model_check.protocols.hotstuff.liveness import hotstuff_liveness
@@ -45,6 +45,38 @@ class VotesAgain(HotStuff):
     def may_vote(self, replica: Replica, vote: Vote) -> bool:
         is_second_vote = vote.phase is Phase.PREPARE and vote.block.view == replica.view
         return is_second_vote or super().may_vote(replica, vote)
+
+
+@mutant(hotstuff, "validity", views=1)
+class AcceptsAnyCommand(HotStuff):
+    """A replica votes for a command that no client has submitted."""
+
+    def is_requested(self, block: Block) -> bool:
+        return True
+
+
+@mutant(hotstuff, "parent is certified")
+class AcceptsOrphans(ChainedHotStuff):
+    """A chained replica accepts a block without a parent, which needs no certificate."""
+
+    def is_well_formed(self, block: Block) -> bool:
+        return True
+
+
+@mutant(hotstuff, "parent is certified")
+class ExtendsAnyVote(ChainedHotStuff):
+    """A chained leader extends the highest block that has a vote, even without a quorum."""
+
+    def block_to_extend(self, leader: Replica, received: Received) -> Block:
+        return HotStuff.block_to_extend(self, leader, received)
+
+
+@mutant(hotstuff, "votes are used")
+class ProposesEarly(ChainedHotStuff):
+    """A chained leader proposes after any quorum of messages, whether or not they are votes."""
+
+    def may_propose(self, leader: Replica, received: Received) -> bool:
+        return HotStuff.may_propose(self, leader, received)
 
 
 @mutant(hotstuff_liveness, "a block is decided")

@@ -1,7 +1,8 @@
 """A Byzantine replica sends a correct leader a vote for the phase NEW_VIEW, on a block of its own.
 
 If the leader files it among the NewView messages, it takes the block for certified and extends it.
-The block is newer than every lock, so all replicas abandon the branch that they have decided.
+The block is newer than every lock. Replicas that accept the proposal abandon the branch that they
+have decided; if they reject it, the view of a correct leader is lost.
 """
 
 import pytest
@@ -11,7 +12,9 @@ from support.hotstuff_views import A, B, applied_blocks
 
 
 @pytest.mark.parametrize(
-    "block", [Block(3, B, GENESIS), Block(4, None, Block(2, A, GENESIS)), Block(5, B)], ids=str
+    "block",
+    [Block(3, B, GENESIS), Block(4, None, Block(2, A, GENESIS)), Block(5, A, GENESIS)],
+    ids=str,
 )
 def test_the_vote_changes_no_decision(block: Block) -> None:
     applied = applied_blocks(HotStuff, lambda _: [Vote(Phase.NEW_VIEW, block)])

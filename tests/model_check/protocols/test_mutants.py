@@ -77,7 +77,7 @@ def test_a_mutant_derives_from_the_protocol_of_its_model_or_a_known_variant() ->
 
     assert variants == {
         *("CatchUpPaxos", "EmptyHeartbeats", "FollowerReadRaft", "LeaseTransferRaft"),
-        *("FullLeaseRaft", "Replicated", "TwoPhaseHotStuff"),
+        *("FullLeaseRaft", "Replicated", "ChainedHotStuff", "TwoPhaseHotStuff"),
         *("AnnouncesCommit", "TransferRaft"),
     }
 

@@ -2,6 +2,8 @@
 
 import pytest
 
+from paxiom.impl.byzantine.chained_hotstuff import ChainedHotStuff
+from paxiom.impl.byzantine.hotstuff import Block
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Verdict
@@ -19,8 +21,8 @@ from support.mutants import assert_holds
     ("model", "states"),
     [
         (hotstuff(views=1, faults=Faults()), 1_723),
-        (hotstuff(nodes=3, views=1), 2_564),
-        (hotstuff(nodes=2), 1_347),
+        (hotstuff(nodes=3, views=1), 2_784),
+        (hotstuff(nodes=2), 1_608),
         (hotstuff_chained(views=4), 104),
         (hotstuff_two_phase(views=4), 201),
     ],
@@ -44,7 +46,6 @@ def test_a_faulty_leader_of_one_view(values: int) -> None:
 
 @pytest.mark.thorough
 def test_a_faulty_leader_of_two_views() -> None:
-    """67,273 states."""
     assert_holds(hotstuff())
 
 
@@ -54,6 +55,24 @@ def test_a_faulty_leader_of_two_views() -> None:
 )
 def test_faulty_leaders_of_many_views(model: Model) -> None:
     assert_holds(model)
+
+
+@pytest.mark.thorough
+def test_a_correct_chained_leader_of_three_views() -> None:
+    """In the third view, the reports can name different certified blocks."""
+    assert_holds(hotstuff(protocol=ChainedHotStuff, views=3))
+
+
+@pytest.mark.thorough
+def test_the_chained_model_proposes_commands_that_no_client_submitted() -> None:
+    class AcceptsAnyCommand(ChainedHotStuff):
+        def is_requested(self, block: Block) -> bool:
+            return True
+
+    violation = reference.explore(hotstuff_chained(protocol=AcceptsAnyCommand, views=4)).violation
+
+    assert violation is not None
+    assert violation.name == "validity"
 
 
 @pytest.mark.parametrize("what", ["nodes", "views"])
