@@ -53,8 +53,7 @@ class Broadcast(ByzantineProtocol[Echoes, Message]):
         return None
 
     def byzantine_messages(self, node: NodeId) -> list[Message]:
-        kinds = ("say", "echo") if node == SENDER else ("echo",)
-        return [(kind, value) for kind in kinds for value in ("a", "b")]
+        return [(kind, value) for kind in ("say", "echo") for value in ("a", "b")]
 
 
 def model(*, nodes: int = 4, byzantine: int = 1) -> Model:

@@ -10,8 +10,9 @@ from paxiom.impl.protocol import Message, Protocol, State, Step
 class ByzantineProtocol(Protocol[State, Message]):
     """A protocol that also defines what a Byzantine node can send.
 
-    ``Faults(byzantine=...)`` requires such a protocol. Signatures cannot be forged, but a Byzantine
-    node can equivocate, and can replay any message that it has received.
+    ``Faults(byzantine=...)`` requires such a protocol. A Byzantine node sends the messages that
+    the two methods below list, and replays those that it has received. A verdict covers no other
+    message, so also list the messages that a receiver must reject.
 
     Attributes:
         broadcast_types: Message types that correct nodes always send to all other nodes. A
@@ -27,7 +28,7 @@ class ByzantineProtocol(Protocol[State, Message]):
         return None
 
     def byzantine_messages(self, node: NodeId) -> Iterable[Message]:
-        """Return every message that a Byzantine ``node`` can sign on its own.
+        """Return every message that a Byzantine ``node`` can sign on its own, valid or not.
 
         The checker sends all of them to every other node. Since each may arrive at any time or
         never, that covers every choice of what to send to whom.

@@ -139,7 +139,7 @@ class Status(Enum):
     UP = "up"
     DOWN = "down"
     STOPPED = "stopped"  # crashed permanently
-    BYZANTINE = "byzantine"  # may send anything that it can sign
+    BYZANTINE = "byzantine"  # sends replays, and the messages that its protocol lists
 
 
 @dataclass(frozen=True, slots=True)

@@ -120,7 +120,8 @@ def _network(network: NetworkSummary) -> str:
 def _faults(faults: dict[str, int]) -> str:
     allowed = {each: limit for each in FAULTS if (limit := faults.get(each.plural, 0))}
     byzantine = allowed.pop(BYZANTINE, 0)
-    parts = [f"up to {count(byzantine, 'Byzantine node')}"] if byzantine else []
+    covered = "sending only replays and the messages that the protocol lists"
+    parts = [f"up to {count(byzantine, 'Byzantine node')}, {covered}"] if byzantine else []
     if allowed:
         limits = (
             count(limit, each.label, each.plural.replace("_", " "))

@@ -70,6 +70,7 @@ class Coverage:
         # Maps (handler, kind of event) to whether such an event ever had an effect.
         self.events: dict[tuple[str, str], bool] = {}
         self.sent_by_correct = set[str]()  # kinds of messages; recorded only with Byzantine faults
+        self.sent_by_byzantine = set[str]()  # not counting replays
         self.overrides = Overrides(model)
         after = model.after_gst or model
         rules = filter(None, map(after.heartbeat_rule, after.nodes))
@@ -100,7 +101,9 @@ class Coverage:
             for timer in result:
                 if timer == TIME_PASSES or self.model.timer_budgets.get(kind_name(timer)) == 0:
                     self.events["fire", kind_name(timer)] = True  # it need have no effect
-        if self.model.faults.byzantine and name and not name.startswith("byzantine_"):
+        if name.startswith("byzantine_"):
+            self.sent_by_byzantine.update(_kinds_sent(result))
+        elif name and self.model.faults.byzantine:
             self.sent_by_correct.update(_kinds_sent(result))
         if name not in NO_EFFECT:
             return
@@ -187,6 +190,10 @@ class Coverage:
                 "resets no election timer. Replies and election messages do not count"
             )
             yield Gap(text, not self.has_heartbeat)
+        if self.model.faults.byzantine:
+            text = "no Byzantine node ever sends a message of its own"
+            advice = ": list in byzantine_messages() all that it can sign, valid or not"
+            yield Gap(text, not self.sent_by_byzantine, advice)
         called = {handler for handler, _ in self.events}
         if _defines(self.model, "fire"):
             text = "fire() is never called: timers() returns no timer in any state"

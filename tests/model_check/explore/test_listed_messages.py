@@ -1,0 +1,124 @@
+"""A verdict covers the Byzantine messages that a protocol lists, and warns if there are none."""
+
+from collections.abc import Hashable
+from pathlib import Path
+from typing import Annotated, Any
+
+import pytest
+
+from paxiom import (
+    Delivery,
+    Faults,
+    Model,
+    Network,
+    NodeId,
+    Send,
+    Step,
+    Subject,
+    Vary,
+    always,
+    check,
+)
+from support.automata import Automata, to
+from support.command import Run, write
+from support.fuzzed import BelievesAnyone, broadcast
+
+WARNING = "no Byzantine node ever sends a message of its own"
+
+
+class Answers(Automata):
+    """A Byzantine node sends only in response to a message."""
+
+    def byzantine_receive(
+        self, collected: Hashable, node: NodeId, source: NodeId, message: str
+    ) -> Step[Hashable]:
+        return Step(collected, (Send(source, "ping"),))
+
+
+class Collects(Automata):
+    """A Byzantine node remembers a message, but sends only its replay."""
+
+    def byzantine_receive(
+        self, collected: Hashable, node: NodeId, source: NodeId, message: str
+    ) -> Step[Hashable]:
+        return Step(message)
+
+
+@always(Subject.NODE)
+def is_intact(state: str) -> bool:
+    """No node breaks."""
+    return state != "broken"
+
+
+def pinging(kind: type[Automata], listed: tuple[str, ...] = (), byzantine: int = 1) -> Model:
+    return Model(
+        name="ping",
+        protocol=kind(
+            (to("ready"), to("idle")),
+            on_timer={"ready": to("idle", n2="ping")},
+            on_message={("idle", "ping"): to("done")},
+            forgeries=listed,
+        ),
+        properties=(is_intact,),
+        network=Network(delivery=Delivery.DUPLICATING),
+        faults=Faults(byzantine=byzantine),
+    )
+
+
+def silent() -> Model:
+    return pinging(Automata)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "options", [{"reference": True}, {}, {"reduce": False}, {"sweep": True}], ids=str
+)
+@pytest.mark.parametrize(
+    ("kind", "listed", "warns"),
+    [
+        (Automata, (), True),
+        (Collects, (), True),
+        (Automata, ("ping",), False),
+        (Answers, (), False),
+    ],
+)
+def test_only_an_adversary_without_messages_gets_a_warning(
+    kind: type[Automata], listed: tuple[str, ...], options: dict[str, Any], *, warns: bool
+) -> None:
+    def model(*, byzantine: Annotated[int, Vary(0, 1)] = 1) -> Model:
+        return pinging(kind, listed, byzantine)
+
+    report = check(model, workers=1, **options)
+
+    assert report
+    assert any(WARNING in each for each in report.warnings) is warns
+
+
+@pytest.mark.usefixtures("plain_first")
+def test_a_strict_command_fails(paxiom: Run) -> None:
+    ran = paxiom("check", write("pings.py", Path(__file__).read_text()) + ":silent", "--strict")
+
+    assert ran.code == 1
+    assert WARNING in " ".join(ran.out.split())
+
+
+@pytest.mark.usefixtures("plain_first")
+def test_the_fixture_warns(model_check: Any) -> None:
+    with pytest.warns(match=WARNING):
+        model_check(silent())
+
+
+def test_there_is_no_warning_without_byzantine_nodes() -> None:
+    assert not check(pinging(Automata, byzantine=0), reference=True).warnings
+
+
+def test_the_verdict_says_which_messages_it_covers() -> None:
+    text = " ".join(str(check(pinging(Answers), reference=True)).split())
+
+    assert "1 Byzantine node, sending only replays and the messages that the protocol lists" in text
+
+
+@pytest.mark.thorough
+def test_the_example_of_the_guide_exposes_a_receiver_that_believes_anyone() -> None:
+    assert check(broadcast(), workers=1)
+    assert "VIOLATED  broadcast: validity" in str(check(broadcast(BelievesAnyone), workers=1))
