@@ -20,7 +20,6 @@ A decision takes four consecutive views with correct leaders. So if four replica
 one of them is silent, nothing is decided, here as in Algorithm 3.
 """
 
-from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import ClassVar
@@ -112,10 +111,6 @@ class ChainedHotStuff(HotStuff):
     def on_vote(self, leader: Replica, source: NodeId, vote: Vote) -> Step[Replica] | None:
         """Next leader: treat a vote as the voter's NewView message for the following view."""
         return self.on_new_view(leader, source, vote.block.view + 1, vote.block)
-
-    def messages_enabled_by(self, vote: Vote) -> Iterator[Message]:
-        """Return the messages that a Byzantine leader can send with a certificate."""
-        yield from self.messages_built_on(vote.block)
 
 
 class TwoPhaseHotStuff(ChainedHotStuff):

@@ -389,13 +389,8 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
         votes = frozenset(each for each in votes if each[1].time == vote.time) | {(source, vote)}
         if not self.is_certificate((source, *signers)):
             return Step(votes)
-        return Step(votes, self.send_all(node, *self.messages_enabled_by(vote)))
-
-    def messages_enabled_by(self, vote: Vote) -> Iterator[Message]:
-        """Return the messages that the certificate for a vote makes possible."""
-        yield Certificate(vote)
-        if vote.phase is Phase.PREPARE:
-            yield from self.messages_built_on(vote.block)
+        built = self.messages_built_on(vote.block) if vote.phase is Phase.PREPARE else ()
+        return Step(votes, self.send_all(node, Certificate(vote), *built))
 
     def send_all(self, node: NodeId, *messages: Message) -> tuple[Send, ...]:
         """Send messages to all other nodes."""

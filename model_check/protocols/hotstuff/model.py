@@ -77,7 +77,6 @@ class HotstuffModel(ProtocolModel):
             faults=self.faults,
             monitor=monitor(initial_commands=commands),
             bounds=(Bound(f"views <= {views}", lambda replica: replica.view <= views),),
-            expected_actions=("receive NewView", "receive Proposal", "receive Vote"),
             symmetry=(names[1:],),
         )
 

@@ -13,9 +13,10 @@ import pytest
 from paxiom import ByzantineProtocol
 from paxiom.impl import byzantine
 from paxiom.impl.byzantine.hotstuff import HotStuff, Phase
-from paxiom.impl.byzantine.pbft import Pbft, ViewChange
+from paxiom.impl.byzantine.pbft import Pbft
 from paxiom.model_check.protocols.generals.mutants import TrustsCommander
 from paxiom.model_check.protocols.hotstuff.mutants import AcceptsOrphans, ProposesEarly
+from paxiom.model_check.protocols.pbft.mutants import AcceptsOldReports
 from paxiom.model_check.protocols.zyzzyva.mutants import SmallCertificates
 from paxiom.model_check.semantics.global_state import satisfied
 from paxiom.spec.property import Kind
@@ -29,13 +30,6 @@ class CountsVotesOfAnyPhase(HotStuff):
     """A leader takes a vote for the phase NEW_VIEW as the report of a certified block."""
 
     def is_voting_phase(self, phase: Phase) -> bool:
-        return True
-
-
-class AcceptsOldReports(Pbft):
-    """A backup accepts a NEW-VIEW with the reports for another view."""
-
-    def is_report_for(self, report: ViewChange, view: int) -> bool:
         return True
 
 
