@@ -367,7 +367,8 @@ class HotStuff(ByzantineProtocol[Replica, Message]):
             case Vote():
                 assert collected is None or isinstance(collected, frozenset)
                 return self.collect_vote(collected or frozenset(), node, source, message)
-        return None
+            case _:
+                return None
 
     def collect_vote(
         self,

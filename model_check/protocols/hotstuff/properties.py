@@ -49,7 +49,8 @@ class VoteMonitor(LogMonitor):
         match event:
             case Emitted(effect=Send(message=Vote() | Proposal())):
                 return True
-        return super().watches(event)
+            case _:
+                return super().watches(event)
 
     def record(self, history: Hashable, event: MonitorEvent) -> LogHistory:
         """Record a vote, a proposal or an event of the log."""
@@ -59,7 +60,8 @@ class VoteMonitor(LogMonitor):
                 return replace(history, votes=history.votes | {(node, block)})
             case Emitted(effect=Send(message=Proposal(block))):
                 return replace(history, proposals=history.proposals | {block})
-        return super().record(history, event)
+            case _:
+                return super().record(history, event)
 
 
 def chained_leader_rules(quorum: int, byzantine: int) -> tuple[Property, ...]:
