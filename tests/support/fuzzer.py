@@ -46,7 +46,7 @@ def hints(kind: Any) -> dict[str, Any]:
 def members(value: Any) -> Iterable[Any]:
     """Return the fields or the elements of a value."""
     if is_dataclass(value):
-        return [getattr(value, name) for name in hints(type(value))]
+        return [getattr(value, field.name) for field in fields(value)]
     return value if isinstance(value, tuple | frozenset) else ()
 
 
@@ -89,11 +89,11 @@ class Adversary:
 
     def draw(self, kind: Any) -> Any:
         """Return a random value of a type, trying a few times to avoid a forgery."""
-        for _ in range(4):
+        for _ in range(3):
             value = self._value(kind)
             if is_genuine(self.protocol, value, self.signers):
-                break
-        return value
+                return value
+        return self._value(kind)
 
     def is_forged(self, message: Hashable) -> bool:
         """Whether some part of a message stands for a signature that does not exist."""
