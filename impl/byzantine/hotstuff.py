@@ -47,9 +47,9 @@ class Block:
     def __str__(self) -> str:
         """Show the branch, naming each block by its view and command, as in ``b1(a)<-b3(b)``."""
         if self.parent is None:
-            return "genesis"
+            return "genesis" if self == GENESIS else f"orphan{self.view}"
         name = f"b{self.view}({self.command})" if self.command else f"b{self.view}"
-        return f"{self.parent}<-{name}" if self.parent.parent else name
+        return name if self.parent == GENESIS else f"{self.parent}<-{name}"
 
     @property
     def branch(self) -> tuple["Block", ...]:
