@@ -8,8 +8,7 @@ package defines and tests are supported:
 - ``TransferRaft`` includes ``PreVoteRaft``.
 - ``FollowerReadRaft`` and ``LeaseRaft`` each include ``ReadIndexRaft``.
 - ``LeaseTransferRaft`` combines leases and leadership transfer.
-- ``WitnessSnapshotRaft`` combines witnesses and snapshots.
-- ``FullRaft`` has everything except leases, and ``FullLeaseRaft`` has everything.
+- ``FullRaft`` has everything except witnesses and leases, and ``FullLeaseRaft`` adds leases.
 """
 
 from typing import Any

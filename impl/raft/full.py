@@ -1,6 +1,6 @@
 """Raft with all its extensions, as clusters run it.
 
-Departure. A server that may not campaign, such as a witness or a new member, still has an election
+Departure. A server that may not campaign, such as a learner or a new member, still has an election
 timeout, on which it only forgets its leader. The sources do not combine such servers with leader
 stickiness (OD §4.2.3, see :mod:`paxiom.impl.raft.pre_vote`).
 """
@@ -22,10 +22,8 @@ from paxiom.impl.raft.reads import (
     ReadIndex,
     ReadIndexResponse,
 )
-from paxiom.impl.raft.snapshots import SnapshotServer, compacted
+from paxiom.impl.raft.snapshots import SnapshotRaft, SnapshotServer, compacted
 from paxiom.impl.raft.transfer import TransferRaft, TransferServer
-from paxiom.impl.raft.witness import WitnessSnapshotRaft
-from paxiom.impl.requests import ConfChange, Rejection
 
 Message = reads.Message | ReadIndex | ReadIndexResponse | snapshots.Message | transfer.Message
 
@@ -38,16 +36,14 @@ class FullServer(SnapshotServer, MemberServer, FollowerReadServer, TransferServe
 
 
 @dataclass(frozen=True, kw_only=True)
-class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
+class FullRaft(Membership, SnapshotRaft, FollowerReadRaft, TransferRaft):
     """Raft with snapshots, membership changes, pre-vote, check-quorum, transfer and ReadIndex.
 
-    The ``witnesses`` vote, but neither lead nor serve reads. If ``size`` is given, a message
-    carries only as many entries as fit in ``batch_bytes``, but always at least one; ``size``
-    returns the size of a command in bytes.
+    If ``size`` is given, a message carries only as many entries as fit in ``batch_bytes``, but
+    always at least one; ``size`` returns the size of a command in bytes.
     """
 
     state: ClassVar[type[Server]] = FullServer
-    witnesses: tuple[NodeId, ...] = ()
     size: Callable[[Hashable], int] | None = None
     batch_bytes: int = 0
 
@@ -73,10 +69,6 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
         keep = sum(total <= TRAILING_BATCHES * self.batch_bytes for total in totals)
         return super(FullRaft, replace(self, trailing_entries=keep)).compact(state, machine)
 
-    def may_campaign(self, server: Server) -> bool:
-        """Only voters that store data may campaign."""
-        return server.id not in self.witnesses and super().may_campaign(server)
-
     def forgets_silent_leader(self, server: Server) -> bool:
         """Stickiness ends after an election timeout, even without a campaign (OD §4.2.3).
 
@@ -94,21 +86,6 @@ class FullRaft(Membership, WitnessSnapshotRaft, FollowerReadRaft, TransferRaft):
         if self.forgets_silent_leader(server):
             return Step(replace(server, role=Follower()))
         return super().time_out(server)
-
-    def may_transfer_to(self, server: TransferServer, peer: Peer) -> bool:
-        """Never transfer leadership to a witness."""
-        return peer.node not in self.witnesses and super().may_transfer_to(server, peer)
-
-    def read(self, state: Server, command: Hashable) -> Step[Server] | None:
-        """A witness serves no reads."""
-        return None if state.id in self.witnesses else super().read(state, command)
-
-    def rejection(self, state: Server, change: ConfChange) -> Rejection | None:
-        """Also reject a change that would leave only witnesses as voters."""
-        rejection = super().rejection(state, change)
-        if not rejection and self.members_of(state).after(change).voters <= {*self.witnesses}:
-            return Rejection("only witnesses, which store no data, would remain")
-        return rejection
 
     def receive(self, state: Server, source: NodeId, message: Message) -> Step[Server] | None:
         """Adopt a higher term, then handle the message."""

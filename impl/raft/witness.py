@@ -14,17 +14,16 @@ availability: if the only data server that stores a committed entry fails, the w
 more up-to-date than any candidate's, and no leader is elected. An operator must then restore that
 server, or accept the loss of the entry.
 
-With snapshots, witnesses discard committed entries. Left out: turning a witness into a server with
-data (Pâris does so).
+Left out: turning a witness into a server with data (Pâris does so), and combining witnesses with
+any other extension.
 """
 
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, replace
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Apply, Send, Step
+from paxiom.impl.protocol import Send
 from paxiom.impl.raft.core import AppendEntries, Entry, Peer, Raft, Server, Timer
-from paxiom.impl.raft.snapshots import InstallSnapshot, Snapshot, SnapshotRaft, SnapshotServer
 
 
 @dataclass(frozen=True, kw_only=True)  # slots=True would break super()
@@ -40,8 +39,8 @@ class WitnessedRaft(Raft):
         return server.id not in self.witnesses
 
     def kept_by_witness(self, entry: Entry) -> Entry:
-        """A witness gets only the term of a client's entry (Pâris 1986: version numbers)."""
-        return entry if self.command(entry) is None else Entry(entry.term)
+        """A witness gets only the term of an entry (Pâris 1986: version numbers)."""
+        return Entry(entry.term)
 
     def follower_commit_index(self, server: Server, append: AppendEntries) -> int:
         """A witness has nothing to apply."""
@@ -59,32 +58,8 @@ class WitnessedRaft(Raft):
     def replicate_to(self, server: Server, peer: Peer) -> Send:
         """Strip the commands from the entries that are sent to a witness."""
         send = super().replicate_to(server, peer)
-        if peer.node not in self.witnesses or not isinstance(send.message, AppendEntries):
+        if peer.node not in self.witnesses:
             return send
+        assert isinstance(send.message, AppendEntries)
         entries = tuple(map(self.kept_by_witness, send.message.entries))
         return replace(send, message=replace(send.message, entries=entries))
-
-
-@dataclass(frozen=True, kw_only=True)
-class WitnessSnapshotRaft(SnapshotRaft, WitnessedRaft):
-    """Raft with snapshots and witnesses; a witness receives only a snapshot's metadata."""
-
-    def follower_commit_index(self, server: Server, append: AppendEntries) -> int:
-        """A witness tracks the commit index, so that it can compact its log (RAFT §7)."""
-        return super(WitnessedRaft, self).follower_commit_index(server, append)
-
-    def finish_step(self, before: Server, step: Step[Server]) -> Step[Server]:
-        """A witness has nothing to apply."""
-        step = super().finish_step(before, step)
-        if before.id not in self.witnesses:
-            return step
-        return Step(step.state, tuple(each for each in step.effects if not isinstance(each, Apply)))
-
-    def receive_chunk(
-        self, server: SnapshotServer, source: NodeId, install: InstallSnapshot
-    ) -> Step[Server]:
-        """A witness needs no chunks: the leader's offer has the snapshot's index and term."""
-        if server.id not in self.witnesses:
-            return super().receive_chunk(server, source, install)
-        snapshot = Snapshot(install.index, install.last_term, None, install.members)
-        return self.install(server, source, snapshot)

@@ -6,7 +6,6 @@ from inspect import signature
 from typing import Any, get_type_hints
 
 from paxiom.impl.log_protocol import LogProtocol
-from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import exactly_one
 from paxiom.impl.runtime.digests import Digest, DigestedReplicated
 from paxiom.impl.runtime.encoding.codec import Codec, UnsupportedTypeError
@@ -41,9 +40,9 @@ class Cluster:
     """A ``service`` replicated by the protocol ``log``, and the settings of its nodes.
 
     ``name`` is the name of the service, and ``protocol`` is the name of the protocol. Keys are
-    sharded over ``groups`` independent logs. The ``witnesses`` vote but store no data. If the
-    protocol or ``sessions`` is a mutant, ``mutant`` is its name. A node rejects peers and data
-    directories whose cluster description, ``str(cluster)``, differs from its own.
+    sharded over ``groups`` independent logs. If the protocol or ``sessions`` is a mutant,
+    ``mutant`` is its name. A node rejects peers and data directories whose cluster description,
+    ``str(cluster)``, differs from its own.
     """
 
     name: str
@@ -54,13 +53,11 @@ class Cluster:
     mutant: str | None = None
     sessions: type[Sessions] = Sessions
     groups: int = 1
-    witnesses: tuple[NodeId, ...] = ()
 
     def __str__(self) -> str:
         mutant = f" with the mutant {self.mutant}" if self.mutant else ""
         groups = f" in {self.groups} groups" if self.groups > 1 else ""
-        witnesses = f" (witnesses: {', '.join(self.witnesses)})" if self.witnesses else ""
-        nodes = f"{', '.join(self.log.nodes)}{witnesses}"
+        nodes = ", ".join(self.log.nodes)
         return f"{self.name} on {self.protocol}{mutant}{groups}, nodes {nodes}"
 
     @cached_property

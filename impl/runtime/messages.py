@@ -8,7 +8,7 @@ from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime.encoding.codec import Schema
 from paxiom.impl.service import Response
 
-VERSION = 5  # of the wire format
+VERSION = 6  # of the wire format
 MAX_OPERATION, MAX_RESULT = 1 << 20, 1 << 23  # maximum encoded sizes, in bytes
 
 
@@ -175,7 +175,6 @@ class Status:
     last_sync: float  # the duration of the last sync
     busy: float  # the time spent handling events
     up: float  # uptime
-    is_witness: bool = False
     problems: tuple[Problem, ...] = ()  # of this node and of the other members; none if healthy
 
 

@@ -381,7 +381,6 @@ class Node:
             last_sync=self.disk.last_sync,
             busy=server.driver.busy,
             up=self.clock.now() - self.started,
-            is_witness=self.name in self.cluster.witnesses,
             problems=tuple(self.problems(group)),
         )
 

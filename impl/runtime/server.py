@@ -35,6 +35,7 @@ from paxiom.impl.service import (
     OwnReply,
     Replicated,
     Response,
+    Table,
     attempt,
     read_only,
     time_request,
@@ -85,7 +86,7 @@ class Server:
         self.cluster, self.node, self.timing = cluster, node, timing
         self.clock, self.codec = clock, journal.codec
         self.peers = Peers(network, clock, random, lambda: journal.sequence)
-        self.digests = Digests(node, self.replicas(cluster.nodes))
+        self.digests = Digests(node, cluster.nodes)
         self.respond, self.on_members, self.on_peer_members = respond, on_members, on_peer_members
         self.waiting: dict[tuple[Client, int], Pending] = {}
         self.waiting_bytes = 0
@@ -235,11 +236,6 @@ class Server:
         self.changes = {change: at for change, at in self.changes.items() if now < at + MAX_WAIT}
         self.clock.call_at(now + PING_INTERVAL, self.ping)
 
-    def replicas(self, nodes: Iterable[NodeId]) -> tuple[NodeId, ...]:
-        """Return those of ``nodes`` that run the service."""
-        witnesses = getattr(self.cluster.log, "witnesses", ())
-        return tuple(node for node in nodes if node not in witnesses)
-
     def perform(self, effect: Effect) -> None:
         """Execute an effect of the node."""
         match effect:
@@ -249,9 +245,9 @@ class Server:
             case PeriodEnd():
                 if digest := self.digests.end_period(effect):
                     self.publish(digest)
-            case Restore(index, table):
+            case Restore(index, Table(machine=machine)):
                 self.applied = index
-                self.digests.restore(getattr(table, "machine", None))  # a witness has no state
+                self.digests.restore(machine)
             case OwnReply(Response() as response):
                 self.complete(response)
             case Reply(Response() as response):
@@ -261,7 +257,7 @@ class Server:
                 for each in requests:
                     self.complete(NotLeader(each.client, each.number, self.leader))
             case MembersChanged(members):
-                self.digests.replicas = self.replicas(dict(members))
+                self.digests.replicas = tuple(dict(members))
                 log.info("%s: the members are now %s", self.node, ", ".join(dict(members)))
                 self.on_members(members)
             case Lead(term):

@@ -29,15 +29,12 @@ class Replication:
     """Run a mutant of the protocol or of client sessions, such as AlwaysTruncates."""
     groups: Annotated[int, within(1, 64)] = 1
     """Shard the keys over this many consensus groups, each with its own log and leader."""
-    witness: str = ""
-    """Nodes that vote but store no data, such as n3 or n3,n6."""
 
     @property
     def args(self) -> list[str]:
         """These options as command-line arguments."""
         args = ["--protocol", self.protocol, "--groups", str(self.groups)]
-        args += ["--mutant", self.mutant] if self.mutant else []
-        return args + (["--witness", self.witness] if self.witness else [])
+        return args + (["--mutant", self.mutant] if self.mutant else [])
 
     def cluster(self, title: str, service: Service, nodes: tuple[NodeId, ...]) -> Cluster:
         """Return the cluster's configuration; raise UserError if the options are inconsistent."""
@@ -55,19 +52,7 @@ class Replication:
                 "data: it cannot be sharded"
             )
         mutant = find_mutant(self.mutant, self.protocol) if self.mutant else None
-        witnesses = self.find_witnesses(nodes)
-        return cluster(service, title, nodes, self.protocol, mutant, self.groups, witnesses)
-
-    def find_witnesses(self, nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
-        """Return the witnesses; raise UserError if the nodes do not allow them."""
-        witnesses = tuple(map(NodeId, filter(None, self.witness.split(","))))
-        if not witnesses:
-            return ()
-        if unknown := set(witnesses) - set(nodes):
-            raise UserError(f"{min(unknown)} cannot be a witness: the nodes are {', '.join(nodes)}")
-        if len(set(nodes) - set(witnesses)) == 1:
-            raise UserError("a cluster with witnesses needs at least two nodes that store data")
-        return witnesses
+        return cluster(service, title, nodes, self.protocol, mutant, self.groups)
 
 
 def find_mutant(name: str, protocol: str) -> tuple[str, type]:

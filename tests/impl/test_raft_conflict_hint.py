@@ -28,10 +28,9 @@ OPTIONS: dict[str, Any] = {"nodes": NODES, "quorum": majority(NODES), "batch": 1
 COMPACTING = [
     SnapshotRaft(**OPTIONS),
     FullRaft(**OPTIONS),
-    FullRaft(**OPTIONS, witnesses=(N2,)),
     FullLeaseRaft(**OPTIONS, lease_ticks=10, margin=2),
 ]
-IDS = ["snapshots", "whole", "witness", "leases"]
+IDS = ["snapshots", "whole", "leases"]
 
 
 def log_of(*terms: tuple[int, int]) -> Log:

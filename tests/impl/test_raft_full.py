@@ -5,15 +5,14 @@ from typing import Any
 
 import pytest
 
-from paxiom.impl.names import NodeId, node_ids
+from paxiom.impl.names import node_ids
 from paxiom.impl.protocol import Lead, Reply
 from paxiom.impl.quorum import majority
 from paxiom.impl.raft import AppendEntriesResponse, Leader, Timer
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.lease import LeaseServer
 from paxiom.impl.raft.snapshots import InstallSnapshotResponse
-from paxiom.impl.raft.transfer import TransferLeadership
-from paxiom.impl.requests import ConfChange, Rejection
+from paxiom.impl.requests import ConfChange
 from support.cluster import Cluster
 
 N1, N2, N3, N4, N5 = NODES = node_ids(5)
@@ -52,19 +51,6 @@ def test_new_members_have_granted_no_lease(protocol: Any, answers: int) -> None:
     assert read() == answers
 
 
-def test_a_witness_takes_no_role_that_needs_data() -> None:
-    cluster = Cluster(FullRaft(nodes=(N1, N2, N3), quorum=majority((N1, N2, N3)), witnesses=(N2,)))
-    cluster.fire(N1, Timer.ELECTION)
-    leader = cluster.nodes[N1]
-
-    assert cluster.protocol.fire(cluster.nodes[N2], Timer.ELECTION).effects == ()
-    assert cluster.protocol.read(cluster.nodes[N2], "read") is None
-    refused = cluster.protocol.rejection(leader, ConfChange(remove=frozenset({N1, N3})))
-    assert refused == Rejection("only witnesses, which store no data, would remain")
-    cluster.request(N1, TransferLeadership())
-    assert leaders(cluster) == [N1, N3]
-
-
 @pytest.mark.parametrize("is_leaving", [False, True])
 @pytest.mark.parametrize(
     "response", [AppendEntriesResponse(1, success=False, index=0), InstallSnapshotResponse(1, 1, 0)]
@@ -83,27 +69,12 @@ def test_a_leader_ignores_a_response_from_a_server_that_is_not_a_member(
     assert (step.state.role, step.effects) == (leader.role, ())
 
 
-@pytest.mark.parametrize(
-    ("voters", "witnesses", "changes"),
-    [
-        pytest.param((N1, N2, N3), (N3,), [], id="witness"),
-        pytest.param(
-            (N1, N2),
-            (),
-            [ConfChange(learners=frozenset({N3})), ConfChange(add=frozenset({N3}))],
-            id="learner that misses its promotion",
-        ),
-    ],
-)
-def test_a_server_that_does_not_campaign_votes_once_its_leader_is_silent(
-    voters: tuple[NodeId, ...], witnesses: tuple[NodeId, ...], changes: list[ConfChange]
-) -> None:
-    cluster = Cluster(FullRaft(nodes=(N1, N2, N3), quorum=majority(voters), witnesses=witnesses))
+def test_a_learner_that_misses_its_promotion_votes_once_its_leader_is_silent() -> None:
+    cluster = Cluster(FullRaft(nodes=(N1, N2, N3), quorum=majority((N1, N2))))
     cluster.fire(N1, Timer.ELECTION)
-    for change in changes:
-        if change.add:
-            cluster.is_lost = lambda send: send.to == N3
-        cluster.request(N1, change)
+    cluster.request(N1, ConfChange(learners=frozenset({N3})))
+    cluster.is_lost = lambda send: send.to == N3
+    cluster.request(N1, ConfChange(add=frozenset({N3})))
     cluster.is_lost = lambda send: send.to == N1
     cluster.fire(N2, Timer.ELECTION)
     assert leaders(cluster) == [N1]

@@ -38,8 +38,6 @@ async def force_new_cluster(
         RefusedError: The old cluster may still have a majority, or another node has more data.
     """
     assert isinstance(old.log, Membership)
-    if config.node in old.witnesses:
-        raise RefusedError(f"{config.node} is a witness: it has no data for a new cluster")
     if read_identity(config.data) is None:
         raise RefusedError(f"{config.data} has no data of {config.node}")
     with ExitStack() as resources:
@@ -118,14 +116,14 @@ def require_quorum_loss(log: Membership, server: Server, alive: Mapping[NodeId, 
     """Raise RefusedError if the ``alive`` nodes may have a quorum, or more data than ``server``."""
     names = " and ".join(alive)
     if log.quorum_of(server).is_quorum(alive.keys()) or any(
-        status.leader not in (None, server.id) for status in alive.values() if not status.is_witness
+        status.leader not in (None, server.id) for status in alive.values()
     ):
         raise RefusedError(
             f"{names} responded, so the old cluster may have a quorum: instead, run "
             "`paxiom cluster member` to replace the failed nodes"
         )
     for node, status in alive.items():
-        if status.applied > server.last_index and not status.is_witness:
+        if status.applied > server.last_index:
             raise RefusedError(
                 f"{node} has applied {status.applied} entries, and {server.id} has only "
                 f"{server.last_index}: recover from {node} instead"

@@ -84,13 +84,11 @@ def cluster(
     protocol: str = "raft",
     mutant: tuple[str, type] | None = None,
     groups: int = 1,
-    witnesses: Nodes = (),
 ) -> Cluster:
     """Return a cluster that replicates ``service``, called ``name``, sharded over ``groups``.
 
     ``mutant`` is a pair: the name of a mutant, and its class. That class derives
-    from the protocol, from one of the protocol's bases, or from ``Sessions``. Only Raft supports
-    ``witnesses``.
+    from the protocol, from one of the protocol's bases, or from ``Sessions``.
     """
     preset = PROTOCOLS[protocol]
     mutant_name, cls = mutant or (None, preset.protocol)
@@ -98,7 +96,7 @@ def cluster(
     if not issubclass(log_class, preset.protocol):
         log_class = type(cls.__name__, (cls, preset.protocol), {})
     log = cast("Callable[..., LogProtocol[Any, Any]]", log_class)(
-        nodes=nodes, **preset.arguments(nodes), **({"witnesses": witnesses} if witnesses else {})
+        nodes=nodes, **preset.arguments(nodes)
     )
     result = Cluster(
         name=name,
@@ -109,7 +107,6 @@ def cluster(
         mutant=mutant_name,
         sessions=sessions,
         groups=groups,
-        witnesses=witnesses,
     )
     if not isinstance(log, SnapshotRaft):
         return result

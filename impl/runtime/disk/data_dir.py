@@ -123,14 +123,22 @@ def read_identity(path: Path) -> NodeIdentity | None:
     try:
         content = file.read_bytes()
         version = json.decode(content, type=dict).get("format", 1)
-        if version == FORMAT:
-            return json.decode(content, type=NodeIdentity)
+        if version != FORMAT:
+            raise RefusedError(
+                f"{path} has format {version}, but this paxiom reads format {FORMAT}; run it with "
+                "the version that wrote it"
+            )
+        identity = json.decode(content, type=NodeIdentity)
     except (MsgspecError, UnicodeError) as error:
         raise RefusedError(f"{file} is malformed: {error}") from None
-    raise RefusedError(
-        f"{path} has format {version}, but this paxiom reads format {FORMAT}; run it with the "
-        "version that wrote it"
-    )
+    if "(witnesses: " in identity.cluster:
+        raise RefusedError(
+            f"{path} belongs to a cluster with witnesses, which are no longer supported because "
+            "they can prevent a failover. To keep the data, stop all nodes, and run `paxiom "
+            "cluster recover` on the last leader, with the version that wrote the directory; then "
+            "start that node with this version, and add new nodes with `paxiom cluster member`"
+        )
+    return identity
 
 
 def read_initial_members(path: Path) -> tuple[NodeId, ...]:

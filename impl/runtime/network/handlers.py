@@ -289,8 +289,6 @@ class GroupHandler:
 
     def read_stale(self, payload: Raw) -> Any:
         """Return the result of a stale read."""
-        if (node := self.server.node) in self.cluster.witnesses:
-            return Failure("LookupError", f"{node} is a witness, without data: ask another node")
         operation, problem = self.validate_operation(payload)
         return problem or self.server.read_stale(operation)
 

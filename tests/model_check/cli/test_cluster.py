@@ -81,11 +81,6 @@ nothing = 7
             "lock --groups 2",
             "lock has no method key(operation), so its operations may need all of t",
         ),
-        ("kv --witness n9", "n9 cannot be a witness: the nodes are n1, n2, n3"),
-        (
-            "kv --witness n2,n3",
-            "a cluster with witnesses needs at least two nodes that store data",
-        ),
         ("kv --protocol vr", "vr can stall after a restart or a partition, so it runs only in"),
         ("kv --protocol multi-paxos --name n1 --listen 127.0.0.1:1", "multi-paxos can stall"),
         ("kv --protocol paxos", "there is no protocol 'paxos'; use --protocol raft or raft-leases"),

@@ -1,7 +1,6 @@
 """The command ``paxiom cluster recover``."""
 
 import asyncio
-from dataclasses import replace
 from pathlib import Path
 
 from paxiom.impl.runtime.deploy.force_new_cluster import force_new_cluster
@@ -40,7 +39,7 @@ def recover(
         config = options.config(options.name, data)
         initial_members = read_initial_members(data) or tuple(config.peers)
         old = replication.cluster(title, instance, initial_members)
-        new = replace(replication, witness="").cluster(title, instance, (config.node,))
+        new = replication.cluster(title, instance, (config.node,))
         log_length = asyncio.run(force_new_cluster(old, new, config, notify))
     except (RefusedError, UnsupportedTypeError) as error:
         raise UserError(str(error)) from None

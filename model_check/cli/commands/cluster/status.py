@@ -105,7 +105,5 @@ def rows_of(group: Answers) -> Iterator[tuple[str, ...]]:
             continue
         role = "leads" if each.leader == node else f"follows {each.leader or 'nobody'}"
         log = [str(each.term), str(each.applied), str(max_applied - each.applied)]
-        if each.is_witness:
-            role, log = "witness", [""] * 3
         sync, up = f"{each.last_sync * 1000:.1f} ms", f"{each.up:.0f} s"
         yield node, role, *log, str(each.waiting), sync, str(each.elections_won), up

@@ -17,8 +17,7 @@ from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
-from paxiom.model_check.protocols.raft.extensions.snapshots import observe_replica, raft_snapshots
-from paxiom.spec.property import DOWN
+from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
 from support.agreement import both_hold
 from support.mutants import assert_holds
 
@@ -117,24 +116,6 @@ def test_engine_and_reference_agree() -> None:
 )
 def test_reads_are_linearizable_at_leaders_and_followers(model: Model) -> None:
     assert_holds(model)
-
-
-@pytest.mark.thorough
-def test_full_raft_holds_with_a_witness() -> None:
-    """Properties do not observe the witness, as in raft-witness."""
-    plain = raft_snapshots(
-        protocol=FullRaft, terms=2, max_log=1, requests=1, noop=False, network=CAPACITY_ONE
-    )
-    protocol: Any = plain.protocol
-    *others, last = plain.nodes
-    assert_holds(
-        replace(
-            plain,
-            protocol=replace(protocol, log=replace(protocol.log, witnesses=(last,))),
-            observe=lambda copy: DOWN if copy.server.id == last else observe_replica(copy),
-            symmetry=(tuple(others), *plain.symmetry[1:]),
-        )
-    )
 
 
 @pytest.mark.thorough
