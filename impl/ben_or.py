@@ -18,8 +18,9 @@ eventually do. The coin is necessary, because every deterministic protocol has a
 never decides; see Fischer, Lynch and Paterson, "Impossibility of Distributed Consensus with One
 Faulty Process", JACM 1985 (cited as FLP). :class:`WithoutCoin` has such an execution.
 
-Departures. A node receives its own messages immediately. A message for a phase that its receiver
-has not reached stays in flight. The coin is modelled as two timers, one per outcome.
+Departures. A node receives its own messages immediately, but advances only on a message from
+another node, so there must be at least two. A message for a phase that its receiver has not reached
+stays in flight. The coin is modelled as two timers, one per outcome.
 """
 
 from collections.abc import Hashable, Iterable

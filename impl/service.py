@@ -150,7 +150,7 @@ def size_of(command: Any) -> int:
 
 @dataclass(frozen=True, slots=True)
 class OwnReply(Reply):
-    """A reply to a read that bypassed the log, so that only this replica produces it."""
+    """A reply to a request that bypassed the log, so that only this replica produces it."""
 
 
 def read_only(command: Any) -> bool:
@@ -238,6 +238,11 @@ class Replicated(LogProtocol[Replica, Any]):
         """Handle a tick of the clock."""
         return self.follow(state, exactly_one(self.log.tick(state.server)))
 
+    def disconnected(self, state: Replica, peer: NodeId) -> Step[Replica] | None:
+        """Tell the log protocol that a connection has broken."""
+        step = at_most_one(self.log.disconnected(state.server, peer))
+        return step and self.follow(state, step)
+
     def command(self, entry: Hashable) -> Hashable:
         """Return the operation in an entry of the log, or None if there is none."""
         return self.log.command(entry)
@@ -277,10 +282,12 @@ class Replicated(LogProtocol[Replica, Any]):
                     effects += self.after_entry(applied, machine)
                 case Reply(command) if command in commands:
                     pass  # some protocols emit Reply for an applied command themselves
-                case Reply(command):
+                case Reply(command) if read_only(command):
                     effects += (
                         OwnReply(self.read(machine, each)) for each in operations_in(command)
                     )
+                case Reply(command):
+                    effects += self.replies_to_retry(machine, command)
                 case _:
                     effects.append(effect)
         return Step(Replica(step.state, machine, applied), tuple(effects))
@@ -288,6 +295,15 @@ class Replicated(LogProtocol[Replica, Any]):
     def after_entry(self, index: int, machine: Any) -> tuple[Effect, ...]:
         """Return further effects once the entry at ``index`` is applied: none by default."""
         return ()
+
+    def replies_to_retry(self, machine: Any, command: Hashable) -> list[OwnReply]:
+        """Answer a write that the log recognizes as executed, as VR does (VRR 4.1, step 2).
+
+        Only :class:`Sessions` remembers the result. Without it, the retry gets no reply.
+        """
+        if not isinstance(self.service, Sessions):
+            return []
+        return [OwnReply(self.service.recall(machine, each)) for each in operations_in(command)]
 
     def read(self, machine: Any, operation: Hashable) -> Any:
         """Return the result of a read in this replica's current state."""
@@ -337,7 +353,7 @@ def time_request(now: int) -> Request:
 
 @dataclass(frozen=True, slots=True)
 class Session:
-    """A client's cached last response, and the time of its last request."""
+    """A client's cached last response, and the time of its last request in the log."""
 
     last: Response
     used: int
@@ -364,7 +380,7 @@ class Sessions:
     Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014,
     section 6.3 (cited as OD). A client numbers its requests, and sends the next one only after the
     previous one has completed or timed out. A session expires ``lifetime`` seconds after its last
-    request.
+    request in the log: a read that bypasses the log does not renew it.
     """
 
     service: Service
@@ -412,6 +428,12 @@ class Sessions:
         response = Response(client, number, value)
         sessions = state.sessions.insert(client, Session(response, state.time))
         return Table(machine, sessions, state.opened, state.time), response
+
+    def recall(self, table: Table, request: Request) -> Response:
+        """Return the response to a request that was applied earlier, if it is still cached."""
+        if session := self.session_of(table, request.client):
+            return self.cached_response(session, request)
+        return Response(request.client, request.number, SessionExpired())
 
     def open(self, table: Table, request: Request) -> tuple[Table, Response]:
         """Open a session under a name that no client has had (OD §6.3).

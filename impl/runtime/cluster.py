@@ -32,7 +32,7 @@ from paxiom.impl.service import (
     Sessions,
 )
 
-LIFETIME = 3_600  # seconds without a request after which a client's session expires
+LIFETIME = 3_600  # seconds without a request in the log, after which a client's session expires
 
 
 @dataclass(frozen=True, kw_only=True)

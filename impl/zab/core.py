@@ -19,7 +19,7 @@ Why it is safe:
 - A transaction committed in an epoch was stored on a quorum. Any quorum that promises a later epoch
   contains one of these nodes, so the initial history of the later epoch includes the transaction.
 - Within an epoch, all histories are prefixes of the leader's history: channels are FIFO, and a
-  follower receives every proposal that follows the history it was sent.
+  follower receives every proposal that follows the history it was sent, or else joins again.
 
 Departures. The leader counts itself without sending messages to itself. The paper closes old
 channels; here every message carries its epoch, so that old messages can be recognized. A leader
@@ -303,7 +303,7 @@ class Zab(LogProtocol[Server, Message]):
     """Zab among ``nodes``, of which only ``leaders`` (default: all) can be elected.
 
     Any two quorums must intersect; ``majority(nodes)`` is the usual choice. The ``network`` must
-    deliver messages between two nodes in order, and lose none.
+    deliver messages between two nodes in order, and lose none unless their connection breaks.
 
     A node may consult the oracle at any time, which covers every way of detecting failures. With
     ``heartbeats`` it does so only when it cannot proceed, which termination needs. That adds no
@@ -395,6 +395,13 @@ class Zab(LogProtocol[Server, Message]):
         """Accept transactions and commits only after the history that precedes them (phase 3)."""
         return follower.joined
 
+    def must_rejoin(self, server: Server, peer: NodeId) -> bool:
+        """Leave a leader whose connection has broken: proposals may be lost (ZAB: channels).
+
+        The leader need do nothing. What the follower has acknowledged is still on its disk.
+        """
+        return self.follows(server, peer)
+
     def is_current_ack(self, leader: Leader, epoch: int) -> bool:
         """Count only acknowledgements of the current epoch (ZAB l.3.2)."""
         return epoch == leader.epoch
@@ -477,6 +484,15 @@ class Zab(LogProtocol[Server, Message]):
             leader, self.receives_proposals, Propose(leader.epoch, transaction)
         )
         return self.finish_step(state, Step(self.advance_commit_index(server, leader), sends))
+
+    def disconnected(self, state: Server, peer: NodeId) -> Step[Server] | None:
+        """Follower: wait for the oracle again, if the connection was to the leader."""
+        return Step(replace(state, role=Looking())) if self.must_rejoin(state, peer) else None
+
+    def command(self, entry: Hashable) -> Hashable:
+        """Return the command of a transaction."""
+        assert isinstance(entry, Transaction), f"{entry!r} is not a transaction"
+        return entry.command
 
     def leader_hint(self, server: Server) -> NodeId | None:
         """Return the leader, if this server knows it, so that clients can be redirected."""

@@ -3,14 +3,17 @@
 from typing import Annotated
 
 from paxiom.impl.ben_or import VALUES, BenOr, Node
+from paxiom.impl.names import MAX_LABELS
 from paxiom.model_check.model.environment import Bound, Faults, Network, Requests
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.monitors import ConsensusMonitor
 from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.parameters import DUPLICATING, NodeCount, ProtocolModel
+from paxiom.model_check.protocols.parameters import DUPLICATING, ProtocolModel
 from paxiom.spec.properties.consensus import agreement, integrity, some_decision, validity
+
+WAITING = Network(keeps_ignored=True)  # a message for a later phase stays in flight
 
 
 class BenOrModel(ProtocolModel):
@@ -23,9 +26,9 @@ class BenOrModel(ProtocolModel):
     """
 
     protocol: type[BenOr] = BenOr
-    nodes: NodeCount = 3
+    nodes: Annotated[int, Limits(2, MAX_LABELS), Vary(3, 2, 4, 5)] = 3
     rounds: Annotated[int, "Maximum number of rounds.", Limits(1), Vary(1, 2, 3)] = 2
-    network: Annotated[Network, Vary(Network(), DUPLICATING)] = Network()
+    network: Annotated[Network, Vary(WAITING, DUPLICATING)] = WAITING
     faults: Annotated[Faults, Vary(crash_stops=range(2))] = Faults()
 
     def build(self) -> Model:

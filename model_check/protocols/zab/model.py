@@ -30,6 +30,9 @@ from paxiom.spec.properties import zab as spec
 from paxiom.spec.properties.replicated_log import some_commit, some_leader, termination
 from paxiom.spec.property import DOWN, Down
 
+FIFO = Network(delivery=Delivery.FIFO)
+TCP = Network(delivery=Delivery.FIFO, resets=1)
+
 
 def observe_transaction(transaction: Transaction) -> spec.Transaction:
     """Return the part of a transaction that properties observe."""
@@ -90,7 +93,7 @@ class ZabModel(ProtocolModel):
     ] = None
     requests: Annotated[RequestCount, "Maximum number of client requests per leader."] = 1
     value_count: ValueCount = 1
-    network: Network = Network(delivery=Delivery.FIFO)
+    network: Annotated[Network, Vary(FIFO, TCP), Vary(FIFO, for_liveness=True)] = FIFO
     faults: CrashFaults = None
     liveness: Annotated[
         bool, "Also check termination after GST, when the oracle always names the first node."

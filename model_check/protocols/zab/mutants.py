@@ -28,7 +28,7 @@ from paxiom.impl.zab import (
 from paxiom.impl.zab.core import last_zxid
 from paxiom.model_check.model.environment import Faults, Network
 from paxiom.model_check.protocols.mutant import mutant
-from paxiom.model_check.protocols.zab.model import zab
+from paxiom.model_check.protocols.zab.model import TCP, zab
 
 CRASH, DISK_LOSS = Faults(crashes=1), Faults(disk_losses=1)
 
@@ -288,6 +288,14 @@ class ErasesHistoryBeforeWriting(Zab):
         if after.current > before.current and before.history:
             return Persist(replace(before, history=())), Persist(after)
         return super().persist(before, after)
+
+
+@mutant(zab, "durability", network=TCP, faults=Faults(), nodes=2, leaders=1, epochs=1, requests=2)
+class FollowsAcrossReset(Zab):
+    """A follower carries on after its connection breaks, although it may have missed a proposal."""
+
+    def must_rejoin(self, server: Server, peer: NodeId) -> bool:
+        return False
 
 
 @mutant(zab, None, elections=1, faults=CRASH)
