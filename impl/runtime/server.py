@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Apply, Effect, Lead, Reply, Restore
 from paxiom.impl.quorum import majority
-from paxiom.impl.requests import Client, ConfChange, Members, Rejection, Request
+from paxiom.impl.requests import DONE, Client, ConfChange, Members, Rejection, Request
 from paxiom.impl.runtime import driver
 from paxiom.impl.runtime.digests import Digest, Digests, PeriodEnd
 from paxiom.impl.runtime.disk.journal import Journal
@@ -162,11 +162,24 @@ class Server:
         rejection = self.cluster.rejection(self.driver.state, change) or self.quorum_loss_rejection(
             change
         )
+        if rejection == DONE and not self.has_synced_configuration():
+            rejection = Rejection(
+                "the configuration is not on the leader's disk yet", retryable=True
+            )
         if not (rejection and rejection.retryable):
             self.changes.pop(change, None)
         if rejection is None:
             self.driver.add(driver.ClientCommand(change))
         return ConfChangeResponse(self.leader, rejection)
+
+    def has_synced_configuration(self) -> bool:
+        """Return whether this node would still have its configuration after a crash.
+
+        The driver's state is ahead of the disk, so its commit index may count an unsynced entry.
+        """
+        log: Any = self.cluster.log  # a protocol with fixed membership never gets here
+        restarted = log.recover(self.node, self.driver.journal.record).state
+        return bool(log.members_of(restarted) == log.members_of(self.driver.state.server))
 
     def quorum_loss_rejection(self, change: ConfChange) -> Rejection | None:
         """Reject a change that would leave the cluster without a live quorum.

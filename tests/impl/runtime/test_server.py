@@ -11,9 +11,10 @@ from paxiom.impl.protocol import SNAPSHOT, Step
 from paxiom.impl.raft import AppendEntries, AppendEntriesResponse, RequestVoteResponse
 from paxiom.impl.raft.pre_vote import PreVote
 from paxiom.impl.raft.reads import ReadIndex, ReadIndexResponse
-from paxiom.impl.requests import Client, ConfChange, Request
+from paxiom.impl.requests import DONE, Client, ConfChange, Request
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.journal import Journal
+from paxiom.impl.runtime.driver import ClientCommand
 from paxiom.impl.runtime.messages import NotLeader, Ping, Probe, ProbeReply, RolledBack, SyncStamp
 from paxiom.impl.runtime.peers import RolledBackError
 from paxiom.impl.runtime.server import BATCH_BYTES, INITIAL_PENDING, MAX_WAIT, Server
@@ -107,7 +108,7 @@ def test_reads_need_no_log_entry_and_no_disk_write() -> None:
 
 
 def test_a_follower_serves_reads_once_it_has_a_read_index() -> None:
-    """One response is enough, even if the response to an earlier request is lost."""
+    """If the response to an earlier request is lost, the follower asks again."""
     one = OneServer(3)
     one.advance()
     one.receive(N2, AppendEntries(9, 0, 0, (), 0))
@@ -115,11 +116,15 @@ def test_a_follower_serves_reads_once_it_has_a_read_index() -> None:
     for number in (1, 2):
         one.server.request(Request(STRANGER, number, Get("x")), number)
         one.advance()
-    assert {ReadIndex(9, 1), ReadIndex(9, 2)} <= set(one.sent(N2))
+    first, second = (each for each in one.sent(N2) if isinstance(each, ReadIndex))
     assert one.answers == []
-    one.receive(N2, ReadIndexResponse(9, 2, index=0))
+    one.receive(N2, ReadIndexResponse(9, second.read, index=0))
     one.advance()
-    assert [connection for connection, _ in one.answers] == [1, 2]
+    assert [connection for connection, _ in one.answers] == [2]
+    assert first in one.sent(N2)
+    one.receive(N2, ReadIndexResponse(9, first.read, index=0))
+    one.advance()
+    assert [connection for connection, _ in one.answers] == [2, 1]
 
 
 def test_requests_of_one_batch_are_one_entry() -> None:
@@ -350,3 +355,31 @@ def test_a_change_needs_a_live_majority_of_the_new_voters(
             break
     assert (rejection is None) is is_safe
     assert is_safe or (rejection and "would lose its quorum" in rejection.reason)
+
+
+@pytest.mark.parametrize(
+    ("nodes", "change"),
+    [
+        (1, ConfChange(learners=frozenset({N2}))),
+        (1, ConfChange(add=frozenset({N2}))),
+        (3, ConfChange(remove=frozenset({N3}))),
+    ],
+)
+def test_a_change_is_not_done_until_the_leader_has_synced_it(
+    nodes: int, change: ConfChange
+) -> None:
+    """The leader counts itself in the quorum, so a crash could still undo the change."""
+    one = leader(nodes)
+    term = one.server.term
+    one.receive(N2, AppendEntriesResponse(term, success=True, index=1))
+    one.advance()
+    one.server.driver.add(ClientCommand(change))
+    one.receive(N2, AppendEntriesResponse(term, success=True, index=2))
+    one.world.advance(0)
+
+    assert one.server.driver.state.server.commit == 2
+    rejection = one.server.change(change).rejection
+    assert rejection
+    assert rejection.retryable
+    one.advance()
+    assert one.server.change(change).rejection == DONE
