@@ -42,6 +42,13 @@ class WitnessedRaft(Raft):
         """A witness gets only the term of an entry (Pâris 1986: version numbers)."""
         return Entry(entry.term)
 
+    def may_send_before_write(self, before: Server, after: Server) -> bool:
+        """With witnesses, a leader writes an entry before it sends it (unlike OD §10.2.1).
+
+        Otherwise a crash could leave the entry only at a witness, which then denies every vote.
+        """
+        return not self.witnesses and super().may_send_before_write(before, after)
+
     def follower_commit_index(self, server: Server, append: AppendEntries) -> int:
         """A witness has nothing to apply."""
         if server.id in self.witnesses:

@@ -34,6 +34,7 @@ WALKTHROUGHS = (
     "docs/how-to/sweep.md",
 )
 PAGES_WITH_PROGRAMS = (
+    "algorithms/raft",
     "reference/command",
     "reference/protocols",
     "how-to/random-testing",

@@ -13,6 +13,8 @@ from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.protocols.raft.model import RaftExtensionModel, replica
 from paxiom.spec.properties import raft as spec
+from paxiom.spec.properties import raft_witnesses
+from paxiom.spec.properties.replicated_log import durability
 from paxiom.spec.property import DOWN, Down
 
 Witnesses = Annotated[
@@ -25,11 +27,21 @@ def observe_data_replica(witnesses: frozenset[NodeId], server: Server) -> spec.R
     return DOWN if server.id in witnesses else replica(server)
 
 
+def observe_voter(witnesses: tuple[NodeId, ...], server: Server) -> spec.RaftReplica:
+    """Return the part of a server that properties observe: of a witness, only how it votes."""
+    observed = replica(server)
+    if server.id not in witnesses:
+        return observed
+    return raft_witnesses.Witness(
+        server.term, log=(), commit=0, applied=0, last=observed.last_entry, retired=observed.retired
+    )
+
+
 class RaftWitnessModel(RaftExtensionModel, fixed=("liveness", "refinement")):
     """Raft with witnesses, which vote but store no commands.
 
-    Checks the properties of the raft model on the servers that are not witnesses. The witnesses are
-    the last nodes.
+    Checks the properties of the raft model on the servers that are not witnesses, and that one of
+    them can be elected while all servers run. The witnesses are the last nodes.
     """
 
     protocol: type[WitnessedRaft] = WitnessedRaft
@@ -44,12 +56,16 @@ class RaftWitnessModel(RaftExtensionModel, fixed=("liveness", "refinement")):
         return super().extra_fields() | {"witnesses": self.names[self.nodes - self.witnesses :]}
 
     def safety_model(self) -> Model:
-        """Observe only the servers that store commands."""
+        """Tell the properties which servers are witnesses."""
         model, data_count = super().safety_model(), self.nodes - self.witnesses
         data_nodes, witness_nodes = self.names[:data_count], self.names[data_count:]
+        properties = (
+            raft_witnesses.durability if each is durability else each for each in model.properties
+        )
         return replace(
             model,
-            observe=partial(observe_data_replica, frozenset(witness_nodes)),
+            properties=(*properties, spec.some_server_is_electable),
+            observe=partial(observe_voter, witness_nodes),
             symmetry=(*(each for each in (data_nodes, witness_nodes) if each), *model.symmetry[1:]),
         )
 

@@ -1,8 +1,9 @@
 """Mutants of witnesses in Raft."""
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.raft import RequestVote, Server, term_at
+from paxiom.impl.raft import Raft, RequestVote, Server, term_at
 from paxiom.impl.raft.witness import WitnessedRaft
+from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.mutant import mutant
 from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
 
@@ -27,3 +28,14 @@ class WitnessLeads(WitnessedRaft):
 
     def may_campaign(self, server: Server) -> bool:
         return True
+
+
+@mutant(raft_witness, "some server is electable", nodes=2, terms=1, faults=Faults(crashes=1))
+class SendsToWitnessBeforeWriting(WitnessedRaft):
+    """A leader sends an entry to a witness while it writes the entry.
+
+    (an earlier version of this project)
+    """
+
+    def may_send_before_write(self, before: Server, after: Server) -> bool:
+        return Raft.may_send_before_write(self, before, after)

@@ -1,0 +1,42 @@
+"""The properties of Raft in which some servers are witnesses: they vote, but store no commands."""
+
+from dataclasses import dataclass
+
+from paxiom.spec.properties import replicated_log
+from paxiom.spec.properties.raft import RaftReplica
+from paxiom.spec.properties.replicated_log import LogHistory, Names
+from paxiom.spec.property import Explanation, Subject, always
+
+Replicas = tuple[RaftReplica | None, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Witness(RaftReplica):
+    """The observation of a witness: no log, but the term and index of its ``last`` entry."""
+
+    last: tuple[int, int]
+
+    @property
+    def may_campaign(self) -> bool:
+        """A witness never leads."""
+        return False
+
+    @property
+    def last_entry(self) -> tuple[int, int]:
+        """The term and index by which it compares logs."""
+        return self.last
+
+
+def _witnesses_down(replicas: Replicas) -> Replicas:
+    return tuple(None if isinstance(each, Witness) else each for each in replicas)
+
+
+def _not_stored(names: Names, replicas: Replicas, history: LogHistory) -> Explanation:
+    assert replicated_log.durability.explain
+    return replicated_log.durability.explain(names, _witnesses_down(replicas), history)
+
+
+@always(Subject.ALL, explain=_not_stored)
+def durability(replicas: Replicas, history: LogHistory) -> bool:
+    """Every committed entry is on a majority, counting witnesses and servers that are down."""
+    return replicated_log.durability(_witnesses_down(replicas), history)
