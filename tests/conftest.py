@@ -5,6 +5,7 @@ run; ``nightly`` draws new ones.
 """
 
 import gc
+import logging
 import os
 import signal
 import sys
@@ -115,6 +116,7 @@ def paxiom(
         monkeypatch.setattr(sys, "stdin", TextIOWrapper(BytesIO(stdin)))
         with pytest.raises(SystemExit) as exited:
             main()
+        logging.disable(logging.NOTSET)  # `cluster simulate` turns warnings off for the process
         told = capsys.readouterr()
         code = exited.value.code
         return CommandResult(code if isinstance(code, int) else 0, told.out, told.err)

@@ -274,7 +274,7 @@ def test_a_stale_read_is_shown() -> None:
     )
     simulation.world.run(3)
     simulation.call(0, Put("x", "a"))
-    simulation.call(1, Put("x", "b"))
+    simulation.call(1, Put("x", "a"))
     simulation.world.run(1)
     simulation.leader.isolate()
     simulation.world.run(3)
