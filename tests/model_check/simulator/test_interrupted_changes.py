@@ -25,6 +25,7 @@ from paxiom.impl.services.kv import Get, KeyValueStore, Put
 from paxiom.model_check.protocols.raft.mutants.reads import ConfirmsWithOldConfiguration
 from paxiom.model_check.simulator.cluster import Machine, Simulator
 from paxiom.model_check.simulator.world import Action
+from support.joint_mutants import ReportsSuccessEarly, StepsDownWhileOutgoing
 from support.raft_rules import assert_reads_are_confirmed
 
 NODES = node_ids(5)
@@ -55,7 +56,7 @@ class Interrupting(Simulator):
 
     machine = WatchedMachine
 
-    def __init__(self, protocol: type[FullRaft], seed: int) -> None:
+    def __init__(self, protocol: type, seed: int) -> None:
         self.random = random = Random(f"changes {seed}")  # noqa: S311 - must be reproducible
         self.voters = self.target = frozenset(NODES[: random.choice([1, 3])])
         self.lag: dict[str, float] = {}  # the extra delay of the messages to a node
@@ -170,26 +171,7 @@ class Interrupting(Simulator):
         return super().transmit(source, to, message, arrive, is_reliable=is_reliable)
 
 
-class StepsDownInJointConsensus(FullRaft):
-    """An outgoing voter steps down once the joint configuration is committed."""
-
-    def is_removed(self, server: Any) -> bool:
-        is_new_voter = server.id in self.members_of(server).voters
-        return not is_new_voter and self.is_configuration_committed(server)
-
-
-class DoneInJointConsensus(FullRaft):
-    """A new leader reports success once the joint configuration is committed."""
-
-    def rejection(self, state: Any, change: ConfChange) -> Rejection | None:
-        members = self.members_of(state)
-        has_voters = members.after(change).voters == members.voters
-        if has_voters and self.is_configuration_committed(state):
-            return DONE
-        return super().rejection(state, change)
-
-
-def run_all(protocol: type[FullRaft]) -> Counter[str]:
+def run_all(protocol: type) -> Counter[str]:
     totals = Counter[str]()
     for seed in SEEDS:
         try:
@@ -213,10 +195,10 @@ def test_interrupted_changes_complete_and_lose_nothing() -> None:
     ("protocol", "violated"),
     [
         (ConfirmsWithOldConfiguration, "reads are confirmed"),
-        (StepsDownInJointConsensus, "progress"),
-        (DoneInJointConsensus, "done before"),
+        (StepsDownWhileOutgoing, "progress"),
+        (ReportsSuccessEarly, "done before"),
     ],
 )
-def test_the_same_seeds_expose_a_mutant(protocol: type[FullRaft], violated: str) -> None:
+def test_the_same_seeds_expose_a_mutant(protocol: type, violated: str) -> None:
     with pytest.raises(AssertionError, match=f"^{violated}"):
         run_all(protocol)

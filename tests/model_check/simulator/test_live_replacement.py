@@ -60,8 +60,9 @@ def replace_member(addresses: dict[NodeId, str], cwd: Path) -> None:
     for _ in range(10):
         ran = spawn(*command.split(), "--timeout", str(PATIENCE), cwd=cwd)
         if "would lose its quorum" not in ran.err:
-            break
-    assert ran.code == 0, ran.err
+            assert ran.code == 0, ran.err
+            return
+    pytest.fail("the new voters never responded in time")
 
 
 @pytest.mark.thorough

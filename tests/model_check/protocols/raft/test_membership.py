@@ -8,7 +8,7 @@ import pytest
 from paxiom import Requests, Subject, always, step
 from paxiom.impl.raft import Candidate, Follower, Leader, Raft, Server
 from paxiom.impl.raft.membership import Membership
-from paxiom.impl.requests import DONE, ConfChange, Rejection
+from paxiom.impl.requests import DONE, ConfChange
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.parameters import LOW_CAPACITY
 from paxiom.model_check.protocols.raft.extensions.membership import (
@@ -16,6 +16,7 @@ from paxiom.model_check.protocols.raft.extensions.membership import (
     tolerates_new_voters,
 )
 from support.agreement import both_hold
+from support.joint_mutants import ReportsSuccessEarly, StepsDownWhileOutgoing
 from support.mutants import assert_holds, explore, killed, rules
 
 
@@ -45,25 +46,6 @@ def test_a_server_is_added_though_another_crashes() -> None:
 @pytest.mark.thorough
 def test_a_server_may_begin_as_a_learner() -> None:
     assert_holds(raft_membership(nodes=2, learners=True, requests=2, terms=1, max_log=3))
-
-
-class StepsDownWhileOutgoing(Membership):
-    """An outgoing voter steps down once the joint configuration is committed."""
-
-    def is_removed(self, server: Server) -> bool:
-        is_voter = server.id in self.members_of(server).voters
-        return not is_voter and self.is_configuration_committed(server)
-
-
-class ReportsSuccessEarly(Membership):
-    """A new leader reports a change as done once the joint configuration is committed."""
-
-    def rejection(self, state: Server, change: ConfChange) -> Rejection | None:
-        members = self.members_of(state)
-        is_done = members.after(change).voters == members.voters
-        if is_done and self.is_configuration_committed(state):
-            return DONE
-        return super().rejection(state, change)
 
 
 @pytest.mark.thorough
