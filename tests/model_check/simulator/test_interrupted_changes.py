@@ -70,6 +70,7 @@ class Interrupting(Simulator):
         )
         super().__init__(replace(store, log=self.log), seed, clients=3 + WRITERS)
         self.clients[1][0].core.follower_reads = True
+        self.has_slow_leaders = seed % 4 == 0  # acknowledgements overtake their own writes
 
     def run(self) -> Counter[str]:
         for _ in range(CHANGES):
@@ -94,6 +95,9 @@ class Interrupting(Simulator):
         )
         self.target = (self.voters | change.add) - change.remove
         self.lag = {node: random.choice([0, 0.03, 0.03, 0.1]) for node in sorted(self.target)}
+        if self.has_slow_leaders:
+            for machine in self.machines.values():
+                machine.disk.seconds = 0.2 if machine is self.leader else self.sync
         self.is_armed = True
         self.wait_until(lambda: self.ask(change) == DONE)
         stored = {node for node in self.target if self.stored_voters(node) == self.target}
