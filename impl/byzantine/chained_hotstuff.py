@@ -16,8 +16,8 @@ updates its lock even if views were skipped (as in section 6). The paper fills s
 dummy blocks, whereas here a branch has no block for a skipped view. A leader whose wait for votes
 times out leaves its view, whereas in Algorithm 3 it proposes.
 
-A decision takes four consecutive views with correct leaders. So if four replicas lead in turn and
-one of them is silent, nothing is decided, here as in Algorithm 3.
+A decision takes four consecutive views with correct leaders, or five after a split vote. So if four
+replicas lead in turn and one of them is silent, nothing is decided, here as in Algorithm 3.
 """
 
 from dataclasses import dataclass, replace

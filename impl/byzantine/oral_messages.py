@@ -68,7 +68,7 @@ class OralMessages(ByzantineProtocol[General, Command | Report]):
     # Rules.
 
     def has_heard_all(self, general: General) -> bool:
-        """Wait for the report of every other lieutenant; silence counts as retreat (LSP 3)."""
+        """Wait for the report of every other lieutenant (LSP 3)."""
         return len(general.reported) == len(self.nodes) - 2
 
     def order_of(self, general: General) -> Order:

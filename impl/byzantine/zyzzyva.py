@@ -18,8 +18,9 @@ or from the same view and without a certificate.
 Departures. In a view change, ZYZ prefers certificates to orders, and long histories to short ones,
 regardless of their views. Both preferences are unsafe (AGM 2), so here the later view takes
 precedence. Clients are not nodes: responses go to all replicas, which gather the certificate
-themselves. Reports go to all as well, so a NewView message would only repeat them; the first order
-of a view takes its place. Certificates in reports are trusted, since they cannot be forged.
+themselves. Reports go to all as well, and the first order of a view takes the place of a NewView
+message. Replicas may thus use different reports. That is safe, but lets a Byzantine replica block
+every view. Certificates in reports are trusted, since they cannot be forged.
 
 Left out: all slots but the first, and therefore histories, checkpoints and fill-hole messages;
 accusations against a primary, since a replica may leave a view at any time here; ViewConfirm
@@ -232,7 +233,7 @@ class Zyzzyva(ByzantineProtocol[Replica, Message]):
         return Step(after, self.send_all(state.id, report))
 
     def receive(self, state: Replica, source: NodeId, message: Message) -> Step[Replica] | None:
-        """Call the handler of a message; a message that arrives early stays in flight."""
+        """Call the handler of a message; a message that arrives early must be delivered again."""
         match message:
             case OrderRequest():
                 return self.on_order(state, source, message)
