@@ -76,6 +76,10 @@ class FullRaft(Membership, SnapshotRaft, FollowerReadRaft, TransferRaft):
         """
         return not self.may_campaign(server) and self.leader_hint(server) not in (None, server.id)
 
+    def may_transfer_to(self, server: TransferServer, peer: Peer) -> bool:
+        """Wait for the end of joint consensus, which appends an entry even during a transfer."""
+        return not self.members_of(server).outgoing and super().may_transfer_to(server, peer)
+
     def timers(self, state: Server) -> Iterable[Hashable]:
         """Every server that follows a leader has an election timeout."""
         timers = super().timers(state)
