@@ -232,7 +232,7 @@ class ClientCore:
     def cancel(self, call: Call) -> None:
         """Stop retrying a call.
 
-        Its request may still be executed, but not after a later request of the same session.
+        Its request may still be executed, but not after a later write of the same session.
         """
         self.calls.pop(key_of(call.message) or call, None)
         if call.session:

@@ -20,7 +20,16 @@ from typing import Any, Generic, TypeVar, assert_never
 
 from paxiom.impl.log_protocol import LogProtocol
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import SNAPSHOT, Effect, Persist, Send, Step, at_most_one, exactly_one
+from paxiom.impl.protocol import (
+    SNAPSHOT,
+    Effect,
+    Lead,
+    Persist,
+    Send,
+    Step,
+    at_most_one,
+    exactly_one,
+)
 from paxiom.impl.requests import Members
 from paxiom.impl.runtime.disk.journal import Journal
 from paxiom.impl.runtime.disk.shared_journal import GroupJournal
@@ -84,6 +93,13 @@ class MembersChanged(Effect):
     members: Members
 
 
+@dataclass(frozen=True, slots=True)
+class Synced(Effect):
+    """All records on which ``state`` depends are on the disk."""
+
+    state: Any
+
+
 @dataclass(slots=True)
 class InFlight:
     """An unacknowledged cumulative message, which becomes overdue at ``deadline``.
@@ -100,7 +116,8 @@ class Driver(Generic[State]):
     """Runs one ``node`` of ``protocol``.
 
     ``perform`` executes the effects other than Persist and Send: those for clients and the
-    application.
+    application. ``state`` may be ahead of the disk, and may thus have applied an entry that is not
+    committed. Clients may see only ``synced_state``.
     """
 
     def __init__(
@@ -139,6 +156,7 @@ class Driver(Generic[State]):
         self.busy = 0.0  # seconds spent handling events
         self.next_tick = clock.now() + timing.tick
         self.restart()
+        self.synced_state: State = self.state
         self.finish_batch()
         if timing.tick < math.inf:
             clock.call_at(self.next_tick, self.tick)
@@ -198,14 +216,17 @@ class Driver(Generic[State]):
         if members != self.members:
             self.members = members
             self.perform(MembersChanged(members))  # before anything is sent to the new members
+        self.effects.append((self.required_write, Synced(self.state)))
         self.write()
         self.execute_effects()
         self.set_timers()
 
     def process(self, event: Event) -> None:
-        """Handle an event; on a full disk, drop it if it would persist a large record."""
+        """Handle an event."""
         step = self.handle(event)
-        if step and (self.has_space or self.is_small(step)):
+        if step and not self.has_space:
+            step = self.passive(event, step)
+        if step:
             self.apply_step(step)
 
     def handle(self, event: Event) -> Step[State] | None:
@@ -238,7 +259,7 @@ class Driver(Generic[State]):
 
     def apply_step(self, step: Step[State]) -> None:
         """Adopt a step's state, and queue its records and effects."""
-        self.state = step.state
+        self.state: State = step.state
         # The step's first record replaces the last queued one; its further records are appended.
         position = -1
         for effect in step.effects:
@@ -275,7 +296,9 @@ class Driver(Generic[State]):
         """Execute, in order, the effects whose records are synced."""
         while self.effects and self.effects[0][0] <= self.synced_writes:
             _, effect = self.effects.popleft()
-            if not isinstance(effect, Send):
+            if isinstance(effect, Synced):
+                self.synced_state = effect.state
+            elif not isinstance(effect, Send):
                 self.perform(effect)
             elif effect.to == self.node:
                 self.add(Receive(self.node, effect.message))
@@ -339,15 +362,21 @@ class Driver(Generic[State]):
     def check_disk_space(self) -> None:
         """Resume normal operation once there is free space."""
         self.has_space = self.journal.disk.has_space()
-        if self.has_space:
-            self.set_timers()
-        else:
+        if not self.has_space:
             self.clock.call_at(self.clock.now() + PAUSE, self.check_disk_space)
 
-    def is_small(self, step: Step[State]) -> bool:
-        """Return whether a step's records fit into the reserve of a full disk."""
+    def passive(self, event: Event, step: Step[State]) -> Step[State] | None:
+        """Return what a node with a full disk does in place of ``step``: it votes, but never leads.
+
+        A timeout loses its messages. The node thus forgets a silent leader without campaigning.
+        """
+        if isinstance(event, TimerFired) and event.timer != SNAPSHOT:
+            only_sends = all(isinstance(effect, Send) for effect in step.effects)
+            return Step(step.state) if only_sends else None
+        if any(isinstance(effect, Lead) for effect in step.effects):
+            return None
         records = [effect.record for effect in step.effects if isinstance(effect, Persist)]
-        return all(self.journal.is_small(record) for record in records)
+        return step if all(map(self.journal.is_small, records)) else None
 
     # Timers.
 
@@ -366,7 +395,7 @@ class Driver(Generic[State]):
         self.deadlines = {
             timer: self.deadlines.get(timer) or now + self.timing.duration(timer, self.random)
             for timer in self.timers()
-            if self.has_space and timer != SNAPSHOT  # write() fires the snapshot timer
+            if timer != SNAPSHOT  # write() fires the snapshot timer
         }
         earliest = min(self.deadlines.values(), default=math.inf)
         if earliest < self.next_alarm:

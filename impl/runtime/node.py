@@ -326,14 +326,14 @@ class Node:
         if not leading or len(leading[0].driver.members) == 1:
             self.stop()
             return
-        for server in leading:
-            server.driver.add(ClientCommand(TransferLeadership()))
         self.clock.call_at(self.clock.now() + self.cluster.timing.election_timeout[0], self.stop)
         self.stop_when_replaced(leading)
 
     def stop_when_replaced(self, leading: list[Server]) -> None:
-        """Stop the node as soon as each group in ``leading`` has another leader."""
+        """Request transfers until each group in ``leading`` has another leader, and then stop."""
         if any(server.leader in (None, self.name) for server in leading):
+            for server in leading:  # again and again, since a quorum check aborts a transfer
+                server.driver.add(ClientCommand(TransferLeadership()))
             self.clock.call_at(
                 self.clock.now() + POLL_INTERVAL, partial(self.stop_when_replaced, leading)
             )

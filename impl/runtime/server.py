@@ -92,6 +92,7 @@ class Server:
         self.waiting_bytes = 0
         self.unsubmitted: list[tuple[Request, int]] = []  # with their sizes
         self.changes: dict[ConfChange, float] = {}  # when each was first requested
+        self.barriers: dict[ConfChange, int] = {}  # the index to commit before each counts as done
         self.name, self.batches = Client(f"{node}-{random.uniform(0, 1)}"), 0
         self.leader: NodeId | None = None
         self.term = self.applied = self.completed_requests = self.elections_won = (
@@ -162,24 +163,26 @@ class Server:
         rejection = self.cluster.rejection(self.driver.state, change) or self.quorum_loss_rejection(
             change
         )
-        if rejection == DONE and not self.has_synced_configuration():
-            rejection = Rejection(
-                "the configuration is not on the leader's disk yet", retryable=True
-            )
+        if rejection == DONE and not self.has_committed_since(change):
+            rejection = Rejection("the leader has yet to confirm that it leads", retryable=True)
         if not (rejection and rejection.retryable):
             self.changes.pop(change, None)
+            self.barriers.pop(change, None)
         if rejection is None:
             self.driver.add(driver.ClientCommand(change))
         return ConfChangeResponse(self.leader, rejection)
 
-    def has_synced_configuration(self) -> bool:
-        """Return whether this node would still have its configuration after a crash.
+    def has_committed_since(self, change: ConfChange) -> bool:
+        """Return whether a new entry was committed after ``change`` seemed done; else propose one.
 
-        The driver's state is ahead of the disk, so its commit index may count an unsynced entry.
+        Until then, this leader may be deposed, or may lose its configuration in a crash.
         """
-        log: Any = self.cluster.log  # a protocol with fixed membership never gets here
-        restarted = log.recover(self.node, self.driver.journal.record).state
-        return bool(log.members_of(restarted) == log.members_of(self.driver.state.server))
+        last_index = self.driver.state.server.last_index
+        self.changes.setdefault(change, self.clock.now())
+        barrier = self.barriers.setdefault(change, last_index + 1)
+        if last_index < barrier:
+            self.driver.add(driver.ClientCommand(None))
+        return self.applied >= barrier
 
     def quorum_loss_rejection(self, change: ConfChange) -> Rejection | None:
         """Reject a change that would leave the cluster without a live quorum.
@@ -210,7 +213,7 @@ class Server:
     def read_stale(self, operation: Any) -> Any:
         """Serve a stale read from this replica's state; reject an operation that would write."""
         sessions: Any = self.cluster.service
-        state = self.driver.state.machine.machine
+        state = self.driver.synced_state.machine.machine
         after, result = attempt(sessions.service, state, operation)
         if after is state or after == state:
             return result
@@ -247,6 +250,7 @@ class Server:
         for key in [key for key, each in self.waiting.items() if each.time + MAX_WAIT < now]:
             self.complete(NotLeader(*key, self.leader))
         self.changes = {change: at for change, at in self.changes.items() if now < at + MAX_WAIT}
+        self.barriers = {each: at for each, at in self.barriers.items() if each in self.changes}
         self.clock.call_at(now + PING_INTERVAL, self.ping)
 
     def perform(self, effect: Effect) -> None:
@@ -287,6 +291,7 @@ class Server:
         """Record the new leader, and redirect pending requests to it."""
         self.leader = leader
         self.leader_changes += 1
+        self.barriers.clear()
         if leader != self.node:
             for client, number in list(self.waiting):
                 self.complete(NotLeader(client, number, leader))

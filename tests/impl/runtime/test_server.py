@@ -9,8 +9,9 @@ import pytest
 from paxiom.impl.names import NodeId, node_ids
 from paxiom.impl.protocol import SNAPSHOT, Step
 from paxiom.impl.raft import AppendEntries, AppendEntriesResponse, RequestVoteResponse
-from paxiom.impl.raft.pre_vote import PreVote
+from paxiom.impl.raft.pre_vote import PreVote, RequestPreVote
 from paxiom.impl.raft.reads import ReadIndex, ReadIndexResponse
+from paxiom.impl.raft.transfer import TimeoutNow
 from paxiom.impl.requests import DONE, Client, ConfChange, Request
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.runtime.disk.journal import Journal
@@ -381,5 +382,67 @@ def test_a_change_is_not_done_until_the_leader_has_synced_it(
     rejection = one.server.change(change).rejection
     assert rejection
     assert rejection.retryable
+    one.receive(N2, AppendEntriesResponse(term, success=True, index=3))
+    one.world.advance(0)
+    assert one.server.change(change).rejection != DONE
     one.advance()
     assert one.server.change(change).rejection == DONE
+
+
+@pytest.mark.parametrize(
+    "change", [ConfChange(add=frozenset({N3})), ConfChange(remove=frozenset({NodeId("n4")}))]
+)
+def test_a_leader_that_reaches_no_quorum_reports_no_change_as_done(change: ConfChange) -> None:
+    """Its successor may have made the opposite change."""
+    one = leader(3)
+    one.receive(N2, AppendEntriesResponse(one.server.term, success=True, index=1))
+    for _ in range(3):
+        one.advance(0.01)
+        assert one.server.change(change).rejection != DONE
+
+    one.receive(N2, AppendEntriesResponse(one.server.term, success=True, index=2))
+    one.advance()
+
+    assert one.server.change(change).rejection == DONE
+    assert one.server.change(change).rejection != DONE, "the next call needs its own confirmation"
+
+
+def test_a_stale_read_shows_no_write_that_a_crash_could_undo() -> None:
+    one = leader()
+    name = one.ask(STRANGER, 1, Open()).value
+    one.server.request(Request(name, 1, Put("x", "1")), "line")
+    one.world.advance(0)
+
+    assert one.server.read_stale(Get("x")) is None
+    one.advance()
+    assert one.server.read_stale(Get("x")) == "1"
+
+
+def follower_with_a_full_disk() -> OneServer:
+    one = OneServer(3)
+    one.advance()
+    one.world.has_free_space = False
+    one.server.driver.on_disk_full()
+    one.receive(N2, AppendEntries(9, 0, 0, (), 0))
+    one.advance()
+    assert one.server.leader == N2
+    return one
+
+
+def test_a_follower_with_a_full_disk_votes_once_its_leader_is_silent() -> None:
+    one = follower_with_a_full_disk()
+    one.advance(5)
+
+    one.receive(N3, RequestPreVote(9, 0, 0))
+    one.advance()
+
+    assert one.sent(N3) == [PreVote(9, granted=True)], "and it has not campaigned"
+
+
+def test_a_transferee_with_a_full_disk_does_not_lead() -> None:
+    one = follower_with_a_full_disk()
+    one.receive(N2, TimeoutNow(9))
+    one.receive(N2, RequestVoteResponse(10, granted=True))
+    one.advance()
+
+    assert one.server.leader is None

@@ -1,7 +1,6 @@
 """Raft's extensions are correct in combination."""
 
 from collections.abc import Hashable
-from dataclasses import replace
 from typing import Any
 
 import pytest
