@@ -27,12 +27,12 @@ class Paxos(AsyncNode):
     promised: Ballot | None
     accepted: Vote | None
     used: Ballot | None
+    decided: Value | None
 
     def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
         super().__init__(name, nodes, disk)
-        self.promised, self.accepted, self.used = disk or (None, None, None)
+        self.promised, self.accepted, self.used, self.decided = disk or (None, None, None, None)
         self.has_proposed = False
-        self.decided: Value | None = None
 
     # Rules.
 
@@ -58,20 +58,21 @@ class Paxos(AsyncNode):
         return 2 * count > len(self.nodes)
 
     def save(self) -> None:
-        """Before sending, persist the promise, the vote and the highest ballot used (PMS §2.5)."""
-        self.persist((self.promised, self.accepted, self.used))
+        """Persist the decision, and the promise, the vote and the last ballot used (PMS §2.5)."""
+        self.persist((self.promised, self.accepted, self.used, self.decided))
 
     # Proposer.
 
     async def request(self, command: Value) -> None:
         """Try ever higher ballots, until one succeeds in time. Ignore any later request."""
-        if self.has_proposed:
+        if self.has_proposed or self.decided is not None:
             return
         self.has_proposed = True
         while self.decided is None:
             with suppress(TimeoutError):
                 async with asyncio.timeout(TIMEOUT):
                     self.decided = await self.propose(command)
+        self.save()
         self.emit(Decide(self.decided))
 
     async def propose(self, value: Value) -> Value:

@@ -31,19 +31,19 @@ class Paxos(Node):
     promised: Ballot | None
     accepted: Vote | None
     used: Ballot | None
+    decided: Value | None
 
     def __init__(self, name: NodeId, nodes: tuple[NodeId, ...], disk: Any) -> None:
         super().__init__(name, nodes, disk)
-        self.promised, self.accepted, self.used = disk or (None, None, None)
+        self.promised, self.accepted, self.used, self.decided = disk or (None, None, None, None)
         self.attempt: Attempt | None = None
         self.votes: dict[NodeId, Vote] = {}
-        self.decided: Value | None = None
         if disk is None:
             self.save()
 
     def save(self) -> None:
         """Write what must survive a crash."""
-        self.persist((self.promised, self.accepted, self.used))
+        self.persist((self.promised, self.accepted, self.used, self.decided))
 
     def broadcast(self, **message: object) -> None:
         """Send a message to all nodes."""
@@ -111,6 +111,7 @@ class Paxos(Node):
         if 2 * [*self.votes.values()].count(vote) > len(self.nodes):
             self.votes.clear()
             self.decided = vote[1]
+            self.save()
             self.emit(Decide(self.decided))
 
 

@@ -62,7 +62,7 @@ class ForgetsItsVote(Paxos):
     """Does not persist its vote."""
 
     def save(self) -> None:
-        self.persist((self.promised, None, self.used))
+        self.persist((self.promised, None, self.used, self.decided))
 
 
 @pytest.mark.thorough

@@ -246,7 +246,7 @@ def test_a_value_is_chosen_when_a_majority_has_voted_for_it() -> None:
     assert one.state.decided is None
     assert one.effects == ()
     assert two.state.decided == A
-    assert two.effects == (Decide(A),)
+    assert two.effects == (Persist(Stable(decided=A)), Decide(A))
 
 
 def test_votes_in_different_ballots_do_not_add_up_even_for_one_value() -> None:
@@ -292,7 +292,7 @@ def test_only_phase_2_quorums_determine_what_is_chosen() -> None:
 
     step = after(Server(N1), (N2, Accepted(Vote(ballot(1), A))), protocol=flexible)
 
-    assert step.effects == (Decide(A),)
+    assert step.effects == (Persist(Stable(decided=A)), Decide(A))
 
 
 # --- §2.5, the implementation: stable storage and numbers --------------------------------------
@@ -371,7 +371,7 @@ def test_a_proposer_may_forget_its_proposal_and_a_learner_its_votes() -> None:
 
     server = PAXOS.recover(N1, PAXOS.stable(proposing)).state
 
-    assert (server.proposer, server.votes, server.decided) == (None, frozenset(), None)
+    assert (server.proposer, server.votes, server.decided) == (None, frozenset(), A)
     assert PAXOS.next_ballot(server) == ballot(2)
 
 

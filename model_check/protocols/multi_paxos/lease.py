@@ -1,9 +1,11 @@
 """Multi-Paxos with leader leases, in a bounded environment with clocks."""
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Annotated, Any
 
-from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
+from paxiom.impl.ballots import Ballot
+from paxiom.impl.multi_paxos import Leader
+from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos, LeasedServer
 from paxiom.impl.requests import Read, Write
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import require_counts
@@ -12,11 +14,33 @@ from paxiom.model_check.model.monitors import CallMonitor, LoggedCallMonitor, re
 from paxiom.model_check.model.options import Limits
 from paxiom.model_check.model.parameters import model_function
 from paxiom.model_check.model.ranges import Vary
-from paxiom.model_check.protocols.multi_paxos.model import MultiPaxosModel
+from paxiom.model_check.protocols.multi_paxos.model import MultiPaxosModel, replica
 from paxiom.model_check.protocols.parameters import LeaseMargin, LeaseTicks
 from paxiom.spec.properties import linearizability
 from paxiom.spec.properties import multi_paxos as spec
+from paxiom.spec.properties.leases import no_election_during_lease
 from paxiom.spec.properties.replicated_log import applied_in_order
+from paxiom.spec.property import Down
+
+
+@dataclass(frozen=True, slots=True)
+class Leasing(spec.MultiPaxosReplica):
+    """The observation of a node that may hold a lease. ``term`` is the ballot that it leads."""
+
+    leads: bool = False
+    term: Ballot | None = None
+    holds_lease: bool = False
+
+
+def observe_lease(server: LeasedServer) -> Leasing | Down:
+    """Return the part of a node that properties observe."""
+    seen = replica(server)
+    if isinstance(seen, Down):
+        return seen
+    seen = Leasing(seen.promised, seen.decided, seen.applied, seen.leading)
+    if isinstance(server.role, Leader):
+        return replace(seen, leads=True, term=server.role.ballot, holds_lease=server.lease > 0)
+    return seen
 
 
 class MultiPaxosLeaseModel(
@@ -24,8 +48,8 @@ class MultiPaxosLeaseModel(
 ):
     """Multi-Paxos with local reads under leader leases.
 
-    Extends multi-paxos with clocks, and checks that reads and writes are linearizable. Source:
-    Chandra et al., Paxos Made Live, section 5.2.
+    Extends multi-paxos with clocks. Checks that reads and writes are linearizable, and that no node
+    is elected during an earlier leader's lease. Source: Chandra et al., Paxos Made Live, §5.2.
     """
 
     protocol: type[LeasedMultiPaxos] = LeasedMultiPaxos
@@ -56,6 +80,7 @@ class MultiPaxosLeaseModel(
             model,
             properties=(
                 linearizability.linearizable(linearizability.Register()),
+                no_election_during_lease,
                 spec.agreement_in_a_slot,
                 spec.applied_without_gaps,
                 spec.leader_leaves_no_gap,
@@ -63,6 +88,7 @@ class MultiPaxosLeaseModel(
                 linearizability.some_value_is_read,
                 linearizability.some_read_sees_another_client,
             ),
+            observe=observe_lease,
             monitor=LoggedCallMonitor(CallMonitor(register_operation, overlap=True)),
         )
 

@@ -12,7 +12,7 @@ from paxiom.model_check.protocols.mutant import mutant
 CAPACITY_TWO = Network(capacity=2, keeps_ignored=True)
 
 
-@mutant(multi_paxos_lease, "linearizability")
+@mutant(multi_paxos_lease, "no election during lease")
 class PromisesDuringLease(LeasedMultiPaxos):
     """An acceptor promises to another leader before the lease that it granted has expired.
 
@@ -23,7 +23,7 @@ class PromisesDuringLease(LeasedMultiPaxos):
         return MultiPaxos.may_promise(self, server, ballot)
 
 
-@mutant(multi_paxos_lease, "linearizability", faults=Faults(crashes=1))
+@mutant(multi_paxos_lease, "no election during lease", faults=Faults(crashes=1))
 class ForgetsGrants(LeasedMultiPaxos):
     """A restarted acceptor promises at once, though a lease that it granted may still be valid.
 
@@ -34,7 +34,7 @@ class ForgetsGrants(LeasedMultiPaxos):
         return None
 
 
-@mutant(multi_paxos_lease, "linearizability")
+@mutant(multi_paxos_lease, "no election during lease")
 class NoMargin(LeasedMultiPaxos):
     """A leader uses its lease for the full duration, with no margin for clock skew.
 
@@ -45,7 +45,7 @@ class NoMargin(LeasedMultiPaxos):
         return self.lease_ticks
 
 
-@mutant(multi_paxos_lease, "linearizability")
+@mutant(multi_paxos_lease, "no election during lease")
 class CountsLeaseFromResponse(LeasedMultiPaxos):
     """A leader starts its lease when the last grant arrives, not when it sent the request."""
 
@@ -53,7 +53,7 @@ class CountsLeaseFromResponse(LeasedMultiPaxos):
         return self.lease_duration()
 
 
-@mutant(multi_paxos_lease, "linearizability", nodes=4, phase1=2, phase2=3)
+@mutant(multi_paxos_lease, "no election during lease", nodes=4, phase1=2, phase2=3)
 class LeaseFromOneAcceptor(LeasedMultiPaxos):
     """A leader holds a lease without a quorum of grants."""
 
@@ -77,7 +77,7 @@ class ReadsBeforeCatchingUp(LeasedMultiPaxos):
         return True
 
 
-@mutant(multi_paxos_lease, "linearizability", skew=2)
+@mutant(multi_paxos_lease, "no election during lease", skew=2)
 class SkewExceedsMargin(LeasedMultiPaxos):
     """Clock skew exceeds what the margin allows for.
 

@@ -45,6 +45,14 @@ class ProposesOnlyNoops(MultiPaxos):
         return NOOP
 
 
+@mutant(multi_paxos, "applied was requested", window=2, faults=Faults(), requests=2, nodes=2)
+class FillsGapsWithEmptyCommand(MultiPaxos):
+    """A new leader fills a gap with an empty command, which is applied like a client's."""
+
+    def command_to_propose(self, votes: Votes) -> Hashable:
+        return super().command_to_propose(votes) if votes else ""
+
+
 @mutant(multi_paxos, "leader leaves no gap", window=2, faults=Faults(), requests=2)
 class LeavesGaps(MultiPaxos):
     """A new leader proposes only in slots with reported votes, and leaves gaps.

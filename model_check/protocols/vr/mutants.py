@@ -3,7 +3,7 @@
 TruncatesWhileCatchingUp and ForgetsView are bugs of the protocol as published.
 """
 
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 from dataclasses import replace
 
 from paxiom.impl.names import NodeId
@@ -313,3 +313,12 @@ class CountsOldAcks(ViewstampedReplication):
 
     def is_current_ack(self, replica: Replica, ok: PrepareOk) -> bool:
         return True
+
+
+@mutant(vr, "applied was requested", faults=Faults(), nodes=2, views=1, operations=2)
+class RenumbersRequests(ViewstampedReplication):
+    """A primary logs a request with its op-number in place of the client's request-number."""
+
+    def request(self, state: Replica, command: Hashable) -> Step[Replica] | None:
+        assert isinstance(command, Request)
+        return super().request(state, replace(command, number=state.op + 1))

@@ -16,6 +16,8 @@ WRITE, OPEN = Request(Client("c"), 1, "write"), Request(Client("c"), 1, Open())
 
 
 class Counter:
+    """Counts its operations."""
+
     initial = 0
 
     def apply(self, state: int, _: object) -> tuple[int, int]:

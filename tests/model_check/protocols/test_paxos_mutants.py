@@ -22,7 +22,7 @@ def test_each_mutant_names_the_rule_and_what_goes_wrong() -> None:
 
     assert rules["VotesDespitePromise"] == "may_vote"
     assert rules["DisjointQuorums"] == "phase1"
-    assert len(rules) == len(killed("paxos")) == 16
+    assert len(rules) == len(killed("paxos")) == 19
     assert all(
         mutant.title.endswith(".") and mutant.title[0].isupper() for mutant in killed("paxos")
     )
@@ -43,6 +43,7 @@ def test_a_node_without_a_disk_that_proposed_again_would_break_agreement() -> No
             protocol=protocol,
             ballots=1,
             requests=2,
+            learners=2,
             network=DUPLICATING,
             faults=Faults(disk_losses=1),
         )

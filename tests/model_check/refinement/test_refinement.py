@@ -19,7 +19,7 @@ from support.fault_free import paxos
 from support.mutants import KnownMutant, killed
 from support.traces import explanation_of
 
-ZOO = {x.protocol.__name__: x for x in killed("paxos") if x.violates != "termination"}
+ZOO = {x.protocol.__name__: x for x in killed("paxos") if x.violates == "agreement"}
 
 
 def refining(mutant: KnownMutant) -> Model:
@@ -153,7 +153,7 @@ def test_paxos_refines_its_spec_where_the_mutant_fails(name: str) -> None:
 
 
 def test_each_mutant_breaks_refinement() -> None:
-    """DisjointQuorums is covered by the next test."""
+    """Those of agreement: the spec has no clients or learners. For DisjointQuorums, see below."""
     assert {*BREAKS, "DisjointQuorums"} == set(ZOO)
 
 

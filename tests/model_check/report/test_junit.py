@@ -48,7 +48,6 @@ def test_a_model_that_holds_is_a_suite_that_passes(paxiom: Run) -> None:
         "agreement",
         "validity",
         "integrity",
-        "irrevocability",
         "some decision",
         "no handler raises",
     ]

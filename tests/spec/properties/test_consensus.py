@@ -9,7 +9,6 @@ from paxiom.spec.properties.consensus import (
     Participant,
     agreement,
     integrity,
-    irrevocability,
     some_decision,
     termination,
     validity,
@@ -49,19 +48,20 @@ def test_integrity_is_violated_by_a_node_that_decides_twice() -> None:
     assert validity(history)
 
 
-def test_integrity_allows_a_node_to_decide_the_same_again() -> None:
-    """A node may crash after its decision and learn it again."""
-    assert integrity(PROPOSED.decide("n1", "a").decide("n1", "a"))
+def test_only_integrity_is_violated_by_a_node_that_decides_the_same_again() -> None:
+    history = DECIDED.decide("n2", "a")
+
+    assert not integrity(history)
+    assert agreement(history)
+    assert validity(history)
 
 
-def test_irrevocability_allows_new_decisions_only() -> None:
-    one = PROPOSED.decide("n1", "a")
+def test_integrity_explains_why_a_repetition_counts_and_what_to_do() -> None:
+    assert integrity.explain is not None
+    description = integrity.explain(DECIDED.decide("n2", "a")).description
 
-    assert irrevocability(PROPOSED, one)
-    assert irrevocability(one, DECIDED)
-    assert irrevocability(one, one)
-    assert not irrevocability(DECIDED, one)
-    assert not irrevocability(one, PROPOSED.decide("n1", "b"))
+    assert description.startswith("n2 decided a, but had decided before. Even the same value")
+    assert "Persist the decision" in description
 
 
 @pytest.mark.parametrize(
@@ -74,12 +74,6 @@ def test_irrevocability_allows_new_decisions_only() -> None:
         ),
         (validity, (DECIDED.decide("n3", "c"),), "n3 decided c. Proposed: a, b."),
         (validity, (ConsensusHistory().decide("n3", "c"),), "n3 decided c. Proposed: nothing."),
-        (integrity, (DECIDED.decide("n1", "b"),), "n1 decided a; n1 decided b."),
-        (
-            irrevocability,
-            (DECIDED, PROPOSED.decide("n1", "a")),
-            "No longer recorded: n2 decided a.",
-        ),
     ],
 )
 def test_a_violation_names_its_witnesses(  # type: ignore[no-untyped-def]
@@ -112,7 +106,6 @@ def test_some_decision_is_witnessed_by_the_first() -> None:
         (agreement, Kind.ALWAYS),
         (validity, Kind.ALWAYS),
         (integrity, Kind.ALWAYS),
-        (irrevocability, Kind.STEP),
         (some_decision, Kind.REACHABLE),
     ],
 )

@@ -318,3 +318,11 @@ class IgnoresPreviousTerm(Raft):
 
     def has_previous_entry(self, log: Log, append: AppendEntries) -> bool:
         return append.prev_index <= len(log)
+
+
+@mutant(raft, "log validity", requests=1, faults=Faults(), nodes=2, terms=1, noop=True)
+class AppliesEmptyCommand(Raft):
+    """A leader's no-op has an empty command, which the state machine takes for a client's."""
+
+    def log_at_election(self, server: Server) -> Log:
+        return (*server.log, Entry(server.term, ""))

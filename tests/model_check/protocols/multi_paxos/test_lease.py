@@ -51,8 +51,9 @@ def test_reads_are_linearizable_with_one_message_waiting_per_node() -> None:
     ("term", "margin", "skew"), [(2, 1, 1), pytest.param(4, 3, 2, marks=pytest.mark.slow)]
 )
 def test_a_smaller_margin_is_not_enough(term: int, margin: int, skew: int) -> None:
-    """One tick less than twice the skew."""
-    violation = explore(multi_paxos_lease(lease_ticks=term, margin=margin, skew=skew)).violation
+    """One tick less than twice the skew allows not only an early election, but a stale read."""
+    model = multi_paxos_lease(lease_ticks=term, margin=margin, skew=skew)
+    violation = explore(model.without({"no election during lease"})).violation
 
     assert violation is not None
     assert violation.name == "linearizability"

@@ -11,6 +11,7 @@ from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.protocols.zab.model import TCP
 from paxiom.model_check.protocols.zab.mutants import DeliversUncommitted
 from paxiom.model_check.run import Violated
 from support.agreement import both_hold, exhausted, holds, summary
@@ -75,6 +76,11 @@ def test_two_epochs_under_one_leader() -> None:
 def test_two_epochs_with_a_fault(faults: Faults) -> None:
     """The fault may occur at any time, also mid-step."""
     holds(zab(leaders=1, faults=faults))
+
+
+@pytest.mark.thorough
+def test_a_connection_may_break_in_any_phase_of_two_epochs() -> None:
+    holds(zab(nodes=2, requests=2, network=TCP))
 
 
 # --- at random, beyond bounds ---------------------------------------------------------------------

@@ -73,6 +73,7 @@ FALLS = {
     "ForgetsHistory": "No action of ViewChange changes these tuples: entry(",
     "RejoinsEmpty": "No action of ViewChange changes these tuples: normal(",
     "ReorderingChannels": "append(",
+    "FollowsAcrossReset": "append(",
     "IgnoresCurrentEpoch": "start_view(",
     "CreditsLaterProposals": "commit(",
     "ErasesHistoryBeforeWriting": "No action of ViewChange changes these tuples: started(",

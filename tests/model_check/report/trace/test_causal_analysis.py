@@ -114,7 +114,7 @@ def test_a_document_lists_what_each_state_violates_and_satisfies(p03: TraceDocum
     names = [each.name for each in p03.properties]
     decided = [step.number for step in p03.steps if step.examples]
 
-    assert names == ["agreement", "validity", "integrity", "irrevocability", "some decision"]
+    assert names == ["agreement", "validity", "integrity", "some decision"]
     assert p03.initial.violates == p03.initial.examples == []
     assert [step.number for step in p03.steps if step.violates] == [18]
     assert p03.steps[-1].violates == ["agreement"]
