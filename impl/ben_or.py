@@ -124,9 +124,10 @@ class BenOr(Protocol[Node, Report | Proposal]):
         return Step(Node(node))
 
     def request(self, state: Node, command: Hashable) -> Step[Node] | None:
-        """Start with the client's value, unless the node already has one (BO, step 0)."""
-        if state.awaits is not Awaited.INPUT or not isinstance(command, Value):
+        """Start with the client's bit, unless the node already has one (BO, step 0)."""
+        if state.awaits is not Awaited.INPUT or command not in VALUES:
             return None
+        assert isinstance(command, Value)
         return self.report(state, command)
 
     def report(self, node: Node, value: Value, *effects: Effect) -> Step[Node]:

@@ -1,6 +1,7 @@
 """The interface of replicated logs, which the runtime and replicated services require."""
 
 from collections.abc import Hashable
+from typing import ClassVar
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Message, Protocol, State, Step, at_most_one
@@ -14,6 +15,8 @@ class LogProtocol(Protocol[State, Message]):
     :class:`~paxiom.Lead` when a node becomes leader. The defaults describe a log with fixed
     membership that is never compacted and that orders reads like writes.
     """
+
+    is_own_service: ClassVar[bool] = False  # whether it executes the commands itself
 
     def read(self, state: State, command: Hashable) -> Step[State] | None:
         """Handle a read-only ``command``. By default, it is treated like any other request.

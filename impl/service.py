@@ -189,6 +189,11 @@ class Replicated(LogProtocol[Replica, Any]):
     log: LogProtocol[Any, Any]
     service: Service
 
+    def __post_init__(self) -> None:
+        if self.log.is_own_service:
+            name = type(self.log).__name__
+            raise TypeError(f"{name} executes its commands itself: use it without Replicated")
+
     @property
     def nodes(self) -> tuple[NodeId, ...]:  # type: ignore[override]
         """The nodes that keep the log."""
@@ -326,7 +331,8 @@ class Response:
 class Open:
     """A request for a session; its result is the session's name.
 
-    The request's ``client`` field is a random token, which becomes part of that name.
+    The request's ``client`` field is a random token, which becomes part of that name. All
+    tokens must have the same length, or two names could be equal.
     """
 
 

@@ -11,7 +11,7 @@ leader *holds* the lease. It measures the lease from the time of its request, on
 ends the lease ``margin`` ticks early.
 
 Why it is safe: the acceptors that granted the lease are a phase 2 quorum, which intersects every
-phase 1 quorum. So no other leader is elected until one of their grants expires. Until then only the
+phase 1 quorum. So no later leader is elected until one of their grants expires. Until then only the
 holder's proposals are decided, and once it has applied all earlier decisions, its state is the
 latest. Clocks that are at most ``skew`` ticks apart can gain ``2 * skew`` ticks on each other, so
 the margin must be at least that.
@@ -27,6 +27,7 @@ lease; concurrent clients (a node accepts one write at a time).
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
+from typing import ClassVar
 
 from paxiom.impl.ballots import Ballot
 from paxiom.impl.multi_paxos.core import (
@@ -92,6 +93,7 @@ class LeasedMultiPaxos(MultiPaxos):
     ``skew`` of the clocks.
     """
 
+    is_own_service: ClassVar[bool] = True
     lease_ticks: int
     margin: int
 
@@ -183,6 +185,8 @@ class LeasedMultiPaxos(MultiPaxos):
         """Serve a read if the lease allows it, or propose a write if no other write is pending."""
         server = leased(state)
         match command:
+            case Write(None):
+                raise ValueError("None stands for a no-op in the log: write another value")
             case Write(value) if server.pending_write_slot is None:
                 return self.propose(server, value)
             case Read() if isinstance(server.role, Leader):

@@ -585,7 +585,9 @@ class Zab(LogProtocol[Server, Message]):
             case Leader() as leader if self.heartbeats and self.is_superseded(
                 leader, message.promised
             ):
-                return self.on_cepoch(self.follow_oracle(server, server.id).state, source, message)
+                nominated = self.follow_oracle(server, server.id)
+                answered = self.on_cepoch(nominated.state, source, message) or Step(nominated.state)
+                return Step(answered.state, (*nominated.effects, *answered.effects))
             case Leader() as leader:
                 step = self.admit(server, leader, source)
                 return Step(step.state, (Send(source, NewEpoch(leader.epoch)), *step.effects))

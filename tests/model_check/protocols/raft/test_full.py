@@ -1,6 +1,7 @@
 """Raft's extensions are correct in combination."""
 
 from collections.abc import Hashable
+from functools import partial
 from typing import Any
 
 import pytest
@@ -55,7 +56,7 @@ TWO_VOTERS = {"nodes": 2, "spare": 0, "add": 0}
     ],
 )
 def test_clients_write_and_read_while_the_members_change(bounds: dict[str, Any]) -> None:
-    assert_holds(raft_full(**{"nodes": 1, "writers": 1, "readers": 1} | bounds))
+    assert_holds(partial(raft_full, nodes=1, writers=1, readers=1)(**bounds))
 
 
 class ReadsLocally(FullRaft):
