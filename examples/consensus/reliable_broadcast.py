@@ -16,7 +16,7 @@ from paxiom import (
     broadcast,
     node_ids,
 )
-from paxiom.spec.properties.consensus import agreement, some_decision
+from paxiom.spec.properties.consensus import agreement, integrity, some_decision
 
 SENDER = NodeId("n1")
 Message = tuple[str, str]  # message type and value
@@ -48,7 +48,7 @@ class Broadcast(ByzantineProtocol[Echoes, Message]):
                 return Step(after, broadcast(self.others(state.id), ("echo", value)))
             case "echo", value if value == state.heard and source not in state.echoes:
                 after = replace(state, echoes=state.echoes | {source})
-                enough = len(after.echoes) >= len(self.nodes) - 1
+                enough = len(after.echoes) == len(self.nodes) - 1
                 return Step(after, (Decide(value),) if enough else ())
         return None
 
@@ -61,7 +61,7 @@ def model(*, nodes: int = 4, byzantine: int = 1) -> Model:
     return Model(
         name="broadcast",
         protocol=Broadcast(node_ids(nodes)),
-        properties=(agreement, some_decision),
+        properties=(agreement, integrity, some_decision),
         monitor=ConsensusMonitor(),
         network=Network(delivery=Delivery.DUPLICATING),
         faults=Faults(byzantine=byzantine),

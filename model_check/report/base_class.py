@@ -44,6 +44,8 @@ def with_base_class(report: Report, model: Model, base_of: Callable[[type], type
     number, difference = _difference(model, kind, base, report.trace)
     if number == 0:  # the initial states differ, as with a new field: no step can be singled out
         return report
+    if number is None and kind in map(type, getattr(model.observe, "args", ())):
+        return report  # a property consults the subclass, so equal steps do not excuse it
     differing = _own_line([step for step in steps if step.number == number])
     override = differing or location_of_rules(kind, Path.cwd())
     replaced = f" in place of {Path(override.file).name}:{override.line}" if override else ""

@@ -31,10 +31,14 @@ class ConfigEntry(raft.Entry):
 
 @dataclass(frozen=True, slots=True)
 class MemberReplica(raft.RaftReplica):
-    """The observation of ``node``; ``first`` is the initial set of voters."""
+    """The observation of ``node``; ``first`` is the initial set of voters.
+
+    ``campaigns`` is whether the code would let the node start an election.
+    """
 
     node: Hashable = None
     first: frozenset[Hashable] = field(default=frozenset())
+    campaigns: bool = field(default=True, kw_only=True)
 
     @property
     def configurations(self) -> tuple[ConfigEntry, ...]:
@@ -63,6 +67,11 @@ class MemberReplica(raft.RaftReplica):
 
     @property
     def may_campaign(self) -> bool:
+        """Both the paper and the code allow it."""
+        return self.is_eligible and self.campaigns
+
+    @property
+    def is_eligible(self) -> bool:
         """It is a voter, or was one until a change that it does not know to be committed."""
         is_committed = not any(isinstance(entry, ConfigEntry) for entry in self.log[self.commit :])
         in_force = self.configurations[-1 if is_committed else -2 :]
@@ -71,7 +80,7 @@ class MemberReplica(raft.RaftReplica):
     def is_electable(self, group: Mapping[str, Self], nodes: frozenset[str]) -> bool:
         """Nodes may differ in their configurations, so only that of the latest log counts."""
         return (
-            self.may_campaign
+            self.is_eligible
             and self.last_entry == max(replica.last_entry for replica in group.values())
             and self.is_quorum(frozenset(group), nodes)
         )

@@ -168,6 +168,16 @@ class Coverage:
                 text = f"{prop.name!r} was never evaluated: no state has {needed} nodes that are up"
                 yield Gap(text, identity(prop.predicate) not in self.called)
 
+    def _attacks(self) -> set[str]:
+        """Return the kinds of message that only Byzantine nodes send, and that may be ignored.
+
+        There are none if those nodes omit a kind that correct nodes use: one may be misspelt.
+        """
+        in_use = {kind for kind in self.sent_by_correct if self.events.get(("receive", kind))}
+        if in_use <= self.sent_by_byzantine:
+            return self.sent_by_byzantine - self.sent_by_correct
+        return set()
+
     def unused(self, result: Result) -> Iterator[Gap]:
         """Yield a gap for each part of the protocol, which is open if the part had no effect."""
         if isinstance(self.model.protocol, TransitionSystem):  # most calls were not recorded
@@ -175,11 +185,10 @@ class Coverage:
                 text = f"action {name} is never taken: check its guard"
                 yield Gap(text, name not in result.actions)
             return
+        attacks = self._attacks()
         for (handler, kind), had_effect in sorted(self.events.items()):
-            may_be_attack = handler == "receive" and self.model.faults.byzantine
-            if may_be_attack and not had_effect and kind not in self.sent_by_correct:
-                continue  # it is right to ignore what only Byzantine nodes send
-            yield Gap(NO_EFFECT[handler].format(kind), not had_effect)
+            if had_effect or handler != "receive" or kind not in attacks:
+                yield Gap(NO_EFFECT[handler].format(kind), not had_effect)
         synchrony = self.model.after_gst and self.model.after_gst.synchrony
         defaults = Protocol.is_heartbeat, LogProtocol.is_heartbeat
         has_rule = any(type(each).is_heartbeat not in defaults for each in self.model.protocols)

@@ -108,6 +108,17 @@ def test_the_fixture_warns(model_check: Any) -> None:
         model_check(silent())
 
 
+@pytest.mark.parametrize(
+    ("listed", "warns"), [(("pnig",), True), (("pnig", "pong"), True), (("pnig", "ping"), False)]
+)
+def test_an_ignored_message_may_be_misspelt_if_a_real_one_is_missing(
+    listed: tuple[str, ...], *, warns: bool
+) -> None:
+    report = check(pinging(Automata, listed), reference=True)
+
+    assert any("pnig is sent but never handled" in each for each in report.warnings) is warns
+
+
 def test_there_is_no_warning_without_byzantine_nodes() -> None:
     assert not check(pinging(Automata, byzantine=0), reference=True).warnings
 

@@ -17,7 +17,6 @@ from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.source import with_rules
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE, LowCapacityFirst
 from paxiom.model_check.protocols.raft.extensions import clients
-from paxiom.model_check.protocols.raft.extensions.leases import holds_lease
 from paxiom.model_check.protocols.raft.extensions.membership import (
     RaftMembershipModel,
     observe_entry,
@@ -52,8 +51,8 @@ from paxiom.spec.properties.raft import state_machine_matches_log
 
 def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine:
     """Return the part of a server and its state machine that properties observe."""
-    server, initial_voters = node.server, frozenset(protocol.quorum.members)
-    observed = observe_member(initial_voters, replace(server, stable=uncompacted(server.stable)))
+    server = node.server
+    observed = observe_member(protocol, replace(server, stable=uncompacted(server.stable)))
     served = frozenset(range(1, server.rounds + 1)) - {read.number for read in server.reads}
     return with_fields(
         observed,
@@ -62,7 +61,7 @@ def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine:
         voters_in_use=majorities(protocol.members_of(server)),
         served=served if observed.leads else frozenset(),
         confirmed=server.confirmed,
-        holds_lease=holds_lease(server),
+        holds_lease=isinstance(protocol, FullLeaseRaft) and protocol.holds_lease(server),
     )
 
 
@@ -158,7 +157,7 @@ class RaftFullModel(RaftMembershipModel, fixed=("noop",)):
             properties=tuple(properties),
             requests=replace(model.workloads[0], commands=commands) if self.requests else None,
             monitor=clients.ClientMonitor(observe_entry),
-            observe=partial(observe_replica, with_rules(server, FullRaft)),
+            observe=partial(observe_replica, server),
             bounds=tuple(map(of_server, bounds)),
             skew=1 if self.leases else None,
             expected_actions=(

@@ -1,11 +1,12 @@
 """Raft with leader leases, in a bounded environment with clocks."""
 
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Annotated, Any
 
 from paxiom.impl.names import NodeId
-from paxiom.impl.raft import Candidate, Server
-from paxiom.impl.raft.lease import LeaseRaft, LeaseServer
+from paxiom.impl.raft import Candidate
+from paxiom.impl.raft.lease import LeaseRaft
 from paxiom.impl.raft.pre_vote import PreCandidate
 from paxiom.impl.raft.transfer import TransferLeadership, TransferRaft, TransferServer
 from paxiom.impl.service import Replica
@@ -29,15 +30,9 @@ class Leasing(RaftReplica):
     holds_lease: bool = False
 
 
-def holds_lease(server: Server) -> bool:
-    """Whether a server has time left on a lease, and has not given it up for a transfer."""
-    is_leaving = isinstance(server, TransferServer) and server.leaving
-    return isinstance(server, LeaseServer) and server.lease > 0 and not is_leaving
-
-
-def observe_lease(node: Replica) -> Leasing:
-    """Return the part of a server that properties observe."""
-    return with_fields(replica(node.server), Leasing, holds_lease=holds_lease(node.server))
+def observe_lease(protocol: Any, node: Replica) -> Leasing:
+    """Return the part of a server that properties observe, and whether it would use a lease."""
+    return with_fields(replica(node.server), Leasing, holds_lease=protocol.holds_lease(node.server))
 
 
 class RaftLeasesModel(RaftReadsModel, fixed=("noop", "liveness")):
@@ -76,7 +71,7 @@ class RaftLeasesModel(RaftReadsModel, fixed=("noop", "liveness")):
         return replace(
             model,
             properties=(*model.properties, no_election_during_lease),
-            observe=observe_lease,
+            observe=partial(observe_lease, self.server()),
             requests=Requests(nodes=candidates, commands=commands, per_node=self.requests),
             bounds=(*model.bounds, timeouts),
             symmetry=(READERS,) if has_transfer else (candidates, READERS),

@@ -44,11 +44,16 @@ def observe_entry(entry: Entry) -> plain_spec.Entry:
     return observe_command(entry)
 
 
-def observe_member(initial_voters: frozenset[NodeId], server: Server) -> spec.MemberReplica:
+def observe_member(protocol: Membership, server: Server) -> spec.MemberReplica:
     """Return the part of a server that properties observe."""
     log = tuple(map(observe_entry, server.log))
     return with_fields(
-        replica(server), spec.MemberReplica, log=log, node=server.id, first=initial_voters
+        replica(server),
+        spec.MemberReplica,
+        log=log,
+        node=server.id,
+        first=frozenset(protocol.quorum.members),
+        campaigns=protocol.may_campaign(server),
     )
 
 
@@ -157,7 +162,7 @@ class RaftMembershipModel(RaftExtensionModel, fixed=("value_count",)):
             if self.requests
             else None,
             monitor=LogMonitor(observe_entry),
-            observe=partial(observe_member, frozenset(voters)),
+            observe=partial(observe_member, self.server()),
             symmetry=tuple(each for each in (voters, spares) if each),
         )
 

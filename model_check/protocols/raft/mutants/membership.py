@@ -144,7 +144,7 @@ class StaysInInheritedJointConsensus(Membership):
         return super().may_leave_joint(server) and changes[-1].term == server.term
 
 
-@mutant(raft_membership, "termination", nodes=2, spare=0, terms=2, faults=Faults(), liveness=True)
+@mutant(raft_membership, "some server is electable", nodes=2, spare=0, add=0, remove=1, terms=1)
 class StopsCampaigningEarly(Membership):
     """A server stops campaigning as soon as its log contains its removal, even if uncommitted.
 

@@ -141,7 +141,7 @@ class NoMargin(LeaseRaft):
         return self.lease_ticks
 
 
-@mutant(raft_leases, "linearizability")
+@mutant(raft_leases, "no election during lease")
 class LeaseLastsUntilItStepsDown(LeaseRaft):
     """A leader serves reads until it steps down, which may be too late in a partition.
 
@@ -176,7 +176,7 @@ class ForgetsGrant(LeaseRaft):
         return 0
 
 
-@mutant(raft_leases, "linearizability", requests=3, skew=None)
+@mutant(raft_leases, "no election during lease", requests=2, skew=None)
 class ReadsDuringTransfer(LeaseTransferRaft):
     """A leader serves reads under its lease after it has sent TimeoutNow.
 

@@ -42,8 +42,11 @@ TWO_VOTERS = {"nodes": 2, "spare": 0, "add": 0}
     [
         pytest.param({"max_log": 3, "requests": 2, "faults": CRASH}, id="one joins, one restarts"),
         pytest.param(
-            {"requests": 2, "faults": CRASH, "leases": True, "snapshot_every": 3},
-            id="the same with leases",
+            {"max_log": 3, "requests": 2, "leases": True, "snapshot_every": 4},
+            id="one joins, with leases",
+        ),
+        pytest.param(
+            {"faults": CRASH, "leases": True, "snapshot_every": 4}, id="a restart with leases"
         ),
         pytest.param(
             {"max_log": 3, "requests": 2, "terms": 2},

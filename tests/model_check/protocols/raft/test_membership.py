@@ -103,7 +103,8 @@ class ForgetsThatItWasAdded(Membership):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("protocol", "violated"), [(Membership, None), (ForgetsThatItWasAdded, "termination")]
+    ("protocol", "violated"),
+    [(Membership, None), (ForgetsThatItWasAdded, "some server is electable")],
 )
 def test_an_added_leader_removes_itself_and_restarts(
     protocol: type[Membership], violated: str | None

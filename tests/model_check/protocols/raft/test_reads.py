@@ -8,7 +8,7 @@ import pytest
 from paxiom import Reply, Requests, Step, check
 from paxiom.impl.protocol import Effect
 from paxiom.impl.raft import Raft, Server
-from paxiom.impl.raft.lease import LeaseRaft
+from paxiom.impl.raft.lease import LeaseRaft, LeaseServer
 from paxiom.impl.raft.reads import FollowerReadRaft, PendingRead, ReadIndexRaft
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
@@ -23,6 +23,21 @@ from support.mutants import assert_holds, killed, rules
 @pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
 def test_local_reads_under_leases_are_linearizable(nodes: int) -> None:
     assert_holds(raft_leases(nodes=nodes, requests=2))
+
+
+class KeepsLeaseForever(LeaseRaft):
+    """A lease that was once granted never expires."""
+
+    def holds_lease(self, server: LeaseServer) -> bool:
+        return bool(server.confirmed)
+
+
+@pytest.mark.thorough
+def test_the_default_bounds_expose_a_lease_that_never_expires() -> None:
+    report = check(raft_leases(protocol=KeepsLeaseForever))
+
+    assert report.violated == "no election during lease"
+    assert "base class" not in dict(report.rows)
 
 
 class PlainCommands(FollowerReadRaft):
