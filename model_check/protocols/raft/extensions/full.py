@@ -6,6 +6,7 @@ from typing import Annotated, Any
 
 from paxiom.impl.protocol import SNAPSHOT
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
+from paxiom.impl.raft.membership import Membership
 from paxiom.impl.raft.transfer import TransferLeadership
 from paxiom.impl.service import Replica
 from paxiom.model_check.model.environment import Bound
@@ -49,7 +50,7 @@ from paxiom.spec.properties.leases import no_election_during_lease
 from paxiom.spec.properties.raft import state_machine_matches_log
 
 
-def observe_replica(protocol: FullRaft, node: Replica) -> spec.MemberMachine:
+def observe_replica(protocol: Membership, node: Replica) -> spec.MemberMachine:
     """Return the part of a server and its state machine that properties observe."""
     server = node.server
     observed = observe_member(protocol, replace(server, stable=uncompacted(server.stable)))
