@@ -238,10 +238,13 @@ class Node:
     # Addresses. The latest information wins, but a peer's report never overrides ``config.peers``.
 
     def on_members(self, members: Members) -> None:
-        """Adopt the addresses that a membership change has set."""
+        """Adopt the addresses that a membership change has replaced.
+
+        A known address outranks the one with which a member joined: the member may have moved.
+        """
         if self.logged_addresses is not None:
             self.learn_addresses(
-                {node: at for node, at in members if self.logged_addresses.get(node) != at}
+                {node: at for node, at in members if self.logged_addresses.get(node, at) != at}
             )
             self.logged_addresses.update(members)
         self.on_peer_members(members)

@@ -157,6 +157,18 @@ def test_a_node_that_missed_a_change_learns_of_the_new_member_and_its_move(tmp_p
     asyncio.run(run())
 
 
+def test_a_late_configuration_does_not_undo_the_move_of_a_new_member(tmp_path: Path) -> None:
+    n4, (old, new) = NodeId("n4"), free_addresses(2)
+
+    async def run() -> None:
+        async with running(with_short_timeouts(node_ids(3)), configs(tmp_path)[0]) as (late,):
+            late.learn_addresses({n4: new})
+            late.on_members(((n4, old),))
+            assert late.addresses[n4] == new
+
+    asyncio.run(run())
+
+
 @pytest.mark.thorough
 def test_a_node_that_missed_a_replacement_needs_the_new_member_in_its_peers(tmp_path: Path) -> None:
     """The remedy in docs/how-to/members.md, for when no member that it knows is left."""
