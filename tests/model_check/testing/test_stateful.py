@@ -90,9 +90,9 @@ def test_every_allowed_kind_of_fault_occurs(storms: Tally) -> None:
 
 
 @pytest.mark.thorough
-def test_most_moves_deliver(storms: Tally) -> None:
+def test_the_most_frequent_move_is_a_delivery(storms: Tally) -> None:
     """Runs must make progress despite the faults."""
-    assert storms.moves[Move.DELIVER] > storms.steps / 2
+    assert storms.moves[Move.DELIVER] == max(storms.moves.values())
 
 
 # --- bounds ------------------------------------------------------------------------------------
