@@ -476,9 +476,8 @@ def after_gst(
             enum member or a class stands for its name. Nodes fire these timers in turn.
         heartbeats: ``heartbeats(state, source, message)`` says whether a message resets them, in
             place of :meth:`Protocol.is_heartbeat`; ``()`` if none does. For existing code,
-            ``state`` is the node. A node fires no election timer while another is certain to send
-            it a heartbeat: on a fair timer, or on a request without a limit. One of the two is
-            required if timers send messages between the nodes of one role.
+            ``state`` is the node. Every heartbeat that arrives restarts them. The method or the
+            predicate is required if timers send messages between the nodes of one role.
         empty_at_gst: Assume that no message is in flight at GST, which leaves far fewer states.
             On a lossless FIFO network, GST then waits for empty channels. Any other network loses
             the messages in flight at GST.

@@ -170,7 +170,7 @@ def _after_gst(model: Model) -> Iterator[str]:
     if after.election_timers:
         order = "lowest round first" if after.rounds and after.rounds.backoff else "in turn"
         rules = dict.fromkeys(map(_name, filter(None, map(after.heartbeat_rule, after.nodes))))
-        reset = f"unless reset by periodic heartbeats ({', '.join(rules)})"
+        reset = f"unless reset by heartbeats ({', '.join(rules)}); expected heartbeats come first"
         heartbeats = reset if rules else "no heartbeats"
         yield f"timeouts ({', '.join(after.election_timers)}) {order}, {heartbeats}"
     if after.bound_names and after.bound_names == model.bound_names:

@@ -43,10 +43,11 @@ class FirstStep:
 
 
 @dataclass(frozen=True, slots=True)
-class TimedOut:
-    """Records that an election timer of ``node`` has fired; see :mod:`.partial_synchrony`."""
+class TimerStarted:
+    """Records that an election timer has had its turn; see :mod:`.partial_synchrony`."""
 
     node: NodeId
+    timeout: object
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +101,7 @@ class UnnoticedGuard:
 # An operation by which a step reads or updates the budgets. It consumes one unit of a budget,
 # records an event, or tests a condition.
 Cost = Fault | Loss | Breakage | Firing | Submission
-Marker = ClockTick | FirstStep | TimedOut | BecameByzantine | Close | Unnoticed
+Marker = ClockTick | FirstStep | TimerStarted | BecameByzantine | Close | Unnoticed
 BudgetOp = Cost | Marker | SenderGuard | UnnoticedGuard
 
 

@@ -14,12 +14,14 @@ before a timeout. That would hide livelocks such as dueling proposers.
 
 After GST, timers, requests and restarts are *postponed* while messages are delivered or other
 timers are due. Any periodic message would starve a weakly fair step if that counted as disabling
-it. So such a step must be taken if it is enabled infinitely often, and postponed otherwise.
+it. So such a step must be taken if it is enabled infinitely often, and postponed otherwise. But a
+heartbeat that arrives does disable the election timers of its receiver, since it restarts them.
 """
 
 from collections import defaultdict
 from collections.abc import Iterator
 
+from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import Model, kind_name
@@ -27,6 +29,7 @@ from paxiom.model_check.semantics.budgets import SenderGuard, Submission
 from paxiom.model_check.semantics.declarations import (
     ClientRequest,
     Deliver,
+    Event,
     Fire,
     Notice,
     OptionalEnvelope,
@@ -34,6 +37,7 @@ from paxiom.model_check.semantics.declarations import (
 )
 from paxiom.model_check.semantics.global_state import GlobalState, Transition, events_at
 from paxiom.model_check.semantics.outcomes import cached_outcomes, local_events, timer_fairness
+from paxiom.model_check.semantics.partial_synchrony import delivers_heartbeat, is_election_timeout
 
 
 def fairness(model: Model, step: Transition) -> Fairness:
@@ -89,10 +93,20 @@ def postponed_steps(model: Model, state: GlobalState) -> Iterator[Transition]:
     for position, local in enumerate(state.locals):
         node, enabled = model.nodes[position], set(events_at(model, state, position))
         for event in local_events(model, local):
-            if event not in enabled:
+            if event not in enabled and not is_being_reset(model, state, node, event):
                 for each in cached_outcomes(model, node, local, event):
                     if each.local != local or each.sent or each.monitor_events or each.budget_ops:
                         yield Transition(node, event, each, None)
+
+
+def is_being_reset(model: Model, state: GlobalState, node: NodeId, event: Event) -> bool:
+    """Whether ``event`` is an election timeout of a node whose next message may be a heartbeat."""
+    position = model.nodes.index(node)
+    return is_election_timeout(model, event) and any(
+        delivers_heartbeat(model, each, outcome.local)
+        for each in events_at(model, state, position)
+        for outcome in cached_outcomes(model, node, state.locals[position], each)
+    )
 
 
 def is_progress(model: Model, step: Transition) -> bool:

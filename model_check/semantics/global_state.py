@@ -44,17 +44,14 @@ from paxiom.model_check.semantics.outcomes import (
     handles,
     interleaved,
     is_adapted,
+    is_heartbeat,
     is_viewed_lazily,
     local_events,
     memoized,
     remaining_duplicate,
     violated_bound,
 )
-from paxiom.model_check.semantics.partial_synchrony import (
-    idle_events,
-    is_election_timeout,
-    record_election_timeout,
-)
+from paxiom.model_check.semantics.partial_synchrony import idle_events, record_timer_starts
 from paxiom.model_check.semantics.purity.calls import (
     Views,
     call_pure,
@@ -181,8 +178,6 @@ def steps_of_event(
     for outcome in cached_outcomes(model, node, state.locals[position], event):
         budgets = state.budgets.spend(outcome.budget_ops)
         if budgets is not None:
-            if is_election_timeout(model, event):
-                budgets = record_election_timeout(model, budgets, node)
             yield transition(model, state, position, event, outcome, budgets)
 
 
@@ -248,6 +243,9 @@ def _state_after(
             canonical(model, replace(each, message=Deferred(each.message)))
             for each in _sent_after_gst(model, state, position, outcome)
         )
+    if model.election_timers and not violated_bound(model, outcome.local):
+        nodes, node = dict(zip(model.nodes, state.locals, strict=True)), model.nodes[position]
+        budgets = record_timer_starts(model, nodes, node, event, outcome.local, budgets)
     after = GlobalState(
         (*state.locals[:position], outcome.local, *state.locals[position + 1 :]),
         canonical(model, add_messages(model, consume(model, state.flight, event, outcome), sent)),
@@ -335,7 +333,7 @@ def is_discarded(model: Model, local: LocalState, envelope: Envelope) -> bool:
     is_stale = model.rounds.is_stale
     if local.status is not Status.UP or (is_stale and not is_stale(local.state, envelope.message)):
         return False
-    return not handles(model, local, envelope)
+    return not (handles(model, local, envelope) or is_heartbeat(model, local, envelope))
 
 
 def pruned_successor(model: Model, state: GlobalState, step: Transition) -> GlobalState:

@@ -279,8 +279,22 @@ def _node_outcomes(
 def _discards(model: Model, local: LocalState, envelope: Envelope) -> Iterator[Outcome]:
     """Yield the outcome of an ignored message, unless a search would gain nothing from it."""
     is_optional = isinstance(envelope, OptionalEnvelope) and not model._shows_discards
-    if model.discards_ignored and not is_optional:
+    if (model.discards_ignored and not is_optional) or is_heartbeat(model, local, envelope):
         yield Outcome(f"discard {kind_name(envelope.message)}", local, is_discard=True)
+
+
+def is_heartbeat(model: Model, after: LocalState, envelope: Envelope) -> bool:
+    """Whether a message that leaves its receiver in ``after`` resets election timers after GST."""
+    rule = model.heartbeat_rule(envelope.to)
+    if rule is None or after.status is not Status.UP:
+        return False
+    known: dict[tuple[LocalState, Envelope], bool] = model._cache["heartbeat"]
+    if (key := (after, envelope)) not in known:
+        views = partial(with_views, model) if is_adapted(model, after) else None
+        receiver = Viewed(after.role, after.state) if views else after.state
+        arguments = receiver, envelope.source, envelope.message
+        known[key] = evaluate(lambda: "the rule for heartbeats", rule, *arguments, views=views)
+    return known[key]
 
 
 @memoized

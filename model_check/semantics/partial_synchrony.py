@@ -5,24 +5,24 @@ no faults, all messages have the same delay, and no other event occurs until the
 have arrived. This is the round model of Dwork, Lynch and Stockmeyer, "Consensus in the Presence of
 Partial Synchrony" (JACM 35(2), 1988).
 
-All election timeouts have the same length, so no election timer fires twice before every other
-enabled election timer has fired. A node's election timer is also suppressed while the node receives
-heartbeats: that is, while another node is certain to send it a message for which
-:meth:`~paxiom.Protocol.is_heartbeat` is true, as in the runtime. Only a fair timer and a client
-without a limit on its requests are certain. With ``backoff``, timeouts grow with the round, so the
-timers of nodes in earlier rounds fire first.
+An election timer *starts* when it is set, when it fires, and when a heartbeat arrives: a message
+for which :meth:`~paxiom.Protocol.is_heartbeat` is true, as in the runtime. All timeouts have the
+same length, so a timer that has started waits for the nodes whose timers have not. With
+``backoff``, timeouts grow with the round, so it waits for such nodes in earlier rounds.
+
+Other timers are much shorter. So a node does not time out while it *expects* a heartbeat: one that
+a fair timer, or a client without a limit, sends to it or polls for. A search that ends
+confirms that such heartbeats do come.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import replace
-from functools import partial
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Fairness
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
-from paxiom.model_check.semantics.adapter import Viewed, with_views
-from paxiom.model_check.semantics.budgets import Budgets, TimedOut
+from paxiom.model_check.semantics.budgets import Budgets, TimerStarted
 from paxiom.model_check.semantics.declarations import (
     ClientRequest,
     ClockTimer,
@@ -35,12 +35,12 @@ from paxiom.model_check.semantics.declarations import (
 )
 from paxiom.model_check.semantics.outcomes import (
     cached_outcomes,
-    is_adapted,
+    is_heartbeat,
     local_events,
     memoized,
     timer_fairness,
 )
-from paxiom.model_check.semantics.purity.calls import evaluate
+from paxiom.model_check.semantics.rounds import without_rounds
 
 Nodes = Mapping[NodeId, LocalState]
 
@@ -50,35 +50,52 @@ def idle_events(model: Model, nodes: Nodes, node: NodeId, budgets: Budgets) -> I
     events = local_events(model, nodes[node])
     timeouts = [event for event in events if is_election_timeout(model, event)]
     yield from (event for event in events if event not in timeouts)
-    if timeouts and not _receives_heartbeats(model, nodes, node):
-        nodes_with_timers = [each for each in nodes if _can_time_out(model, each, nodes[each])]
-        if not any(_is_due_before(model, nodes, each, node, budgets) for each in nodes_with_timers):
-            yield from timeouts
+    if timeouts and not expects_heartbeat(model, nodes, node):
+        started = {op.node for op, _ in budgets.left if isinstance(op, TimerStarted)}
+        due = [each for each in nodes if each not in started and _must_time_out(model, nodes, each)]
+        for event in timeouts:
+            if model.rounds and model.rounds.backoff:
+                waits = any(_round(model, nodes[x]) < _round(model, nodes[node]) for x in due)
+            else:
+                waits = bool(due) and (_marker(model, node, event), 1) in budgets.left
+            if not waits:
+                yield event
 
 
-def _is_due_before(
-    model: Model, nodes: Nodes, other: NodeId, node: NodeId, budgets: Budgets
-) -> bool:
-    """Whether the election timers of ``other`` fire before those of ``node``."""
+def record_timer_starts(
+    model: Model, nodes: Nodes, node: NodeId, event: Event, after: LocalState, budgets: Budgets
+) -> Budgets:
+    """Record which election timers a step starts; it leaves ``node`` in the state ``after``."""
+    before, is_timeout = nodes[node], is_election_timeout(model, event)
+    old = {op for op, _ in budgets.left if isinstance(op, TimerStarted)}
+    started, running = set(old), running_timeouts(model, node, after)
+    starting = {*running} - ({*running_timeouts(model, node, before)} - {event})
+    if delivers_heartbeat(model, event, after):
+        starting = {*running}
     if model.rounds and model.rounds.backoff:
-        current = model.rounds.current
-        return (current(nodes[other].state) or 0) < (current(nodes[node].state) or 0)
-    if (TimedOut(node), 1) not in budgets.left or (TimedOut(other), 1) in budgets.left:
-        return False
-    return not _receives_heartbeats(model, nodes, other)
+        if is_timeout:  # the next timeout waits for the earlier rounds again
+            started -= {x for x in old if _round(model, nodes[x.node]) < _round(model, before)}
+        if _round(model, after) > _round(model, before):  # later rounds wait while it catches up
+            running, starting = (), set()
+    elif is_timeout and _marker(model, node, event) in old:  # every node has had its turn
+        started.clear()
+    started -= {x for x in old if x.node == node} - {_marker(model, node, x) for x in running}
+    started |= {_marker(model, node, each) for each in starting}
+    return replace(budgets, left=budgets.left ^ {(each, 1) for each in started ^ old})
 
 
-def record_election_timeout(model: Model, budgets: Budgets, node: NodeId) -> Budgets:
-    """Record an election timeout at ``node``, so that nodes time out in turn.
+def _marker(model: Model, node: NodeId, timeout: Hashable) -> TimerStarted:
+    return TimerStarted(node, without_rounds(timeout) if model.rounds else timeout)
 
-    With backoff nothing is recorded, because the nodes' rounds determine the order.
-    """
-    if model.rounds and model.rounds.backoff:
-        return budgets
-    turn, left = (TimedOut(node), 1), budgets.left
-    if turn in left:
-        left = frozenset(each for each in left if not isinstance(each[0], TimedOut))
-    return replace(budgets, left=left | {turn})
+
+def _round(model: Model, local: LocalState) -> int:
+    assert model.rounds
+    return 0 if local.state is None else model.rounds.current(local.state) or 0
+
+
+def delivers_heartbeat(model: Model, event: Event, after: LocalState) -> bool:
+    """Whether an event that leaves its node in the state ``after`` resets its election timers."""
+    return isinstance(event, Deliver) and is_heartbeat(model, after, event.envelope)
 
 
 def is_election_timeout(model: Model, event: Event) -> bool:
@@ -88,50 +105,72 @@ def is_election_timeout(model: Model, event: Event) -> bool:
     return event.timer is not ClockTimer.TICK and kind_name(event.timer) in model.election_timers
 
 
-def _can_time_out(model: Model, node: NodeId, local: LocalState) -> bool:
-    timeouts = (event for event in local_events(model, local) if is_election_timeout(model, event))
-    return any(cached_outcomes(model, node, local, event) for event in timeouts)
+@memoized
+def running_timeouts(model: Model, node: NodeId, local: LocalState) -> Iterator[Fire]:
+    """Yield an event for each election timer that is set, and that the node would not ignore."""
+    for event in local_events(model, local):
+        if is_election_timeout(model, event) and cached_outcomes(model, node, local, event):
+            assert isinstance(event, Fire)
+            is_strong = timer_fairness(model, node, event.timer) is Fairness.STRONG
+            if is_strong and model.heartbeat_rule(node):
+                raise ModelError(
+                    f"model {model.name!r}: heartbeats may reset the timer {event.timer!r} "
+                    "forever, so it cannot be strongly fair: return Fairness.WEAK for it"
+                )
+            yield event
 
 
-def _receives_heartbeats(model: Model, nodes: Nodes, node: NodeId) -> bool:
-    """Whether another node is certain to send ``node`` a heartbeat."""
+def _must_time_out(model: Model, nodes: Nodes, node: NodeId) -> bool:
+    timers = (event.timer for event in running_timeouts(model, node, nodes[node]))
+    is_fair = any(timer_fairness(model, node, each) is not Fairness.NONE for each in timers)
+    return is_fair and not expects_heartbeat(model, nodes, node)
 
-    def sends_heartbeat(sender: NodeId, step: Outcome) -> bool:
+
+def expects_heartbeat(model: Model, nodes: Nodes, node: NodeId) -> bool:
+    """Whether a periodic event would now send ``node`` a heartbeat, or poll for one."""
+
+    def sends_heartbeat(step: Outcome, receiver: LocalState) -> bool:
         arriving = (envelope for envelope in step.sent if envelope.to == node)
-        return any(all(_resets_timeout(model, sender, nodes[node], each)) for each in arriving)
+        return any({*_resets_timeout(model, receiver, each)} == {True} for each in arriving)
+
+    def is_answered(poll: Envelope, receiver: LocalState) -> bool:
+        replies = cached_outcomes(model, poll.to, nodes[poll.to], Deliver(poll))
+        return bool(replies) and all(sends_heartbeat(each, receiver) for each in replies)
+
+    def causes_heartbeat(sender: NodeId, step: Outcome) -> bool:
+        if not model.heartbeat_rule(node):
+            _require_no_rule_needed(model, sender, step, node)
+            return False
+        if sender == node:
+            return any(is_answered(each, step.local) for each in step.sent if each.to != node)
+        return sends_heartbeat(step, nodes[node])
 
     return any(
-        all(sends_heartbeat(sender, step) for step in alternatives)
+        all(causes_heartbeat(sender, step) for step in alternatives)
         for sender, local in nodes.items()
-        if sender != node
         for alternatives in _periodic_events(model, sender, local)
     )
 
 
-@memoized
-def _resets_timeout(
-    model: Model, sender: NodeId, local: LocalState, envelope: Envelope
-) -> Iterator[bool]:
-    """Yield whether a message is a heartbeat, for each state in which it may leave its receiver."""
+def _require_no_rule_needed(model: Model, sender: NodeId, step: Outcome, node: NodeId) -> None:
     assert model.synchrony
-    rule, node = model.heartbeat_rule(envelope.to), envelope.to
-    if rule is None:
-        if model.synchrony.heartbeats is None and model.role_of[sender] == model.role_of[node]:
+    is_peer = sender != node and model.role_of[sender] == model.role_of[node]
+    for envelope in step.sent:
+        if envelope.to == node and is_peer and model.synchrony.heartbeats is None:
             raise ModelError(
                 f"model {model.name!r}: after GST, a timer of {sender} sends "
                 f"{kind_name(envelope.message)} to {node}. If that may reset its election timer, "
                 "give after_gst() heartbeats=lambda state, source, message: ...; otherwise give it "
                 "heartbeats=()"
             )
-        yield False
-        return
-    outcomes = cached_outcomes(model, node, local, Deliver(envelope))
-    states = [each.local.state for each in outcomes if not (each.fault or each.error)]
-    views = partial(with_views, model) if is_adapted(model, local) else None
-    for state in states or [local.state]:
-        receiver = Viewed(local.role, state) if views else state
-        arguments = receiver, envelope.source, envelope.message
-        yield evaluate(lambda: "the rule for heartbeats", rule, *arguments, views=views)
+
+
+@memoized
+def _resets_timeout(model: Model, local: LocalState, envelope: Envelope) -> Iterator[bool]:
+    """Yield whether a message is a heartbeat, for each state in which it may leave its receiver."""
+    for outcome in cached_outcomes(model, envelope.to, local, Deliver(envelope)):
+        if not (outcome.fault or outcome.error):
+            yield is_heartbeat(model, outcome.local, envelope)
 
 
 @memoized

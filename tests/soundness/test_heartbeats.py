@@ -1,4 +1,4 @@
-"""After GST, only a heartbeat that is certain to come suppresses an election timer."""
+"""After GST, a node that expects a heartbeat does not time out."""
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace

@@ -194,10 +194,7 @@ class Coverage:
         has_rule = any(type(each).is_heartbeat not in defaults for each in self.model.protocols)
         if synchrony and (synchrony.heartbeats or (has_rule and synchrony.heartbeats is None)):
             predicate = "heartbeats=" if synchrony.heartbeats else "is_heartbeat()"
-            text = (
-                f"{predicate} is true of no message that a fair timer sends after GST, so it "
-                "resets no election timer. Replies and election messages do not count"
-            )
+            text = f"{predicate} is true of no message after GST, so it resets no election timer"
             yield Gap(text, not self.has_heartbeat)
         if self.model.faults.byzantine:
             text = "no Byzantine node ever sends a message of its own"

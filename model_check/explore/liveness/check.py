@@ -18,6 +18,7 @@ from paxiom.model_check.explore.liveness.graph import (
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import LivenessResult, TemporalResult, Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.declarations import Deliver, Fire
 from paxiom.model_check.semantics.fairness import (
@@ -35,6 +36,12 @@ from paxiom.model_check.semantics.global_state import (
     round_free_key,
     views_of,
 )
+from paxiom.model_check.semantics.partial_synchrony import (
+    delivers_heartbeat,
+    expects_heartbeat,
+    is_election_timeout,
+    running_timeouts,
+)
 from paxiom.model_check.semantics.purity.calls import evaluate
 from paxiom.model_check.semantics.rounds import without_rounds
 from paxiom.model_check.semantics.trace import Trace
@@ -51,7 +58,8 @@ def check_liveness(
 ) -> tuple[LivenessResult | None, Violation | None]:
     """Check the model's temporal properties, given all states within the bounds."""
     model = states.model
-    if not model.temporal_properties:
+    has_heartbeats = any(map(model.heartbeat_rule, model.nodes))
+    if not (model.temporal_properties or has_heartbeats):
         return None, None
     global_states = [*visited]
     graph = graph_of(states, global_states, poll)
@@ -59,6 +67,10 @@ def check_liveness(
         (prop, worst(check_groups(model, graph, global_states, prop).values()))
         for prop in model.temporal_properties
     ]
+    if has_heartbeats and all(each.verdict is not Verdict.VIOLATED for _, each in results):
+        _require_expected_heartbeats(states, graph, global_states)
+    if not results:
+        return None, None
     has_fair_behaviour = any(True for _ in fair_sccs(graph, graph.reached.keys()))
     state = global_states.__getitem__
     return combine_results(
@@ -133,6 +145,32 @@ def graph_of(
         cache(lambda number: postponed_actions(states.model, global_states[number])),
         poll,
     )
+
+
+def _require_expected_heartbeats(
+    states: States, graph: Graph, global_states: Sequence[GlobalState]
+) -> None:
+    """Raise ModelError if a timeout waits for a heartbeat on a fair cycle that has neither."""
+    model, components = states.model, graphs.sccs(graph, graph.reached.keys() - graph.beyond)
+    cyclic = (at for scc in components if len(scc) > 1 for at in scc)
+    steps = {at: [step for step, _ in steps_from(states, global_states[at])] for at in cyclic}
+    idle = {at for at in steps if not isinstance(steps[at][0].event, Deliver)}
+    for node in model.nodes:
+        edges: list[list[tuple[int, Action]]] = [[] for _ in global_states]
+        for at, enabled in steps.items():
+            for step, (to, action) in zip(enabled, graph.steps[at], strict=True):
+                if step.node == node and delivers_heartbeat(model, step.event, step.outcome.local):
+                    edges[at].append((-1, action))  # still enabled, but on no cycle
+                elif not is_election_timeout(model, step.event):
+                    edges[at].append((to, action))
+        for at in idle & set[int]().union(*fair_sccs(replace(graph, steps=edges), steps.keys())):
+            nodes = dict(zip(model.nodes, global_states[at].locals, strict=True))
+            if running_timeouts(model, node, nodes[node]) and expects_heartbeat(model, nodes, node):
+                raise ModelError(
+                    f"model {model.name!r}: after GST, {node} expects a periodic heartbeat, but "
+                    "other steps can prevent it forever. Send it in those steps too, or give its "
+                    "timer Fairness.NONE, so that timeouts do not wait for it"
+                )
 
 
 def postponed_actions(model: Model, state: GlobalState) -> set[Action]:

@@ -19,7 +19,7 @@ from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.declarations import ClientRequest, Fire, Recover
-from paxiom.model_check.semantics.fairness import fairness, is_progress
+from paxiom.model_check.semantics.fairness import fairness, is_being_reset, is_progress
 from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.spec.property import Kind, Property
@@ -31,13 +31,14 @@ class FairnessConstraint:
 
     The constraint is met if the cycle takes the action (at step ``taken``, counted from 1) or
     disables it (after step ``disabled``). If the cycle does neither and the action is fair, the
-    cycle is unfair.
+    cycle is unfair. An election timer is also disabled by a heartbeat, at step ``reset``.
     """
 
     step: Transition
     fairness: Fairness
     taken: int | None = None
     disabled: int | None = None
+    reset: int | None = None
 
     @property
     def is_starved(self) -> bool:
@@ -142,7 +143,10 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
         disabled_after = (
             first + (disabled_at[0] or len(global_states) - 1 - first) if disabled_at else None
         )
-        yield FairnessConstraint(step, strength, disabled=disabled_after)
+        numbered = enumerate(global_states[first:-1], start=first + 1)
+        resets = (at for at, x in numbered if is_being_reset(model, x, step.node, step.event))
+        reset = max((at for at in resets if trace.steps[at - 1].node == step.node), default=None)
+        yield FairnessConstraint(step, strength, disabled=disabled_after, reset=reset)
 
 
 def verdict_on(model: Model, trace: Trace, prop: Property) -> Verdict:

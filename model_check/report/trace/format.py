@@ -227,6 +227,7 @@ class FairnessRecord(EventRecord, frozen=True, kw_only=True):
     fairness: Fairness
     taken: int | None
     disabled: int | None
+    reset: int | None = None  # the step at which a heartbeat resets this election timer
 
 
 class CycleRecord(Struct, frozen=True, kw_only=True):

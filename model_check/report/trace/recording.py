@@ -440,6 +440,7 @@ def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
                 fairness=each.fairness,
                 taken=each.taken and offset + each.taken,
                 disabled=None if each.disabled is None else offset + each.disabled,
+                reset=each.reset and offset + each.reset,
             )
             for each in fairness_constraints(model, trace)
         ],

@@ -502,6 +502,8 @@ def why_fair(constraint: FairnessRecord) -> str:
         return "no fairness assumed"
     if constraint.fairness is Fairness.STRONG:
         return "strongly fair, never enabled in the cycle"
+    if constraint.reset:
+        return f"weakly fair, reset at step {constraint.reset}"
     return f"weakly fair, disabled after step {constraint.disabled}"
 
 

@@ -8,6 +8,7 @@ from paxiom.impl.raft import (
     AppendEntries,
     Candidate,
     Log,
+    Message,
     Raft,
     RequestVote,
     RequestVoteResponse,
@@ -260,3 +261,15 @@ class StartsWithoutWriting(Raft):
 
     def start(self, node: NodeId) -> Step[Server]:
         return Step(self.state(node))
+
+
+@mutant(raft, "termination", liveness=True)
+class ResetsOnAnyVoteRequest(Raft):
+    """Every RequestVote resets the election timeout, even one that is refused.
+
+    A server with a short log then campaigns forever, and keeps the one that could win from
+    starting. (RAFT Figure 2: only granting a vote resets the timeout.)
+    """
+
+    def is_heartbeat(self, state: Server, source: NodeId, message: Message) -> bool:
+        return isinstance(message, RequestVote) or super().is_heartbeat(state, source, message)
