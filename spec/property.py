@@ -186,7 +186,8 @@ class Explanation:
     """The reason for a violation, which is printed with the counterexample.
 
     A property's ``explain`` function returns an Explanation. That function receives the predicate's
-    arguments, preceded by the names of the nodes unless the subject is ``Subject.HISTORY``.
+    arguments, preceded by the names of the nodes unless the subject is ``Subject.HISTORY``. For
+    a lasso, they are those of the last state of the cycle in which the predicate is false.
 
     Attributes:
         description: One sentence that names the offending nodes and values.
@@ -364,7 +365,9 @@ class PropertyDecorator(Generic[Options]):
 
 def _plain(subject: Subject, *, role: Role = None) -> None: ...
 def _with_explain(subject: Subject, *, role: Role = None, explain: Explain = None) -> None: ...
-def _with_premise(subject: Subject, *, role: Role = None, after: Predicate) -> None: ...
+def _with_premise(
+    subject: Subject, *, role: Role = None, after: Predicate, explain: Explain = None
+) -> None: ...
 
 
 always = PropertyDecorator(
@@ -404,17 +407,17 @@ reachable = PropertyDecorator(
 )
 eventually = PropertyDecorator(
     Kind.EVENTUALLY,
-    _plain,
+    _with_explain,
     "Declare ``<>P``: the predicate holds at least once in every fair behaviour.",
 )
 always_eventually = PropertyDecorator(
     Kind.ALWAYS_EVENTUALLY,
-    _plain,
+    _with_explain,
     "Declare ``[]<>P``: the predicate holds infinitely often in every fair behaviour.",
 )
 eventually_always = PropertyDecorator(
     Kind.EVENTUALLY_ALWAYS,
-    _plain,
+    _with_explain,
     "Declare ``<>[]P``: in every fair behaviour, the predicate eventually holds forever.",
 )
 leads_to = PropertyDecorator(
@@ -434,7 +437,7 @@ leads_to = PropertyDecorator(
 )
 stays_reachable = PropertyDecorator(
     Kind.STAYS_REACHABLE,
-    _plain,
+    _with_explain,
     """Declare ``AG EF P``: a state that satisfies the predicate is reachable from every state.
 
     The path to that state may use only timers, client requests and fair steps. It may not use
@@ -443,7 +446,7 @@ stays_reachable = PropertyDecorator(
 )
 at_terminal_states = PropertyDecorator(
     Kind.AT_TERMINAL_STATES,
-    _plain,
+    _with_explain,
     """Declare the valid terminal states, like Spin's valid end states.
 
     A terminal state in which the predicate is false is a deadlock. A state is terminal if no

@@ -8,7 +8,7 @@ a ballot plays the role of a term.
 
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass
-from typing import Any, Self
+from typing import Any, ClassVar, Self
 
 from paxiom.spec.properties.replicated_log import (
     LogHistory,
@@ -49,10 +49,18 @@ class MultiPaxosProgress:
     that can elect one of themselves and decide commands.
     """
 
+    era: ClassVar[str] = "ballot"
+
     term: Any
     applied: int
-    has_committed_its_log: bool
     quorums: tuple[frozenset[str], ...]
+    leads: bool = False
+    has_open_slots: bool = False
+
+    @property
+    def unfinished(self) -> str | None:
+        """What a leader has yet to do with its own log."""
+        return f"has not decided slot {self.applied + 1}" if self.has_open_slots else None
 
     @property
     def commit(self) -> int:

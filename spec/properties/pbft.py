@@ -12,7 +12,7 @@ from paxiom.spec.properties.replicated_log import (
     some_commit,
     state_machine_safety,
 )
-from paxiom.spec.property import Property, Subject, always, eventually, step
+from paxiom.spec.property import Explanation, Property, Subject, always, eventually, step
 
 Executed = tuple[Hashable, ...]
 
@@ -40,7 +40,11 @@ def termination_of(requests: Iterable[Hashable]) -> Property:
     """Return the liveness property for ``requests``, which clients have sent to all replicas."""
     expected = frozenset(requests)
 
-    @eventually(Subject.NODE)
+    def explain(names: tuple[str], executed: Executed) -> Explanation:
+        count = len(expected.intersection(executed))
+        return Explanation(f"{names[0]} has executed {count} of {len(expected)} requests.")
+
+    @eventually(Subject.NODE, explain=explain)
     def termination(executed: Executed) -> bool:
         """Every correct replica executes every request."""
         return expected <= frozenset(executed)

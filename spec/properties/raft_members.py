@@ -52,10 +52,13 @@ class MemberReplica(raft.RaftReplica):
         return self.configurations[-1].voters
 
     @property
-    def has_committed_its_log(self) -> bool:
+    def unfinished(self) -> str | None:
         """A leader must also have left joint consensus, and must not have been removed."""
-        is_settled = len(self.voters) == 1 and self.node in self.voters[0]
-        return is_settled and self.leads and self.commit == len(self.log)
+        if len(self.voters) > 1:
+            return "is still in joint consensus"
+        if self.node not in self.voters[0]:
+            return "is no longer a voter"
+        return super(MemberReplica, self).unfinished  # with slots, super() needs its arguments
 
     def members(self, nodes: frozenset[str]) -> frozenset[str]:
         """Return the voters and learners of the latest configuration."""

@@ -158,9 +158,11 @@ class LogReplica(ABC):
         """Whether the node is the leader of its term."""
 
     @property
-    def has_committed_its_log(self) -> bool:
-        """Whether the node leads, and has nothing left to commit."""
-        return self.leads and self.commit == len(self.log)
+    def unfinished(self) -> str | None:
+        """What a leader has yet to do with its own log, in words that follow its name."""
+        if self.commit != len(self.log):
+            return f"has committed {self.commit} of {len(self.log)} entries"
+        return None
 
     def members(self, nodes: frozenset[str]) -> frozenset[str]:
         """Return those of all ``nodes`` that are members in this node's view."""
@@ -197,28 +199,38 @@ def first_difference(one: Log, other: Log) -> int:
 # --- liveness -------------------------------------------------------------------------------------
 
 
-@eventually_always(Subject.NODES)
-def termination(replicas: Observations) -> bool:
-    """While a quorum is running and connected, eventually there is always a stable leader.
+def _why_unstable(replicas: Observations, name: str) -> str | None:
+    """Return the first clause of termination that the leader ``name`` fails, if any."""
+    leader: LogReplica = replicas[name]
+    nodes = frozenset(replicas.names)
+    reached = frozenset(node for node in nodes if replicas[node] and replicas.reaches(name, node))
+    in_term = frozenset(node for node in reached if replicas[node].term == leader.term)
+    if not leader.is_quorum(in_term, nodes):
+        return f"{name} leads, but reaches no quorum in its {leader.era}."
+    if leader.unfinished:
+        return f"{name} leads, but {leader.unfinished}."
+    for node in sorted(leader.members(nodes) & reached):
+        if (applied := replicas[node].applied) != leader.commit:
+            return f"{name} leads, but {node} has applied {applied} of {leader.commit} entries."
+    return None
 
-    It reaches a quorum in its term. Its log is committed, and applied by every running member that
-    it reaches.
+
+def _not_terminated(names: tuple[str, ...], replicas: Observations) -> Explanation:
+    reasons = (_why_unstable(replicas, x) for x in names if replicas[x] and replicas[x].leads)
+    return Explanation(" ".join(filter(None, reasons)) or "No running node leads.")
+
+
+@eventually_always(Subject.NODES, explain=_not_terminated)
+def termination(replicas: Observations) -> bool:
+    """While a quorum is connected, eventually a stable leader has its log committed and applied.
+
+    The leader reaches a quorum in its term, and every running member that it reaches applies the
+    log.
     """
     nodes = frozenset(replicas.names)
     running = [node for node in replicas.names if replicas[node] is not None]
-
-    def is_stable_leader(name: str) -> bool:
-        leader: LogReplica = replicas[name]
-        reached = frozenset(node for node in running if replicas.reaches(name, node))
-        in_term = frozenset(node for node in reached if replicas[node].term == leader.term)
-        members = leader.members(nodes) & reached
-        return (
-            leader.has_committed_its_log
-            and leader.is_quorum(in_term, nodes)
-            and all(replicas[node].applied == leader.commit for node in members)
-        )
-
-    return any(map(is_stable_leader, running)) or not any(
+    leaders = (node for node in running if replicas[node].leads)
+    return any(_why_unstable(replicas, each) is None for each in leaders) or not any(
         candidate.is_electable(group, nodes)
         for group in _connected_groups(replicas, running)
         for candidate in group.values()

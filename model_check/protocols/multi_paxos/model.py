@@ -61,14 +61,12 @@ def progress(
         case Retired():
             return DOWN
         case Leader(ballot, next_slot):
+            is_open = next_slot != server.applied + 1
             return spec.MultiPaxosProgress(
-                ballot, server.applied, next_slot == server.applied + 1, quorums
+                ballot, server.applied, quorums, leads=True, has_open_slots=is_open
             )
         case _:
-            promised = server.acceptor.promised
-            return spec.MultiPaxosProgress(
-                promised, server.applied, has_committed_its_log=False, quorums=quorums
-            )
+            return spec.MultiPaxosProgress(server.acceptor.promised, server.applied, quorums)
 
 
 def last_round(server: Server) -> int | None:

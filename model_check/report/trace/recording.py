@@ -85,6 +85,7 @@ from paxiom.model_check.semantics.in_flight import (
     observed_messages,
 )
 from paxiom.model_check.semantics.outcomes import is_adapted
+from paxiom.model_check.semantics.partial_synchrony import is_election_timeout
 from paxiom.model_check.semantics.purity.calls import call_user_code
 from paxiom.model_check.semantics.rounds import rounds_in, with_rounds
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
@@ -120,6 +121,7 @@ def _document(
     sources = Sources()
     initial, steps = record(model, trace, sources)
     end_model, end = gst_suffix(model, trace)
+    offset = len(trace) - len(end)
     flight_at_gst = None
     if trace.gst is not None:
         # The trace's own states keep the messages that the network drops at GST and after it.
@@ -140,14 +142,14 @@ def _document(
         origin=msgspec.convert(model._origin, Origin) if model._origin else None,
         verdict=verdict,
         shortest=shortest and trace.cycle_start is None,
-        property=_property(end_model, end, violation, prop) if violation else None,
+        property=_property(end_model, end, violation, prop, offset) if violation else None,
         properties=msgspec.convert(
             model.all_properties, list[PropertySummary], from_attributes=True
         ),
         initial=initial,
         steps=steps,
         evidence=_evidence(end_model, end, prop) if violation else [],
-        cycle=None if end.cycle_start is None else _cycle(end_model, end, len(trace) - len(end)),
+        cycle=None if end.cycle_start is None else _cycle(end_model, end, offset),
         bound=trace.steps[-1].pruned_by if trace.steps else None,
         gst=trace.gst,
         flight_at_gst=flight_at_gst,
@@ -157,9 +159,9 @@ def _document(
 
 
 def _property(
-    model: Model, trace: Trace, violation: Violation, prop: Property | None
+    model: Model, trace: Trace, violation: Violation, prop: Property | None, offset: int
 ) -> ViolatedProperty:
-    explanation, parts = _explanation(model, trace, prop)
+    explanation, parts = _explanation(model, trace, prop, offset)
     return ViolatedProperty(
         name=violation.name,
         description=violation.description,
@@ -431,6 +433,7 @@ def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
     assert trace.cycle_start is not None
     before = trace.steps[trace.cycle_start - 1].target if trace.cycle_start else trace.initial
     assert before is not None
+    cycle = trace.steps[trace.cycle_start :]
     return CycleRecord(
         first=offset + trace.cycle_start + 1,
         raises=before != trace.end,
@@ -445,6 +448,7 @@ def _cycle(model: Model, trace: Trace, offset: int) -> CycleRecord:
             for each in fairness_constraints(model, trace)
         ],
         renumbered=_renumbered(model, before, trace.end) if model.rounds else [],
+        timed_out=sorted({str(x.node) for x in cycle if is_election_timeout(model, x.event)}),
     )
 
 
@@ -564,19 +568,26 @@ def _evidence(model: Model, trace: Trace, prop: Property | None) -> list[Evidenc
 
 
 def _explanation(
-    model: Model, trace: Trace, prop: Property | None
+    model: Model, trace: Trace, prop: Property | None, offset: int
 ) -> tuple[str | None, list[Json]]:
-    """Return why ``prop`` is false at the end of ``trace``, and the conflicting history entries."""
+    """Return why ``prop`` is false, and the conflicting history entries; see :func:`_cycle`."""
     if prop is None or prop.explain is None:
         return None, []
-    indexes, arguments, _ = _falsification(model, trace, prop)
+    if prop.kind.is_liveness:
+        falsifications = dict(_falsifications_in_cycle(model, trace, prop))
+    else:
+        falsifications = {len(trace): _falsification(model, trace, prop)}
+    if not falsifications:  # <>[]P can be pending at a bound although P holds there
+        return None, []
+    step, (indexes, arguments, _) = falsifications.popitem()
     nodes = tuple(None if index is None else model.nodes[index] for index in indexes)
     names = () if prop.subject is Subject.HISTORY else (nodes,)
     with with_views(model, named(model, prop, arguments)) as values:
         explanation = call_user_code(
             lambda: f"explain of {prop.name!r}", prop.explain, *names, *values
         )
-    return explanation.description, to_json(explanation.parts)
+    when = f"After step {offset + step}: " if step < len(trace) else ""
+    return when + explanation.description, to_json(explanation.parts)
 
 
 def _offending_message(model: Model, trace: Trace, prop: Property | None) -> InFlightRecord | None:
@@ -627,6 +638,20 @@ def _falsification(model: Model, trace: Trace, prop: Property) -> _Falsification
         f"{model.name}: {prop.name!r} was violated, but holds when it is evaluated again; "
         "a property must be a pure function of its arguments"
     )
+
+
+def _falsifications_in_cycle(
+    model: Model, trace: Trace, prop: Property
+) -> Iterator[tuple[int, _Falsification]]:
+    """Yield the steps after which a predicate is false; without a cycle, only the last counts."""
+    group = failing_group(model, trace, prop)
+    first = len(trace) if trace.cycle_start is None else trace.cycle_start
+    for step in range(first, len(trace) + 1):
+        state = Trace(trace.initial, trace.steps[:step]).end
+        observed = tuple(observation(model, state.locals[at]) for at in group)
+        arguments = next(prop.arguments(observed, state.history), None)
+        if arguments and not evaluate_property(model, prop, *arguments):
+            yield step, _Falsification(group, arguments)
 
 
 def _last_two_states(trace: Trace) -> tuple[GlobalState, GlobalState]:

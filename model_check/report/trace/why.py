@@ -73,6 +73,11 @@ def why(
         return
     if prop.explanation:
         yield prop.explanation
+    if document.cycle and len(document.cycle.timed_out) > 1:
+        yield (
+            f"The election timers of {_join_with_and(document.cycle.timed_out)} fire in this "
+            "cycle. It assumes equal timeouts; random timeouts may break it."
+        )
     if prop.message:
         sends = [
             f"at step {at}" if at else "at the start" for at in offending_sends(document, messages)

@@ -1,0 +1,122 @@
+"""What a lasso says about the property that it violates, and about its timeouts."""
+
+import re
+from dataclasses import replace
+from typing import Annotated, Any
+
+import pytest
+
+from paxiom import Explanation, Model, Subject, Vary, after_gst, check
+from paxiom.model_check.explore.reference.explorer import explore
+from paxiom.model_check.report.trace.recording import trace_document
+from paxiom.spec import property as decorators
+from paxiom.spec.properties.multi_paxos import MultiPaxosProgress
+from paxiom.spec.properties.replicated_log import termination
+from support.automata import Automata, to
+from support.command import Run
+from support.scripted import model_of
+from support.zoo_runs import zoo_run
+
+EQUAL_TIMEOUTS = "It assumes equal timeouts; random timeouts may break it."
+
+
+def words(report: object) -> str:
+    return " ".join(str(report).split())
+
+
+def explain(names: tuple[str], state: str) -> Explanation:
+    return Explanation(f"{names[0]} is {state}.")
+
+
+def is_done(state: str) -> bool:
+    return state == "done"
+
+
+def flapping(*initial: str) -> Model:
+    protocol = Automata(tuple(map(to, initial)), {"done": to("busy"), "busy": to("done")})
+    settles = decorators.eventually_always(Subject.NODE, explain=explain)(is_done)
+    return after_gst(model_of(protocol), settles, election_timers=("timer",))
+
+
+def duel(*, nodes: Annotated[int, Vary(2, 3)] = 2) -> Model:
+    return flapping(*["done"] * nodes)
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "eventually",
+        "always_eventually",
+        "eventually_always",
+        "leads_to",
+        "stays_reachable",
+        "at_terminal_states",
+    ],
+)
+def test_every_temporal_decorator_takes_explain(name: str) -> None:
+    premise: dict[str, Any] = {"after": bool} if name == "leads_to" else {}
+    prop = getattr(decorators, name)(Subject.NODE, explain=explain, **premise)(is_done)
+    model = Model(protocol=Automata((to("done"), to("stuck"))), properties=(prop,))
+
+    assert "n2 is stuck." in words(check(model))
+
+
+def test_the_explanation_is_of_a_state_in_which_the_predicate_is_false() -> None:
+    model = flapping("done")
+    violation = explore(model).violation
+    assert violation
+    lasso = violation.trace
+    assert lasso.cycle_start is not None
+    steps = (*lasso.steps, lasso.steps[lasso.cycle_start])
+    rotated = replace(lasso, steps=steps, cycle_start=lasso.cycle_start + 1)
+    prop = trace_document(model, replace(violation, trace=rotated)).property
+
+    assert prop
+    assert prop.explanation == f"After step {len(lasso)}: n1 is busy."
+
+
+def test_only_timeouts_of_several_nodes_are_assumed_equal() -> None:
+    assert f"n1 and n2 fire in this cycle. {EQUAL_TIMEOUTS}" in words(
+        check(flapping("done", "done"))
+    )
+    assert EQUAL_TIMEOUTS not in words(check(flapping("done")))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("how", ["check", "simulate", "check --sweep"])
+def test_every_command_and_a_saved_trace_explain(paxiom: Run, how: str) -> None:
+    saved, (name, *flags) = "lasso.json", how.split()
+    found = paxiom(name, f"{__file__}:duel", *flags, "--trace", saved)
+
+    for each in found, paxiom("replay", saved, f"{__file__}:duel"), paxiom("show", saved):
+        assert "n1 is busy." in words(each.out)
+        assert EQUAL_TIMEOUTS in words(each.out)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("mutant", "reason"),
+    [
+        ("raft.NeverResumesProbe", r"n\d leads, but has committed 0 of 1 entries"),
+        ("raft-membership.NewServerDoesNotVote", "No running node leads"),
+        ("raft-membership.StaysInInheritedJointConsensus", "but is still in joint consensus"),
+        ("raft-membership.RemovedLeaderStays", "but is no longer a voter"),
+        ("multi-paxos.NeverResendsProposals", "but has not decided slot 1"),
+        ("multi-paxos.WithholdsEarlierDecisions", r"but n\d has applied 0 of 1 entries"),
+        ("paxos.NeverRetries", r"n\d has not decided"),
+        ("pbft.PrimaryNeverTimesOut", r"n\d has executed 0 of 1 requests"),
+    ],
+)
+def test_termination_names_the_clause_and_the_node(mutant: str, reason: str) -> None:
+    assert re.search(reason, zoo_run(mutant)["property"]["explanation"])
+
+
+def test_termination_names_a_leader_without_a_quorum() -> None:
+    def observe(ballot: str) -> MultiPaxosProgress:
+        return MultiPaxosProgress(ballot, 0, (frozenset({"n1", "n2"}),), leads=ballot == "old")
+
+    model = Model(
+        protocol=Automata((to("old"), to("new"))), properties=(termination,), observe=observe
+    )
+
+    assert "n1 leads, but reaches no quorum in its ballot." in words(check(model))
