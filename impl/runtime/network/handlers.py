@@ -230,7 +230,7 @@ class GroupHandler:
         """Handle a message from a client."""
         try:
             _, name, number, operation = decode_request(payload)
-        except MsgspecError:
+        except (MsgspecError, RecursionError):
             self.respond(connection, self.handle_query(connection, payload))
         else:
             self.request(connection, Client(name), number, operation)
@@ -270,7 +270,7 @@ class GroupHandler:
         """Return the response to a message that does not go through the log."""
         try:
             _, number, operation = decode_stale_read(payload)
-        except MsgspecError:
+        except (MsgspecError, RecursionError):
             query = self.decode_query(payload)
         else:
             return StaleReadResponse(number, self.read_stale(operation))

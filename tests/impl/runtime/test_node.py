@@ -178,7 +178,9 @@ def test_errors_of_the_service_go_to_the_client(tmp_path: Path) -> None:
     with_a_node(tmp_path, talk, service=Odd())
 
 
-def test_a_malformed_frame_closes_only_its_connection(tmp_path: Path) -> None:
+def test_a_malformed_frame_closes_only_its_connection(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
     def framed(content: bytes) -> bytes:
         return struct.pack("<II", len(content), zlib.crc32(content)) + content
 
@@ -186,6 +188,9 @@ def test_a_malformed_frame_closes_only_its_connection(tmp_path: Path) -> None:
     hello = framed(codec.encode(Hello()))
     time = framed(codec.encode(Request(CLOCK, 1)))
     bad = [b"GET / HTTP/1.1\r\n\r\n", framed(b"hello"), b"\xff" * 9, hello + b"\0" * 4 + b"\1" * 4]
+    nested = b"\x91" * 200_000 + b"\0"  # lists, in MessagePack
+    heads = b"\x94\xa7Request\xa1c\1", b"\x93\xa9StaleRead\1", b""
+    bad += [hello + framed(head + nested) for head in heads]
 
     async def talk(address: str) -> None:
         async with connect(KeyValueStore, address) as store:
@@ -198,6 +203,7 @@ def test_a_malformed_frame_closes_only_its_connection(tmp_path: Path) -> None:
             assert await store.call(Get("x")) == "1"
 
     with_a_node(tmp_path, talk)
+    assert "Traceback" not in caplog.text
 
 
 def test_unknown_peers_are_rejected_with_a_reason(tmp_path: Path) -> None:
