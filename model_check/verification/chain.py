@@ -138,8 +138,8 @@ def _axioms_link(
     report = proofs.counted("axioms", axioms(), on_progress)
     skipped = (f"not with {at}, because {why}" for at, why in sizes.items() if at not in scopes)
     assumed = (
-        "at other sizes than in link 1, the code uses these quorums; the theorems' hypotheses also "
-        f"hold at the sizes that were not checked; {proofs.SOLVERS}"
+        "at other sizes than in link 1, the code matches the model's instance; the theorems' "
+        f"hypotheses also hold at the sizes that were not checked; {proofs.SOLVERS}"
     )
     unproved = ", ".join(part.name for part in report.parts if not part)
     return _link(
@@ -147,7 +147,7 @@ def _axioms_link(
         report.replace(summary=f"not established: {unproved}" if unproved else ""),
         ("scope", "; ".join([f"checked with {', '.join(scopes)}", *skipped])),
         ("assumed", assumed),
-        claim=f"The axioms of {system.name} hold for the quorums that the model gives Refinement.",
+        claim=f"The axioms of {system.name} hold in the instance that the model gives Refinement.",
     )
 
 
