@@ -52,7 +52,7 @@ class VrModel(ProtocolModel):
 
     Unless faults are specified, one node may crash and restart. With ``liveness``, one node may
     stop instead. With ``refinement``, the default is no faults. A replica counts as failed until it
-    has recovered, so three replicas do not terminate with both a crash and a crash-stop.
+    has recovered, so ``liveness`` rejects a crash together with a crash-stop on three replicas.
 
     The spec has no recovery, so ``refinement`` rejects crashes.
     """
@@ -118,6 +118,11 @@ class VrModel(ProtocolModel):
             symmetry=(client_names,),
         )
         if self.liveness:
+            if faults.crashes and faults.crash_stops and not has_quorum_with_logs(model):
+                raise ModelError(
+                    "vr: a replica counts as failed until it has recovered, and only a minority "
+                    "may fail: add nodes, or with three give --crashes 1 --crash-stops 0"
+                )
             recovery = (spec.recovery_completes,) if faults.crashes else ()
             model = after_gst(
                 model,

@@ -17,6 +17,7 @@ from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Space
+from paxiom.model_check.target import find
 from paxiom.protocols import vr as default_vr
 from support.agreement import both_hold, exhausted, holds, summary
 from support.fault_free import vr
@@ -110,6 +111,16 @@ def test_it_terminates_although_a_replica_fails(faults: Faults) -> None:
 
     assert report
     assert not report.warnings
+
+
+@pytest.mark.parametrize(("nodes", "crashes"), [(3, 1), (4, 1), (5, 2)])
+def test_restarts_beside_the_default_crash_stop_need_more_nodes(nodes: int, crashes: int) -> None:
+    target = find("vr").given(["--liveness", f"--nodes={nodes}", f"--crashes={crashes}"])
+
+    with pytest.raises(ModelError, match="--crashes 1 --crash-stops 0"):
+        target.model()
+    assert target.model("--crash-stops=0").faults == Faults(crashes=crashes)
+    assert target.model(f"--nodes={nodes + 2}").faults.crash_stops == 1
 
 
 class RespondsOnlyWithRequests(ViewstampedReplication):
