@@ -63,11 +63,12 @@ class Overrides:
 
     @property
     def differed(self) -> dict[str, bool]:
-        """For each override that is meant to differ, as "Class.method", whether it has."""
+        """Whether each "Class.method" that is meant to differ from a rule of paxiom's has."""
         return {
             _name(rule): bool(differed)
             for rule, differed in self._rules.items()
-            if not rule.is_equivalent and (differed is not None or rule.name not in FOR_LIVENESS)
+            if not (rule.is_equivalent or is_user_defined(rule.original))
+            and (differed is not None or rule.name not in FOR_LIVENESS)
         }
 
     def gaps(self, unused_handlers: Iterable[str], advice: str) -> Iterator[Gap]:

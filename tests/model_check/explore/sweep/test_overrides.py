@@ -13,6 +13,8 @@ from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.sweep.trials import Method, Runner, Trial
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import paxos, raft_membership
+from paxiom.spec.property import Kind
+from support.automata import Automata, temporal, to
 from support.command import Run, write
 
 
@@ -225,3 +227,15 @@ def test_the_rows_name_only_what_varies(paxiom: Run) -> None:
     assert "--disk-losses 2" in rows
     assert "--mutant" not in rows
     assert "--nodes" not in rows
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("method", ["recover", "byzantine_messages"])
+def test_an_unused_override_of_the_users_own_class_does_not_decide_a_sweep(method: str) -> None:
+    subclass = type("Mine", (Automata,), {method: lambda *_: ()})
+
+    def model(nodes: Annotated[int, Vary(1, 2)] = 1) -> Model:
+        protocol = subclass((to("new"),) * nodes, {"new": to("done")})
+        return Model(protocol=protocol, properties=(temporal(Kind.ALWAYS, bool),))
+
+    assert check(model, sweep=True, workers=1).verdict is Verdict.PASSED
