@@ -8,7 +8,7 @@ files are not covered.
 
 import ast
 import sys
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from datetime import date, time, timedelta
@@ -16,7 +16,6 @@ from enum import Enum
 from functools import cache
 from hashlib import sha256
 from importlib.machinery import PathFinder
-from importlib.util import resolve_name
 from numbers import Number
 from pathlib import Path
 from site import getsitepackages, getusersitepackages
@@ -25,6 +24,7 @@ from typing import Any
 
 from paxiom.impl.runtime.digests import digest
 from paxiom.impl.runtime.disk.data_dir import RefusedError
+from paxiom.impl.runtime.imports import imported_names
 from paxiom.impl.service import Service
 
 LIBRARIES = [
@@ -89,7 +89,7 @@ def _source_files(cls: type) -> set[Path]:
         if name == cls.__module__ or not (is_library or top == "paxiom"):
             files.add(file)
             parent = name if file.stem == "__init__" else name.rpartition(".")[0]
-            pending += _imports(_parse(file), parent)
+            pending += imported_names(_parse(file), parent)
     return files
 
 
@@ -114,17 +114,6 @@ def _parse(file: Path) -> ast.Module:
 @cache
 def _parsed(source: bytes) -> ast.Module:
     return ast.parse(source)
-
-
-def _imports(tree: ast.Module, package: str) -> Iterator[str]:
-    """Yield the names of the modules that a module may import."""
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import):
-            yield from (alias.name for alias in node.names)
-        elif isinstance(node, ast.ImportFrom):
-            with suppress(ImportError):
-                base = resolve_name("." * node.level + (node.module or ""), package)
-                yield from (base, *(f"{base}.{alias.name}" for alias in node.names))
 
 
 def _syntax_hash(file: Path) -> str:
