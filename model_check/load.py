@@ -1,11 +1,14 @@
 """Find what a name stands for: a built-in model or spec, or ``FILE.py:NAME`` in the user's file."""
 
+import ast
 import importlib
 import inspect
+import os
 import re
 import sys
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from importlib.machinery import PathFinder
 from operator import attrgetter
 from pathlib import Path
@@ -13,6 +16,7 @@ from types import ModuleType
 from typing import Any, cast
 
 from paxiom.impl.protocol import Protocol
+from paxiom.impl.runtime.imports import imported_names
 from paxiom.model_check import protocols
 from paxiom.model_check.model.errors import ModelError, UserError
 from paxiom.model_check.model.model import Model
@@ -21,12 +25,15 @@ from paxiom.model_check.model.packages import run_as_module
 from paxiom.model_check.model.parameters import Parameters
 from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.refinement.spec_model import PREFIX
 from paxiom.model_check.semantics.purity.calls import describe_error
+from paxiom.model_check.semantics.purity.user_code import INSTALLED
 from paxiom.spec.abstract import SPECS
 from paxiom.spec.logic.system import Spec
 
 DEFAULT_NAME = "model"
 TARGET = re.compile(r"(?P<path>.+?)(?::(?P<name>[^\W\d]\w*(?:\.(?!py$)[^\W\d]\w*)*))?", re.DOTALL)
+IN_MODULE = re.compile(r"\w+(\.\w+)+(?<!\.py):.+")  # package.module:NAME
 
 
 def _reject_malformed(target: str) -> None:
@@ -40,32 +47,41 @@ def _reject_malformed(target: str) -> None:
         raise UserError(f"{problem}; write {file}:NAME or just {file}")
 
 
-def recorded_name(target: str) -> str:
-    """Return the name under which ``target`` is recorded in the ``origin`` of a model.
+def recorded_name(target: str, directory: Path = Path()) -> str:
+    """Return a portable name for ``target``, in which its file is relative to ``directory``."""
 
-    To make the name portable, a file's path is made relative to the current directory. For a file
-    outside that directory, only the file name is kept.
-    """
-    path, name = split_target(target)
+    def relative(path: Path) -> Path:
+        with suppress(ValueError):  # on Windows, no relative path leads to another drive
+            return Path(os.path.relpath(path.resolve(), directory.resolve()))
+        return path.resolve()
+
+    return with_path(target, relative)
+
+
+def with_path(target: str, change: Callable[[Path], Path]) -> str:
+    """Return the full name of ``target``, with ``change`` applied to its path if it has one."""
+    path, name = split_target(target.removeprefix(PREFIX))
     if path is None:
         return target
-    absolute, cwd = path.resolve(), Path.cwd()
-    relative = absolute.relative_to(cwd) if absolute.is_relative_to(cwd) else Path(path.name)
-    return f"{relative}:{name or DEFAULT_NAME}"
+    if target.startswith(PREFIX):
+        return PREFIX + change(path).as_posix() + (f":{name}" if name else "")
+    return f"{change(path).as_posix()}:{name or DEFAULT_NAME}"
 
 
 def shortest_name(target: str) -> str:
     """Return one spelling for all of ``FILE.py``, ``./FILE.py`` and ``FILE.py:model``."""
     path, name = split_target(target)
-    if path is None:
+    if path is None or IN_MODULE.fullmatch(target):
         return target
     return path.as_posix() + ("" if name in (None, DEFAULT_NAME) else f":{name}")
 
 
 def split_target(target: str) -> tuple[Path | None, str | None]:
-    """Split PATH:NAME or PATH into a path and a name; the path of a built-in target is None."""
+    """Split PATH[:NAME] or package.module:NAME into a path, None if built in, and a name."""
     match = TARGET.fullmatch(target)
     path, name = (match["path"], match["name"]) if match else (target, None)
+    if IN_MODULE.fullmatch(target):
+        path = _origins(path, [str(Path.cwd()), *sys.path], {}).get(path, path)
     if name or path.endswith(".py") or "/" in path or "\\" in path:
         return Path(path), name
     return None, target
@@ -135,7 +151,7 @@ def import_mutant(path: Path, model_file: Path | None) -> ModuleType:
     """Import a mutant's file. A second copy of ``model_file`` would define other classes."""
     if model_file is None:
         return import_file(path)
-    name, loaded = model_file.stem, sys.modules[_module_name(model_file)]
+    name, loaded = model_file.stem, sys.modules[_root_and_name(model_file)[1]]
     if _is_same_file(path, model_file):
         return loaded
     spec = PathFinder.find_spec(name)
@@ -236,26 +252,82 @@ def describe_value(value: object) -> str:
 
 
 def import_file(path: Path) -> ModuleType:
-    """Import a file, bypassing the import cache, under a name that shadows no other module."""
+    """Import a file as part of its package, or else afresh under a name that shadows no module."""
     try:
         source = path.read_bytes()
     except (OSError, ValueError) as error:
         raise UserError(f"cannot read {path}: {getattr(error, 'strerror', error)}") from None
-    directory = str(path.resolve().parent)
-    if directory not in sys.path:
-        sys.path.append(directory)  # at the end, so that it shadows nothing that paxiom imports
+    file, (root, name) = path.resolve(), _root_and_name(path)
+    if str(root) not in sys.path:
+        sys.path.append(str(root))  # at the end, so that it shadows nothing that paxiom imports
     try:
-        return run_as_module(_module_name(path), str(path.resolve()), source)
+        if root == file.parent:
+            return run_as_module(name, str(file), source)
+        return importlib.import_module(name)
     except ModelError as error:
         raise ModelError(f"{path}, line {line_in(error, path)}: {error}") from None
     except KeyboardInterrupt:
         raise
     except BaseException as error:  # noqa: BLE001 - the user's file may raise anything
         raise UserError(f"cannot import {path}: {explain(error, path)}") from None
+    finally:  # also after an error, which a module from elsewhere may have caused
+        _require_own_modules(file, root, name)
 
 
-def _module_name(path: Path) -> str:
-    return f"paxiom_user_{path.stem}"
+def _root_and_name(path: Path) -> tuple[Path, str]:
+    """Return the first directory above a file that is no package, and the file's module name."""
+    file = path.resolve()
+    root = file.parent
+    while (root / "__init__.py").is_file() and root.name.isidentifier():
+        root = root.parent
+    if root == file.parent or file.suffixes != [".py"]:
+        return file.parent, f"paxiom_user_{file.stem}"
+    return root, ".".join(file.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
+
+
+def _require_own_modules(file: Path, root: Path, name: str) -> None:
+    """Refuse a file whose code imports a module that ``root`` has, but gets it from elsewhere."""
+    pending, seen = [name, *_imports_of(file, root)], set[str]()
+    while pending:
+        imported = pending.pop()
+        actual = _origins(imported, sys.path, sys.modules)
+        for module, own in _origins(imported, [str(root)], {}).items():
+            if not _is_same_file(actual.get(module), Path(own)):
+                raise UserError(
+                    f"{file} needs {own}, but in this process {module!r} is "
+                    f"{actual.get(module, 'hidden by another package')}: rename one of the two, "
+                    "or put each into a package with a different name"
+                ) from None
+            if own not in seen:
+                seen.add(own)
+                pending += _imports_of(Path(own), root)
+
+
+def _imports_of(file: Path, root: Path) -> list[str]:
+    """Return what a file imports apart from paxiom, or nothing if it is an installed library's."""
+    if str(root) in INSTALLED:
+        return []
+    try:
+        tree = ast.parse(file.read_bytes())
+    except (SyntaxError, ValueError):  # it is a compiled module, or importing it reports the error
+        return []
+    names = imported_names(tree, ".".join(file.parent.relative_to(root).parts))
+    return [name for name in names if name.partition(".")[0] != "paxiom"]
+
+
+def _origins(name: str, directories: list[str], loaded: Mapping[str, object]) -> dict[str, str]:
+    """Return the files of a module and of the packages above it, by name, without running them."""
+    origins, parts = {}, name.split(".")
+    for depth, part in enumerate(parts, start=1):
+        module = ".".join(parts[:depth])
+        spec = getattr(loaded.get(module), "__spec__", None)
+        spec = spec or PathFinder.find_spec(part, directories)
+        if spec is None:
+            break
+        if spec.origin:  # a namespace package has no file
+            origins[module] = spec.origin
+        directories = list(spec.submodule_search_locations or ())
+    return origins
 
 
 def explain(error: BaseException, path: Path | None) -> str:

@@ -361,7 +361,7 @@ def recorded_target(origin: Origin | None, args: Sequence[str] = ()) -> Target:
     """
     has_model = bool(args) and not args[0].startswith("-")
     name, given = args[0] if has_model else _built_in_name(origin), args[has_model:]
-    if origin is None or origin.target != load.recorded_name(name):
+    if origin is None or Path(origin.target or "").name != Path(load.recorded_name(name)).name:
         return find(name).given(given)
     recorded = option_args(origin.options)
     mutant, _ = split_mutant(recorded)

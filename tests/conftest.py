@@ -103,6 +103,19 @@ def plain_first(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
+def tmp_path(tmp_path: Path) -> Iterator[Path]:
+    """Forget what a test imported from its directory, so that other tests may reuse the names."""
+    before = set(sys.modules)
+    yield tmp_path
+    added = {name: sys.modules[name] for name in sys.modules.keys() - before}
+    for name, module in added.items():
+        is_local = str(tmp_path) in repr(getattr(module, "__spec__", None))
+        if is_local and not name.startswith("paxiom_user_"):
+            del sys.modules[name]
+    sys.path[:] = [each for each in sys.path if not Path(each).is_relative_to(tmp_path)]
+
+
+@pytest.fixture
 def paxiom(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> Run:

@@ -4,7 +4,6 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -77,7 +76,7 @@ def python(page: str) -> list[str]:
 
 
 @pytest.fixture
-def readers_files(tmp_path: Path) -> Iterator[None]:
+def readers_files(tmp_path: Path) -> None:
     """Write the files that the pages ask the reader to create."""
     shutil.copytree(SOURCE / "examples", tmp_path / "examples")
     shutil.copy(
@@ -90,9 +89,6 @@ def readers_files(tmp_path: Path) -> Iterator[None]:
                     file.write(block)
             elif page not in QUOTED or block != python(page)[0]:
                 assert page not in WALKTHROUGHS, f"{page} has a block without a file name"
-    yield
-    for path in tmp_path.glob("*.py"):
-        sys.modules.pop(path.stem, None)
 
 
 @pytest.fixture

@@ -10,12 +10,14 @@ from msgspec import convert, structs
 from paxiom.model_check.cli import output
 from paxiom.model_check.cli.options import DetailOption, OutputFile, loaded
 from paxiom.model_check.cli.output import view_of, write_out
+from paxiom.model_check.load import recorded_name, with_path
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.report.export.formats import FORMATS, choose, save_bytes
 from paxiom.model_check.report.trace.files import load
 from paxiom.model_check.report.trace.format import Origin, TraceDocument
 from paxiom.model_check.report.trace.text import Detail, trace_lines
 from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data
+from paxiom.model_check.target import MUTANT
 
 TraceFile = Annotated[
     Path,
@@ -63,9 +65,28 @@ def show(
         ]
         write_out(page(page_data(traces)).encode(), out)
     elif out:
+        if name == "test" and document.origin:
+            document = structs.replace(document, origin=_seen_from(out.parent, document.origin))
         save_bytes(FORMATS[name].write(document), out)
     else:
         write_out(FORMATS[name].write(document), None)
+
+
+def _seen_from(directory: Path, origin: Origin) -> Origin:
+    """Make the paths of a model and its mutant relative to the directory of their test."""
+
+    def existing(path: Path) -> Path:
+        if not path.is_file():
+            raise UserError(f"cannot find {path} from here: add --model 'FILE.py:NAME [OPTIONS]'")
+        return path
+
+    def moved(target: str) -> str:
+        return recorded_name(with_path(target, existing), directory)
+
+    options = dict(origin.options)
+    if isinstance(options.get(MUTANT), str):
+        options[MUTANT] = moved(options[MUTANT])
+    return structs.replace(origin, target=origin.target and moved(origin.target), options=options)
 
 
 def _origin(model: str) -> Origin:
