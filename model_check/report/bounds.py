@@ -12,6 +12,7 @@ from paxiom.model_check.report.report import Row
 from paxiom.model_check.report.trace.format import ModelSummary, NetworkSummary
 
 ALWAYS_SHOWN = "timer bound", "assumed", "audit"  # other assumptions need --verbose
+AFTER_GST = "after GST"
 
 
 def bound_rows(model: ModelSummary, result: Result, *, can_restart: bool) -> Iterator[Row]:
@@ -27,6 +28,20 @@ def bound_rows(model: ModelSummary, result: Result, *, can_restart: bool) -> Ite
         yield "assuming", f"what --verbose lists under {', '.join(topics)}"
     if result.explorer == DIRECT:
         yield "purity", "checked in a sample of states and along traces; --reference checks all"
+
+
+def environment_of(model: ModelSummary, *, with_gst: bool) -> dict[str, str]:
+    """Return the rows that decide which steps a search admits, whatever the protocol."""
+    after = model.network_after_gst
+    rows = {
+        "nodes": _names(model.nodes),
+        **{label: text for label, text in _nodes(model) if label in ("network", "faults")},
+        "inputs": "; ".join(text for _, text in _clocks_and_requests(model)),
+        "bounds": "; ".join(model.bounds),
+        "timer bound": model.assumptions.get("timer bound"),
+        AFTER_GST: _network(after) if after and with_gst else None,
+    }
+    return {label: text for label, text in rows.items() if text}
 
 
 def assumption_rows(model: ModelSummary) -> Iterator[Row]:
@@ -71,11 +86,7 @@ def _nodes(model: ModelSummary) -> Iterator[Row]:
     yield "faults", only + _faults(model.faults)
 
 
-def _environment(model: ModelSummary, result: Result) -> Iterator[Row]:
-    if model.transition_system:
-        yield "system", model.protocol
-    else:
-        yield from _nodes(model)
+def _clocks_and_requests(model: ModelSummary) -> Iterator[Row]:
     if skew := model.skew:
         yield "clocks", f"one for each node, none more than {count(skew, 'tick')} ahead of another"
     for requests in model.requests:
@@ -83,6 +94,14 @@ def _environment(model: ModelSummary, result: Result) -> Iterator[Row]:
         each = "any number of requests" if limit is None else f"up to {count(limit, 'request')}"
         nodes = ("each of " if len(requests.nodes) > 1 else "") + _names(requests.nodes)
         yield "requests", f"{nodes}: {each} for {_names(requests.commands, 'or')}"
+
+
+def _environment(model: ModelSummary, result: Result) -> Iterator[Row]:
+    if model.transition_system:
+        yield "system", model.protocol
+    else:
+        yield from _nodes(model)
+    yield from _clocks_and_requests(model)
     for name in model.bounds:
         steps = result.pruned.get(name, 0)
         effect = f"pruned {count(steps, 'transition')}" if steps else "pruned nothing"

@@ -1,28 +1,27 @@
 """Counterexamples as regression tests."""
 
 import shlex
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from itertools import product
-from math import inf
 from pathlib import Path
-from typing import Any, Unpack
+from typing import Any
 from warnings import warn
 
 from paxiom.impl.names import NodeId
 from paxiom.model_check import api
 from paxiom.model_check.explore.rerun import is_within_bounds, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import INTERRUPTED
+from paxiom.model_check.load import with_path
 from paxiom.model_check.model.deadlock import checking
 from paxiom.model_check.model.errors import ModelCheckWarning, UserError
-from paxiom.model_check.model.model import RAISED, Model, kind_name
+from paxiom.model_check.model.model import RAISED, Model
 from paxiom.model_check.model.ranges import ModelFunction
 from paxiom.model_check.model.selection import Selection
 from paxiom.model_check.model.unbounded import LONG, unbounded
+from paxiom.model_check.report.bounds import AFTER_GST, environment_of
 from paxiom.model_check.report.export.pytest_file import MIN_STATES
-from paxiom.model_check.run import ANY, Choice, Filter, Run, Violated, fault_of, matches
-from paxiom.model_check.semantics import declarations as events
+from paxiom.model_check.report.trace.recording import summary_of
+from paxiom.model_check.run import Filter, Run, Violated
 from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.global_state import Transition
 from paxiom.model_check.semantics.outcomes import all_boots
@@ -34,6 +33,7 @@ from paxiom.spec.property import Kind
 def regression(
     model: Model | ModelFunction | str,
     violates: str,
+    environment: Mapping[str, str] | None = None,
     *,
     max_states: int = MIN_STATES,
     near: Path | str = ".",
@@ -46,11 +46,13 @@ def regression(
     The steps are taken, without the model's bounds, up to the first that is not enabled. Any edit
     may disable one, so unless they still violate the property, a search for it decides. If that is
     incomplete, the test warns, or fails if a step was disabled. A search counts as incomplete if
-    its bounds do not admit the steps. ``paxiom show TRACE -o test_bug.py`` writes such a test.
+    its bounds may not admit the steps. ``paxiom show TRACE -o test_bug.py`` writes such a test.
 
     Args:
         model: A model, its function, or its name and options as for ``paxiom check``.
         violates: The name of the only property to check.
+        environment: The network, faults and bounds with which the bug was found. The search counts
+            as incomplete if the model's differ, or if this is omitted and a step is disabled.
         max_states: The limit of the search.
         near: The file of a model or mutant is looked up in this directory, then in its parents.
         start: As for :class:`~paxiom.Run`.
@@ -86,32 +88,36 @@ def regression(
             doubt, remedy = f"the search is incomplete: {report.stopped}", "Raise max_states="
         elif not report:
             doubt = f"the search is incomplete: {report.summary}"
-    if excess := script.excess(variants[0]):
-        doubt, remedy = f"the search does not admit {excess}", "Raise the model's bounds"
+    current = environment_of(summary_of(variants[0]), with_gst=AFTER_GST in (environment or ()))
+    has_changed = environment is not None and environment != current
+    if not is_within_bounds(variants[0], trace):
+        doubt, remedy = "the search does not admit the script's steps", "Raise the model's bounds"
     elif not within_bounds:
         doubt = "the steps were recorded outside the bounds of the search"
         remedy = "Raise the model's bounds until they admit the steps, and remove within_bounds="
+    elif has_changed or (environment is None and script.refusals and not doubt):
+        doubt = "the test does not state the model's current network, faults and bounds"
+        remedy = f"If they admit the bug, set environment={current}"
     if doubt:
-        _without_proof(script, name, doubt, remedy, diverges_at)
+        _without_proof(script, name, doubt, remedy, diverges_at, warns=has_changed)
 
 
 def _without_proof(
-    script: "_Script", name: str, doubt: str, remedy: str, diverges_at: int | None
+    script: "_Script", name: str, doubt: str, remedy: str, diverges_at: int | None, *, warns: bool
 ) -> None:
     """Warn or fail, since the search has not shown that the bug is gone."""
     __tracebackhide__ = True
     if any(x.name == name and x.kind is Kind.STAYS_REACHABLE for x in script.model.all_properties):
         raise AssertionError(f"only a search can check {name!r}, but {doubt}. {remedy}")
-    if not script.refusals:
-        message = f"only this schedule was checked, since {doubt}. {remedy}"
-        warn(message, ModelCheckWarning, stacklevel=4)
-        return
-    number, problem = script.refusals[0]
-    if number != diverges_at:
+    if script.refusals and script.refusals[0][0] != diverges_at:
+        number, problem = script.refusals[0]
         raise AssertionError(
             f"the bug may still be there: the script diverges at step {number}, and {doubt}.\n"
             f"{remedy}; or, if the fix disables that step, add diverges_at={number}.\n{problem}"
         )
+    if warns or not script.refusals:
+        message = f"only this schedule was checked, since {doubt}. {remedy}"
+        warn(message, ModelCheckWarning, stacklevel=4)
 
 
 def _variants(model: Model, violates: str) -> tuple[str, list[Model]]:
@@ -125,17 +131,15 @@ def _variants(model: Model, violates: str) -> tuple[str, list[Model]]:
 
 
 class _Script(Run):
-    """A run that stops at its first step that is not enabled, and only counts the later ones.
+    """A run that stops at its first step that is not enabled.
 
     Attributes:
         refusals: Empty, or the number of that step and the reason. A fork shares the list.
-        spent: What the steps before GST need of the environment, by the names of ``_limits``.
     """
 
     def __init__(self, model: Model, name: str, start: Mapping[str, int]) -> None:
         __tracebackhide__ = True
-        self.calls, self.refusals, self.spent = 0, list[tuple[int, str]](), Counter[str]()
-        self.budgets, outdated = model.timer_budgets, {}
+        self.calls, self.refusals, outdated = 0, list[tuple[int, str]](), {}
         for node in model.nodes:
             offered = len(all_boots(model, node))
             if start.get(node, 1 if offered == 1 else 0) not in range(1, offered + 1):
@@ -144,54 +148,13 @@ class _Script(Run):
         if outdated:
             self._refuse(f"start= selects no initial state of {', '.join(outdated)}")
 
-    def stabilize(self) -> None:
-        __tracebackhide__ = True
-        self.spent["GST"] += 1
-        super().stabilize()
-
-    def deliver(self, source: str | None, to: str, /, *message: object, **choice: Any) -> None:
-        __tracebackhide__ = True
-        super().deliver(source, to, *message, **choice)
-        if any({source, to} == {*pair} for pair in self.model.network.partitioned):
-            self._spend(f"messages from {source} to {to}")
-
-    def fire(self, node: str, timer: object = ANY, /, **choice: Unpack[Choice]) -> None:
-        __tracebackhide__ = True
-        super().fire(node, timer, **choice)
-        name = timer.partition("(")[0] if isinstance(timer, str) else kind_name(timer)
-        if name in self.budgets:
-            self._spend(f"firings of {name} at {node}")
-
-    def request(self, node: str, command: object = ANY, /, **choice: Unpack[Choice]) -> None:
-        __tracebackhide__ = True
-        super().request(node, command, **choice)
-        self._spend(f"requests to {node}")
-        if not any(matches(command, x) for each in self.model.workloads for x in each.commands):
-            self._spend(f"command {command!r}")
-
-    def excess(self, model: Model) -> str:
-        """Say what the bounds of ``model`` do not admit of the script, if anything."""
-        limits = _limits(model)
-        for name, amount in self.spent.items():
-            if amount > limits.get(name, 0):
-                return f"the script's {name} ({amount}, with a limit of {limits.get(name, 0)})"
-        return "" if is_within_bounds(model, self._cursor.trace) else "the script's steps"
-
     def _choose(self, node: str, kind: type, choice: Mapping[str, Any], *filters: Filter) -> None:
         __tracebackhide__ = True
         self.calls += 1
         super()._choose(node, kind, choice, *filters)
-        if fault := fault_of(kind, choice):
-            self._spend(fault.plural if node in self.model.fallible else f"faults of {node}")
-        if cost := {events.Lose: "lost messages", events.Reset: "resets"}.get(kind):
-            self._spend(cost)
 
     def _arrivals(self, node: NodeId) -> list[Transition]:
         return []  # a message that is now ignored is a step that the edit has disabled
-
-    def _spend(self, name: str) -> None:
-        if not self.spent["GST"]:
-            self.spent[name] += 1
 
     def _refuse(self, problem: str, candidates: Sequence[Transition] = ()) -> None:
         if not self.refusals:
@@ -203,32 +166,14 @@ class _Script(Run):
             super()._move(cursor)
 
 
-def _limits(model: Model) -> dict[str, float]:
-    """Return how often a search lets each thing happen before GST; what is missing never does."""
-    network = model.network
-    limits: dict[str, float] = {fault.plural: n for fault, n in model.faults.limits.items()}
-    if network.lossy:
-        limits["lost messages"] = inf if network.drops is None else network.drops
-    if network.resets:
-        limits["resets"] = network.resets
-    if model.after_gst:
-        limits["GST"] = 1
-    for node, (name, budget) in product(model.nodes, model.timer_budgets.items()):
-        limits[f"firings of {name} at {node}"] = budget
-    for node, workload in model.requests_at.items():
-        limits[f"requests to {node}"] = inf if workload.per_node is None else workload.per_node
-    return limits
-
-
 def _named(words: str, near: Path) -> Target:
-    def resolved(name: str) -> str:
-        """Find ``FILE.py:NAME`` in the closest directory that has the file."""
-        candidates = (each / name for each in (near.absolute(), *near.absolute().parents))
-        found = (x for x in candidates if x.with_name(x.name.partition(":")[0]).is_file())
-        return str(next(found, name))
+    def closest(path: Path) -> Path:
+        directories = filter(Path.is_dir, (near.resolve(), *near.resolve().parents))
+        candidates = (each / path for each in directories)
+        return next(filter(Path.is_file, candidates), path)
 
     name, *options = shlex.split(words) or [""]
     mutant, args = split_mutant(options)
-    return find(resolved(name)).given(
-        [*args, *([f"--mutant={resolved(mutant)}"] if mutant else [])]
+    return find(with_path(name, closest)).given(
+        [*args, *([f"--mutant={with_path(mutant, closest)}"] if mutant else [])]
     )

@@ -8,6 +8,7 @@ from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import Json
 from paxiom.model_check.model.options import flags
+from paxiom.model_check.report.bounds import environment_of
 from paxiom.model_check.report.trace.calls import call_of, literal
 from paxiom.model_check.report.trace.format import TraceDocument
 
@@ -22,6 +23,9 @@ from paxiom.testing import regression
 
 def test_{name}() -> None:
     model = {model}
+    environment = {{
+{environment}
+    }}
     with regression({arguments}) as run:
 {body}
 '''
@@ -35,7 +39,9 @@ def to_pytest(trace: TraceDocument) -> bytes:
     if origin is None or origin.target is None:
         raise UserError("the trace does not name its model: add --model 'FILE.py:NAME [OPTIONS]'")
     limit = MIN_STATES + round(HEADROOM * trace.searched, -5)
-    arguments = ["model", literal(prop.name), f"max_states={limit:_}", "near=__file__"]
+    arguments = ["model", literal(prop.name), "environment", f"max_states={limit:_}"]
+    arguments.append("near=__file__")
+    rows = environment_of(trace.model, with_gst=trace.gst is not None)
     start = {each.node: each.alternative.number for each in trace.initial.nodes if each.alternative}
     if start:
         arguments.append(f"start={literal(start)}")
@@ -44,6 +50,7 @@ def to_pytest(trace: TraceDocument) -> bytes:
     return TEST.format(
         name=re.sub(r"[^0-9a-z]+", "_", prop.name.lower()).strip("_") or "property",
         model=_model(origin.target, origin.options | origin.defaults),
+        environment="\n".join(f"        {literal(x)}: {literal(rows[x])}," for x in rows),
         arguments=", ".join(arguments),
         body="\n".join(f"        {line}" for line in [*_statements(trace)] or ["pass"]),
     ).encode()

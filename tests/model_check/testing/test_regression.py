@@ -149,13 +149,14 @@ def test_a_trace_cannot_inject_code_into_the_script() -> None:
     document = zoo_run("raft.ForgetsVote")
     evil = '"""\nraise SystemExit("run")\n"""\\{x}\u2028'
     document["property"]["name"] = document["origin"]["target"] = evil
+    document["model"]["bounds"] = [evil]
     for step in document["steps"]:
         step["node"] = step["source"] = evil
         step["message"] = step["message"] and {"$": evil, evil: evil}
     nodes = [*ast.walk(ast.parse(to_pytest(read(document))))]
 
     assert {each.id for each in nodes if isinstance(each, ast.Name)} == {
-        *("model", "regression", "run", "__file__")
+        *("model", "environment", "regression", "run", "__file__")
     }
     assert evil in [each.value for each in nodes if isinstance(each, ast.Constant)]
 
@@ -200,7 +201,12 @@ def test_the_search_finds_the_bug_behind_a_disabled_step(options: dict[str, int]
 
 
 def test_a_complete_search_passes_in_silence_and_no_step_was_skipped() -> None:
-    assert len(ping(pinging(is_fixed=True))) == 1
+    network = "in any order, each message at most once, none lost"
+    environment = {"nodes": "n1, n2 and n3", "network": network, "faults": "none"}
+
+    assert len(ping(pinging(is_fixed=True), environment=environment)) == 1
+    with pytest.raises(AssertionError, match=re.escape(f"set environment={environment}")):
+        ping(pinging(is_fixed=True))
 
 
 @pytest.mark.parametrize("options", [{}, {"diverges_at": 3}])
@@ -221,51 +227,37 @@ def test_all_steps_and_an_incomplete_search_pass_with_a_warning() -> None:
 
 
 @pytest.mark.parametrize(
-    ("step", "excess"),
+    "edit",
     [
-        (lambda run: run.crash("n3"), "crashes"),
-        (lambda run: run.fire("n3", crash_after=0, fault="crash-stop"), "crash_stops"),
-        (lambda run: run.drop("n1", "n2"), "lost messages"),
-        (lambda run: run.request("n1"), "requests to n1"),
-        (lambda run: run.reset("n1", "n2"), "resets"),
-        (lambda run: run.stabilize(), "GST"),
+        {"bounds": (Bound("hides the bug", lambda state: state != "bad"),)},
+        {"timer_budgets": {"timer": 1}},
+        {"faults": Faults()},
+        {"faults": Faults(crashes=1, nodes=(N1,))},
+        {"network": Network()},
+        {"network": Network(delivery=paxiom.Delivery.DUPLICATING, partitioned=((N1, N2),))},
+        {"requests": Requests(nodes=(N1,), commands=("get",))},
     ],
 )
-def test_a_search_that_admits_no_such_step_is_incomplete(step: Any, excess: str) -> None:
-    """That is so even if the script has stopped before it."""
-
-    def script(model: Model) -> None:
-        with regression(model, "not bad") as run:
-            run.fire("n1", "gone")
-            step(run)
-
-    with pytest.raises(AssertionError, match=f"does not admit the script's {excess}"):
-        script(pinging(is_fixed=True))
-
-
-@pytest.mark.parametrize(
-    ("limit", "excess"),
-    [
-        ({"timer_budgets": {"timer": 0}}, "firings of timer at n1"),
-        ({"network": Network(partitioned=((N1, N2),))}, "messages from n1 to n2"),
-        ({"requests": paxiom.Requests(nodes=(N1,), commands=("get",))}, "command 'put'"),
-    ],
-)
-def test_an_edit_of_the_environment_is_no_fix(limit: dict[str, Any], excess: str) -> None:
-    def script(model: Model) -> None:
-        with regression(model, "not bad") as run:
-            run.fire("n3", "gone")
-            run.fire("n1", "timer")
-            run.deliver("n1", "n2", "ping")
-            run.request("n1", "put")
-
+def test_an_edit_of_the_environment_is_no_fix(edit: dict[str, Any]) -> None:
     class Serving(Automata):
         def request(self, state: str, command: object) -> None:
             return None
 
-    fixed: Any = pinging(is_fixed=True)
-    with pytest.raises(AssertionError, match=f"does not admit the script's {excess}"):
-        script(replace(fixed, protocol=Serving(**vars(fixed.protocol)), **limit))
+    model = Model(
+        protocol=Serving((to("done", n2="ping"), to("idle")), {}, {("idle", "ping"): to("bad")}),
+        properties=(not_bad,),
+        faults=Faults(crashes=1),
+        network=Network(delivery=paxiom.Delivery.DUPLICATING),
+        requests=Requests(nodes=(N1,), commands=("put",)),
+    )
+    script = script_of(model)
+    fixed = replace(model, protocol=Serving((to("ready"), to("idle")), {"ready": to("done")}))
+
+    execute(script, fixed)
+    with pytest.raises(AssertionError, match="current network, faults and bounds"):
+        execute(script, replace(fixed, **edit))
+    with pytest.warns(ModelCheckWarning, match="current network, faults and bounds"):
+        execute(script.replace("near=", "diverges_at=1, near="), replace(fixed, **edit))
 
 
 @pytest.mark.parametrize(
@@ -275,7 +267,7 @@ def test_an_edit_of_the_environment_is_no_fix(limit: dict[str, Any], excess: str
 def test_a_search_whose_bounds_prune_a_step_is_incomplete(limit: dict[str, Any]) -> None:
     fixed = pinging(is_fixed=True, network=Network(delivery=paxiom.Delivery.FIFO), **limit)
 
-    with pytest.warns(ModelCheckWarning, match="does not admit the script's (steps|firings)"):
+    with pytest.warns(ModelCheckWarning, match="does not admit the script's steps"):
         ping(fixed)
 
 
