@@ -37,6 +37,7 @@ from paxiom.model_check.semantics.in_flight import observed_messages
 from paxiom.model_check.semantics.outcomes import all_boots
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.model_check.target import Target, recorded_target
+from paxiom.spec.property import Kind
 
 ANY: Any = object()  # in place of a message, timer or command: whichever is enabled
 MAX_LISTED = 20  # the steps that an error lists
@@ -133,6 +134,8 @@ class Run:
         True
     """
 
+    _shares_caches = False  # a handler may have been patched since an earlier run
+
     def __init__(
         self,
         model: Model | ModelFunction,
@@ -143,6 +146,8 @@ class Run:
     ) -> None:
         __tracebackhide__ = True
         instance = Target.of(model).model()
+        if not self._shares_caches:
+            instance = instance.without_caches()
         self.model = instance if bounded else unbounded(instance, LONG)
         self._selection = Selection.of([self.model], properties, ())
         self._violation: Violation | None = None
@@ -228,7 +233,7 @@ class Run:
         """Repeat the steps of a ``with`` block forever, and check the liveness properties.
 
         Raises:
-            StepError: If those steps do not form a fair cycle.
+            StepError: If those steps do not form a fair cycle, or if no property applies to it.
         """
         first = len(self)
         yield
@@ -238,6 +243,16 @@ class Run:
         if problem:
             self._refuse(problem)
         self._fail(violation)
+        phase = (self._cursor.synchronous or self._cursor).model
+        kinds = {x.kind for x in phase.temporal_properties if self._selection.is_chosen(x.name)}
+        kinds.discard(Kind.STAYS_REACHABLE)  # only a search can check it
+        if len(self) > first:
+            kinds.discard(Kind.AT_TERMINAL_STATES)
+        if not kinds:
+            remedy = "give the model a liveness property, and do not omit it from properties="
+            if phase.after_gst:
+                remedy = "call stabilize() first"
+            self._refuse(f"no property is checked on this cycle: {remedy}")
 
     # --- the state
 
@@ -326,7 +341,7 @@ class Run:
         """
         recorded = trace if isinstance(trace, TraceDocument) else files.load(Path(trace))
         target = recorded_target(recorded.origin) if model is None else Target.of(model)
-        instance = as_recorded(target.model(), recorded)
+        instance = as_recorded(target.model(), recorded).without_caches()
         run = cls.__new__(cls)
         run.model = instance if bounded else unbounded(instance, LONG)
         try:
@@ -496,11 +511,6 @@ def _matchers(pattern: object) -> list[Callable[[Hashable], bool]]:
     ]
 
 
-def matches(pattern: object, value: Hashable) -> bool:
-    """Whether a step's message, timer or command may be given as ``pattern``."""
-    return pattern is ANY or any(test(value) for test in _matchers(pattern))
-
-
 def _matching(pattern: object, value_of: Callable[[Any], Hashable]) -> Filter:
     """Return a filter for the steps whose event has the closest match with ``pattern``."""
     tests = _matchers(pattern)
@@ -512,7 +522,7 @@ def _matching(pattern: object, value_of: Callable[[Any], Hashable]) -> Filter:
     return narrow
 
 
-def fault_of(kind: type, choice: Mapping[str, Any]) -> Fault | None:
+def _fault_of(kind: type, choice: Mapping[str, Any]) -> Fault | None:
     """Return the fault with which a step ends, given the class of its event and its Choice."""
     label, labels = choice.get("fault", CRASH), [each.label for each in FAULTS]
     if label not in labels:
@@ -525,7 +535,7 @@ def _ending_as(kind: type, choice: Mapping[str, Any], steps: list[Transition]) -
     """Return the steps that end as ``choice`` says."""
     if unknown := [name for name in choice if name not in Choice.__annotations__]:
         raise StepError(f"a step has no option {unknown[0]!r}; see paxiom.Choice")
-    wanted = {**choice, "fault": fault_of(kind, choice)}
+    wanted = {**choice, "fault": _fault_of(kind, choice)}
     if "sent_to" in wanted:
         wanted["sent_to"] = sorted(wanted["sent_to"])
     readers: dict[str, Callable[[Outcome], object]] = {

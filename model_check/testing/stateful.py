@@ -135,6 +135,7 @@ class _WatchedRun(Run):
 
     watch: Callable[[Run], None] | None = None
     skipped = ""  # about the last delivery that a bound has prevented
+    _shares_caches = True  # the pool keeps them between examples, and checks them
 
     def _move(self, cursor: Cursor) -> None:
         super()._move(cursor)
@@ -236,9 +237,9 @@ class ProtocolMachine(RuleBasedStateMachine):
 
     @rule(seed=SEEDS, steps=st.integers(1, MAX_BURST))
     def burst(self, seed: int, steps: int) -> None:
-        """Take up to ``steps`` random steps, with partitions and long delays."""
+        """Take up to ``steps`` random steps, with partitions and long delays; none after GST."""
         run, length = self.run, min(steps, self.max_steps - len(self.run))
-        if length <= 0:
+        if length <= 0 or run._cursor.synchronous:
             return
         if not self.__test.may_burst(seed, len(run), length):
             reject()
@@ -266,11 +267,14 @@ class ProtocolMachine(RuleBasedStateMachine):
             rng = Random(seed * BRANCHES + number)  # noqa: S311 - no secrets
             shared = int(max(0, rng.uniform(-1, 1)) * (len(self.run) + 1))  # none in half of them
             start = self.run.fork(shared)._cursor if shared else self.__model
-            schedule = Schedule(start, rng, max(0, self.max_steps - shared))
             self.__culprits = {seed}
-            cursors = [schedule.cursor, *schedule]
-            self.__test.reach(schedule.reached)
-            self.run._fail(schedule.violation)  # noqa: SLF001
+            if isinstance(start, Cursor) and start.synchronous:  # a schedule is asynchronous
+                cursors = [start]
+            else:
+                schedule = Schedule(start, rng, max(0, self.max_steps - shared))
+                cursors = [schedule.cursor, *schedule]
+                self.__test.reach(schedule.reached)
+                self.run._fail(schedule.violation)  # noqa: SLF001
             self.__continue_fairly(rng.choice(cursors), rng)
             self.__culprits = set()
 

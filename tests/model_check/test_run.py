@@ -25,6 +25,7 @@ from paxiom import (
     UserError,
     Verdict,
     Violated,
+    after_gst,
     always,
     check,
     eventually,
@@ -34,7 +35,9 @@ from paxiom import (
     replay,
 )
 from paxiom.protocols import paxos_dueling, raft
+from paxiom.spec.property import Kind
 from paxiom.testing import regression
+from support.automata import Automata, temporal, to
 from support.command import script
 
 
@@ -359,3 +362,47 @@ def test_the_node_crashes_not_the_timer() -> None:
 
     assert "fires at n1, but n1 crashes after 1 effect" in text
     assert "to n1, n3 stay in flight" in text
+
+
+SPINNING = Model(protocol=Automata((to("a"),), {"a": to("b"), "b": to("a")}), properties=())
+ENDS = temporal(Kind.EVENTUALLY)
+
+
+def spin(run: Run) -> None:
+    with run.forever():
+        run.fire("n1")
+        run.fire("n1")
+
+
+@pytest.mark.parametrize("kind", [Kind.ALWAYS, Kind.STAYS_REACHABLE, Kind.AT_TERMINAL_STATES])
+def test_a_cycle_needs_a_property_that_it_could_violate(kind: Kind) -> None:
+    other = temporal(kind, bool)
+    both = replace(SPINNING, properties=(other, ENDS))
+
+    for run in (Run(replace(SPINNING, properties=(other,))), Run(both, properties=[other.name])):
+        with pytest.raises(StepError, match="no property is checked"):
+            spin(run)
+    with pytest.raises(Violated):
+        spin(Run(both))
+
+
+def test_a_cycle_before_gst_is_refused_if_the_properties_apply_after_it() -> None:
+    run = Run(after_gst(SPINNING, temporal(Kind.EVENTUALLY, lambda state: state == "b")))
+
+    with pytest.raises(StepError, match="call stabilize"):
+        spin(run)
+    run.stabilize()
+    spin(run)
+
+
+@pytest.mark.parametrize("bounded", [True, False])
+def test_a_run_calls_the_handlers_again(monkeypatch: pytest.MonkeyPatch, *, bounded: bool) -> None:
+    first = Run(SPINNING, bounded=bounded)
+    first.fire("n1")
+    trace = first.trace
+    monkeypatch.setattr(Automata, "fire", lambda *_: to("patched"))
+
+    second = Run(first.model, bounded=bounded)
+    second.fire("n1")
+
+    assert second.nodes == Run.load(trace, first.model, bounded=bounded).nodes == {"n1": "patched"}

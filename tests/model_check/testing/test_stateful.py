@@ -28,7 +28,7 @@ from paxiom.model_check.explore.rerun import rerun, steps_of
 from paxiom.model_check.explore.walks.schedule import Move, Schedule
 from paxiom.model_check.model.environment import Delivery, Faults, Network, Requests
 from paxiom.model_check.model.errors import ModelError, UserError
-from paxiom.model_check.model.model import RAISED, Model
+from paxiom.model_check.model.model import RAISED, Model, after_gst
 from paxiom.model_check.model.ranges import Vary
 from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols.paxos.model import paxos
@@ -43,8 +43,9 @@ from paxiom.model_check.semantics.global_state import (
     violated_by_step,
 )
 from paxiom.model_check.semantics.trace import Trace, replay
-from paxiom.spec.property import Subject, always
+from paxiom.spec.property import Kind, Subject, always
 from paxiom.testing import ProtocolMachine
+from support.automata import Automata, temporal, to
 from support.command import Run
 from support.mutants import mutant_named
 from support.random.protocols import random_models
@@ -600,3 +601,18 @@ def test_pytest_shows_the_trace_and_statistics_but_not_our_source(paxiom: Run) -
     assert "length of the run" in out.partition("Hypothesis Statistics")[2]
     assert not re.search(r"model_check/\S+\.py:\d+: ", out)
     assert paxiom(*shlex.split(replay)).code == 1
+
+
+@pytest.mark.parametrize("without", ["burst", "branch"])
+def test_no_node_crashes_after_a_rule_has_let_gst_occur(without: str) -> None:
+    timers = {"new": to("ready"), "ready": to("done", n2="ping")}
+    protocol = Automata((to("new"), to("idle")), timers, {("idle", "ping"): to("done")})
+    crashing = Model(protocol=protocol, properties=(), faults=Faults(crashes=1))
+    ends = temporal(Kind.EVENTUALLY, lambda state: state != "ready")
+
+    @initialize()
+    def heal(self: ProtocolMachine) -> None:
+        self.run.stabilize()
+        self.run.fire("n1")
+
+    run_machine(machine_of(after_gst(crashing, ends), heal=heal, **{without: None}), 5, **NO_SHRINK)
