@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.unbounded import LONG, unbounded
-from paxiom.model_check.semantics.declarations import Deliver, Event, Outcome
+from paxiom.model_check.semantics.declarations import ClientRequest, Deliver, Event, Outcome
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -115,6 +115,10 @@ def replay_steps(
     relaxed, state, taken = unbounded(model, LONG), start, list[Transition]()
     for step in steps:
         match = same_step(relaxed, state, step)
+        if model.synchrony and isinstance(step.event, ClientRequest):
+            # Whether a later state is terminal depends on the requests that are left.
+            counted = same_step(model, state, step)
+            match = counted if counted and counted.target else match
         if match is None:
             raise ReplayError(f"{model.name}: {step.outcome.action} at {step.node} is not enabled")
         taken.append(match)
