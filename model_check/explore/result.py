@@ -1,7 +1,7 @@
 """Verdicts, counterexamples and statistics of a search."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import ClassVar
 
@@ -9,7 +9,7 @@ from paxiom.impl.protocol import Fairness
 from paxiom.model_check.explore.plan import Plan
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.trace import Trace
-from paxiom.spec.property import Property
+from paxiom.spec.property import Kind, Property
 
 MANIFEST = "manifest.json"  # when a checkpoint is saved, this file is written last
 DIRECT = "direct"  # the explorer of transition systems, which checks purity only on a sample
@@ -72,6 +72,8 @@ class Violation:
         """Return the violation of ``prop`` by ``trace``; if ``prop`` is None, a handler raised."""
         if prop is None:
             return cls(RAISED, str(trace.steps[-1].outcome.error), trace)
+        if prop.kind is Kind.AT_TERMINAL_STATES and trace.cycle_start is None:
+            trace = replace(trace, cycle_start=len(trace))  # it stays in its last state
         return cls(prop.name, prop.description, trace)
 
 
@@ -123,7 +125,8 @@ class Result:
         stopped: Why the search ended early.
         phase: If the model has ``after_gst``, the last phase that the search began.
         examples: For each ``@reachable`` property, whether some state satisfies it.
-        liveness: The results for any temporal properties, if all states were visited.
+        liveness: The results for any temporal properties, if all states were visited. After a
+            violation in a part of the state graph, it lists no property.
         undecided: A fair random run that did not repeat, if none did.
         max_multiplicity: The largest number of copies of one message in flight. On a FIFO
             network, the length of the longest queue.

@@ -32,7 +32,7 @@ from paxiom.model_check.model.errors import ModelError, not_a_tuple
 from paxiom.model_check.model.events import Monitor, NoMonitor
 from paxiom.model_check.model.validation import validate
 from paxiom.spec.logic.structure import Scope
-from paxiom.spec.property import Property, Subject
+from paxiom.spec.property import Kind, Property, Subject
 
 RAISED = "no handler raises"  # the implicit property of every model
 INTERFACES = (Protocol, LogProtocol, ByzantineProtocol)
@@ -434,8 +434,13 @@ class Model:
 
     @property
     def temporal_properties(self) -> tuple[Property, ...]:
-        """The properties that are checked on the complete state graph."""
+        """The properties that are checked on the state graph."""
         return tuple(prop for prop in self.properties if prop.kind.is_temporal)
+
+    @property
+    def terminal_properties(self) -> tuple[Property, ...]:
+        """The temporal properties whose violations are deadlocks."""
+        return tuple(prop for prop in self.properties if prop.kind is Kind.AT_TERMINAL_STATES)
 
     @property
     def has_liveness(self) -> bool:

@@ -77,7 +77,9 @@ def _trace(model: Model, result: Result) -> TraceDocument | None:
         is_search = not isinstance(result, RandomWalkResult)
         if isinstance(result, SweepResult):
             is_search = result.sweep.is_reproduced
-        trace = trace_document(model, result.violation, shortest=is_search and not result.covering)
+        is_in_part = result.liveness and not result.liveness.properties
+        shortest = is_search and not (result.covering or is_in_part)
+        trace = trace_document(model, result.violation, shortest=shortest)
         searched = max(result.states, result.states_before_covering, result.states_after_gst)
         return structs.replace(trace, searched=searched) if is_search else trace
     if result.undecided is not None:
@@ -98,7 +100,7 @@ def _properties(model: Model, result: Result) -> Iterator[Report]:
     is_sampled = isinstance(result, RandomWalkResult | SweepResult)
     success = Verdict.PASSED if is_sampled or result.inexact else Verdict.HOLDS
     temporal = result.liveness.properties if result.liveness else {}
-    # Temporal properties are checked only after every state is visited. With GST, only the second
+    # Temporal properties have results only after every state is visited. With GST, only the second
     # search counts.
     is_complete = not (result.violation or result.stopped) or any(
         each.name in temporal for each in (model.after_gst or model).temporal_properties
@@ -152,7 +154,11 @@ def _conclusion(
         return f"{result.stopped}; {claim}", ""
     if failed := [each for each in parts if each.summary in (PENDING, UNSATISFIED)]:
         names = ", ".join(each.name for each in failed)
-        return f"{names}: {failed[0].summary}", " ".join(each.description for each in failed)
+        sentences = [each.description for each in failed]
+        if result.is_undecided and type(result) is Result:
+            pronoun = "it" if len(failed) == 1 else "them"
+            sentences.append(f"No deadlock or fair cycle within the bounds violates {pronoun}.")
+        return f"{names}: {failed[0].summary}", " ".join(filter(None, sentences))
     if isinstance(result, SweepResult):
         tried = result.sweep.exhausted + result.sweep.undecided + result.sweep.sampled
         return (

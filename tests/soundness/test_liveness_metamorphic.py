@@ -27,6 +27,7 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.semantics.global_state import initial_states
 from paxiom.spec.property import Kind, Property
 from support.automata import verdict
+from support.explorers import whole_graphs_only
 from support.faults import faults_of
 from support.random.properties import PHASES
 from support.random.protocols import TableProtocol, networks, protocols, timer_fairness
@@ -69,6 +70,7 @@ def models(draw: st.DrawFn) -> Model:
     )
 
 
+@whole_graphs_only()
 def violated(model: Model) -> set[str]:
     """Return the names of all violated temporal properties."""
     result = engine.explore(model, max_states=MAX_STATES, workers=1)

@@ -26,6 +26,7 @@ from paxiom.model_check.target import Target
 from paxiom.spec.property import Kind, Subject
 from support.command import Run, refused, write
 from support.covering import calls_of, check_covering_first, is_supported
+from support.explorers import whole_graphs_only
 from support.random.descriptions import Description, describe
 from support.random.protocols import NAMES
 from support.random.renderings import Style, model_functions, render
@@ -52,6 +53,7 @@ def drawn_for(batch: range, applies: Callable[[Description], object] = bool) -> 
     return islice(found, batch.start, batch.stop)
 
 
+@whole_graphs_only()
 def verdicts(
     model: Model, explore: Callable[..., Result] = check_alone, **options: Any
 ) -> Verdicts:

@@ -1,13 +1,17 @@
 """Both explorers behind one signature, so that tests of unreduced searches run on each."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from functools import partial
 
 import pytest
 
 from paxiom.model_check.explore import engine
+from paxiom.model_check.explore.engine import parts
+from paxiom.model_check.explore.reference import breadth_first, gst
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import Result
+from paxiom.model_check.model.model import Model
 
 Explore = Callable[..., Result]  # a model, and limits
 
@@ -16,3 +20,14 @@ EXPLORERS = (
     pytest.param(partial(engine.explore, symmetry=False, reduce=False), id="engine"),
 )
 both_explorers = pytest.mark.parametrize("explore", EXPLORERS)
+
+
+@contextmanager
+def whole_graphs_only() -> Iterator[None]:
+    """Check temporal properties only once a search has ended, so that each gets a verdict."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Model, "terminal_properties", ())
+        patch.setattr(gst, "OutOfStates", ())  # no search after GST follows an unfinished one
+        for module in (breadth_first, parts):
+            patch.setattr(module, "graph_properties", lambda _: ())
+        yield

@@ -33,14 +33,17 @@ from paxiom.model_check.explore.engine.handover import (
 from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.engine.liveness import check_liveness
 from paxiom.model_check.explore.engine.memory import infrequent_gc, spill_directory
+from paxiom.model_check.explore.engine.parts import PartChecker
 from paxiom.model_check.explore.engine.search import Search, ViolationSite, new_search
 from paxiom.model_check.explore.engine.state_graph import graph_size
 from paxiom.model_check.explore.engine.tables.images import is_small
 from paxiom.model_check.explore.engine.tracing import states_at_gst, trace_of
+from paxiom.model_check.explore.limits import OutOfStates, OutOfTime
+from paxiom.model_check.explore.liveness.check import without_verdicts
 from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reduction.symmetry import Symmetry
-from paxiom.model_check.explore.reference.gst import search_after_gst
+from paxiom.model_check.explore.reference.gst import continues_after_gst, search_after_gst
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation, verdict_of
 from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.model.errors import ModelError
@@ -104,10 +107,11 @@ def explore(
         watchdog = Watchdog(start(), options, on_progress)
         watchdog.start_time -= seconds_spent
         may_cover, gave_up = chosen.uses(Reduction.COVERING), ""
+        parts = PartChecker(watchdog)
         with ExitStack() as stack:
             stack.callback(lambda: watchdog.search.close())  # noqa: PLW0108 - it may be replaced
             with interruptible(watchdog):
-                _search(watchdog, reader, writer, pauses=may_cover)
+                _search(watchdog, parts, reader, writer, pauses=may_cover)
                 if may_cover and is_due(watchdog):
                     outcome = covered(watchdog, _result(watchdog, compile_seconds, None, None))
                     if isinstance(outcome, Result):
@@ -116,23 +120,30 @@ def explore(
                     watchdog.search.close()
                     watchdog.search, gave_up = start(), outcome
                     gc.collect()
-                    _search(watchdog, reader, writer, pauses=False)
+                    _search(watchdog, parts, reader, writer, pauses=False)
                 search = watchdog.search
-                liveness, violation = _check_liveness(watchdog)
+                liveness, violation = _check_liveness(watchdog, parts)
                 if search.stopped and writer and not search.lost_successors:
                     search.stopped = _save(search, writer) or search.stopped
             result = _result(watchdog, compile_seconds, liveness, violation)
             reason = "; ".join(filter(None, (result.unreduced_reason, gave_up)))
             result = replace(result, unreduced_reason=reason, plan=chosen)
-            if not model.after_gst or result.violation or result.stopped:
+            if not continues_after_gst(model, result):
                 return result
             reduce = chosen.uses(Reduction.AMPLE_SETS)
             return _check_after_gst(search, result, options, reduce=reduce)
 
 
-def _check_liveness(watchdog: Watchdog) -> tuple[LivenessResult | None, Violation | None]:
-    """Check any temporal properties, if the search is complete and its graph fits in memory."""
+def _check_liveness(
+    watchdog: Watchdog, parts: PartChecker
+) -> tuple[LivenessResult | None, Violation | None]:
+    """Check any temporal properties, as far as the search got, if its graph fits in memory."""
     search = watchdog.search
+    if isinstance(search.stopped, OutOfStates | OutOfTime):
+        parts.find_deadlocks()
+        parts.check_graph()
+    if parts.violation:
+        return without_verdicts(search.model), parts.violation
     if not search.model.temporal_properties or search.violations or search.stopped:
         return None, None
     search.stopped = watchdog.over_memory(graph_size(search.store))
@@ -175,7 +186,12 @@ def _directories(options: Options) -> Iterator[tuple[Checkpoint | None, Checkpoi
 
 
 def _search(
-    watchdog: Watchdog, reader: Checkpoint | None, writer: Checkpoint | None, *, pauses: bool
+    watchdog: Watchdog,
+    parts: PartChecker,
+    reader: Checkpoint | None,
+    writer: Checkpoint | None,
+    *,
+    pauses: bool,
 ) -> None:
     """Run the breadth-first search to its end or, if it ``pauses``, until it has grown large."""
     search, is_alone = watchdog.search, watchdog.search.communicator.count == 1
@@ -191,10 +207,10 @@ def _search(
     search.stopped = PAUSED if pauses and is_large(search) else None
     with search.tables.handlers.speculator.watched() if is_alone else nullcontext():
         try:
-            _run(search, must_stop, reader)
+            _run(search, parts, must_stop, reader)
             while search.violations and search.stopped == PAUSED:  # found as the level was left
                 search.stopped = None
-                _run(search, must_stop, None)
+                _run(search, parts, must_stop, None)
         except OSError as error:
             search.communicator.abort(error)
             search.stopped = f"cannot store more states in {spill_directory()}: {error.strerror}"
@@ -219,7 +235,12 @@ def _save(search: Search, writer: Checkpoint) -> str | None:
     return None
 
 
-def _run(search: Search, must_stop: Callable[[], str | None], reader: Checkpoint | None) -> None:
+def _run(
+    search: Search,
+    parts: PartChecker,
+    must_stop: Callable[[], str | None],
+    reader: Checkpoint | None,
+) -> None:
     """Search level by level until the frontier is empty, a property fails or a limit is hit."""
     if reader:
         reader.read(search)
@@ -230,6 +251,10 @@ def _run(search: Search, must_stop: Callable[[], str | None], reader: Checkpoint
     while not search.stopped:
         if search.must_restart:
             search.restart(must_stop)
+        if search.model.temporal_properties and search.level_is_done():
+            parts.after_level()
+            if parts.violation:
+                return
         if search.level_is_done() and (search.violations or not search.next_level()):
             if search.violations or not search.tables.handlers.confirm_speculation():
                 return

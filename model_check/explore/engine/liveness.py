@@ -1,6 +1,6 @@
-"""Check temporal properties on the state graph of a finished search."""
+"""Check temporal properties on the state graph of a search."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cache, cached_property
 
@@ -26,6 +26,7 @@ from paxiom.model_check.explore.liveness.check import (
     combine_results,
     corruptions,
     fairness_action,
+    first_violation,
     groups_of,
     steps_from,
     trace_of,
@@ -67,11 +68,22 @@ def check_liveness(
     )
 
 
+def violation_in_part(search: Search, interrupted: Callable[[], str | None]) -> Violation | None:
+    """Look for a violation among the expanded states, and leave the search as it is."""
+    checker = _LivenessChecker(search, interrupted, search.expanded)
+    try:
+        return first_violation(search.model, checker.check, checker.trace)
+    except (StoppedError, MemoryError, OSError):  # the search notices a limit itself
+        return None
+
+
 class _LivenessChecker:
-    def __init__(self, search: Search, interrupted: Callable[[], str | None]) -> None:
+    def __init__(
+        self, search: Search, interrupted: Callable[[], str | None], expanded: Sequence[int] = ()
+    ) -> None:
         tables = search.tables
         self.search, self.model, self.tables = search, search.model, tables
-        self.interrupted = interrupted
+        self.interrupted, self.expanded = interrupted, expanded
         self.pruned_count = int(search.pruned.sum())
         self.states = States(self.model)
         # The states outside the bounds in which traces end. They are numbered from OUTSIDE + 1.
@@ -81,7 +93,7 @@ class _LivenessChecker:
 
     @cached_property
     def graph(self) -> StateGraph:
-        """The complete state graph."""
+        """The state graph, with all kinds of step."""
         tables, search = self.tables, self.search
         fairness = {
             tables.objects.kinds[action]: strength
@@ -89,7 +101,9 @@ class _LivenessChecker:
         }
         transitions = search.transitions + self.pruned_count
         kinds = tables.objects.kinds
-        return StateGraph(tables.c, search.store, kinds, fairness, transitions, self.interrupted)
+        return StateGraph(
+            tables.c, search.store, kinds, fairness, transitions, self.interrupted, self.expanded
+        )
 
     @cached_property
     def graph_after_setup(self) -> StateGraph:
@@ -189,6 +203,7 @@ class _LivenessChecker:
                 trie.put([[root, *miss.tolist()]], [value])
             elif reason := graph.interrupted():
                 raise StoppedError(reason)
+        values[graph.frontier] = GOAL  # so that no counterexample ends there
         return values
 
     # Counterexamples.

@@ -211,6 +211,12 @@ class Search:
         return sum(shard.count - [0, *shard.ends][-1] for shard in self.store.shards)
 
     @property
+    def expanded(self) -> list[int]:
+        """For each shard of an unreduced search, the first state with a step not yet taken."""
+        shards = zip(self.store.shards, self.deferred_items(), strict=True)
+        return [int(items[::3].min(initial=shard.cursor)) for shard, items in shards]
+
+    @property
     def deepest(self) -> int:
         """The depth of the deepest state."""
         depths = (

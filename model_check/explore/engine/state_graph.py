@@ -1,4 +1,4 @@
-"""The state graph of a finished search, and checks of temporal properties on that graph."""
+"""The state graph of a search, and checks of temporal properties on that graph."""
 
 from collections.abc import Callable, Container, Iterator, Sequence
 from copy import copy
@@ -58,6 +58,10 @@ class StateGraph:
     ``kinds`` gives the *kind* (fairness class) of each action, and ``fairness`` gives the fairness
     constraint on each kind. ``transitions`` is an upper bound on the number of edges.
     ``interrupted`` returns a reason to stop, or None.
+
+    For an unfinished search, ``expanded`` counts the expanded states of each shard. The tables lack
+    the steps of the other states, so every traversal avoids them as it does a GOAL. Only the
+    verdict VIOLATED is then meaningful.
     """
 
     def __init__(
@@ -68,16 +72,20 @@ class StateGraph:
         fairness: dict[Action, Fairness],
         transitions: int,
         interrupted: Callable[[], str | None] = lambda: None,
+        expanded: Sequence[int] = (),
     ) -> None:
         self.c, self.store, self.interrupted = c, store, interrupted
         self.first = np.cumsum([0, *(shard.count for shard in store.shards)])
         self.count, self.transitions = int(self.first[-1]), transitions
         if self.count > MAX_STATES:
             raise StoppedError(f"{self.count:,} states are too many for liveness checking")
-        self.visited = self._index_states()
+        self.visited = self._index_states(store.joined(is_final=not expanded))
+        self.frontier = np.zeros(self.count, np.bool_)
+        for shard, count in enumerate(expanded):
+            self.frontier[self.first[shard] + count : self.first[shard + 1]] = True
         self.names = list(dict.fromkeys(kinds))
         numbers = {kind: number for number, kind in enumerate(self.names)}
-        self.steps = self._allocate_successors([numbers[kind] for kind in kinds])
+        self.steps = allocate_successors(c, store, [numbers[kind] for kind in kinds])
         count = len(self.names)
         self.kinds = scc.Kinds(
             fair=np.array([STRENGTH[fairness.get(k, Fairness.NONE)] for k in self.names], np.uint8),
@@ -100,10 +108,9 @@ class StateGraph:
         restricted.c = _without_actions(self.c, dropped)
         return restricted
 
-    def _index_states(self) -> scc.Visited:
-        """Concatenate the states of all shards, and index them in one hash table."""
+    def _index_states(self, words: NDArray[np.uint64]) -> scc.Visited:
+        """Index the states of all shards in one hash table."""
         store = self.store
-        words = store.joined()
         table = zeros(1 << (2 * self.count).bit_length(), np.uint32)
         scc.index_states(
             words,
@@ -116,23 +123,6 @@ class StateGraph:
             np.empty(BATCH, np.uint64),
         )
         return scc.Visited(words, table, self.first.astype(np.uint64))
-
-    def _allocate_successors(self, kinds: list[int]) -> scc.Successors:
-        """Allocate arrays large enough for the successors of any state."""
-        c, slots = self.c, self.store.slots
-        built = _built_components(c)
-        max_steps = np.zeros(slots, np.int64)
-        at = c.transition_at[built]
-        np.maximum.at(max_steps, built % slots, (c.transitions[at] - at) // 2)
-        count = int(max_steps.sum()) + 1
-        return scc.Successors(
-            to=np.empty(count, np.uint32),
-            kind=np.empty(count, np.uint16),
-            kinds=np.array(kinds, np.uint16),
-            packed=np.empty(count * self.store.width, np.uint64),
-            hashes=np.empty(count, np.uint64),
-            ids=np.empty(slots, np.uint32),
-        )
 
     @property
     def tables(self) -> tuple[Any, ...]:
@@ -197,7 +187,7 @@ class StateGraph:
             to=zeros(edges, np.uint32),
             kind=zeros(edges, np.uint16),
         )
-        dfs.mark[:-1][values & GOAL != 0] = OUTSIDE
+        dfs.mark[:-1][(values & GOAL != 0) | self.frontier] = OUTSIDE
         dfs.io[scc.IO_ROOT] = max(shard.count for shard in self.store.shards) * SHARDS
 
         def work() -> bool:
@@ -212,6 +202,7 @@ class StateGraph:
 
     def enabled(self, kinds: Container[Action]) -> Flags:
         """Return which states enable a non-stuttering step of one of ``kinds``."""
+        assert not self.frontier.any()
         wanted = np.array([kind in kinds for kind in self.names], np.uint8)
         flags = np.zeros(self.count, np.uint8)
         for at in range(0, self.count, POLL_STATES):
@@ -237,6 +228,7 @@ class StateGraph:
         return search.order[: search.io[1]], search.parents
 
     def _start_bfs(self, values: Valuations) -> "_Bfs":
+        values = np.where(self.frontier, scc.GOAL, values)
         order, parents = (zeros(self.count, np.uint32) for _ in range(2))
         roots = np.concatenate([*self.nearest(values & (GOAL | START) == START)])
         order[: len(roots)], parents[roots] = roots, OUTSIDE
@@ -250,6 +242,24 @@ class StateGraph:
         while not work():
             if reason := self.interrupted():
                 raise StoppedError(reason)
+
+
+def allocate_successors(c: maps.Components, store: Store, kinds: list[int]) -> scc.Successors:
+    """Allocate arrays large enough for the successors of any state."""
+    slots = store.slots
+    built = _built_components(c)
+    max_steps = np.zeros(slots, np.int64)
+    at = c.transition_at[built]
+    np.maximum.at(max_steps, built % slots, (c.transitions[at] - at) // 2)
+    count = int(max_steps.sum()) + 1
+    return scc.Successors(
+        to=np.empty(count, np.uint32),
+        kind=np.empty(count, np.uint16),
+        kinds=np.array(kinds, np.uint16),
+        packed=np.empty(count * store.width, np.uint64),
+        hashes=np.empty(count, np.uint64),
+        ids=np.empty(slots, np.uint32),
+    )
 
 
 def _built_components(c: maps.Components) -> NDArray[np.uint32]:
@@ -309,7 +319,7 @@ class _Steps(Sequence[list[tuple[int, Action]]]):
             return [self[each] for each in range(len(self))[state]]
         if state not in self._known:
             graph, steps = self._graph, self._graph.steps
-            count = scc.steps_of(*graph.tables, state, steps)
+            count = 0 if graph.frontier[state] else scc.steps_of(*graph.tables, state, steps)
             kinds = [graph.names[kind] for kind in steps.kind[:count].tolist()]
             self._known[state] = list(zip(steps.to[:count].tolist(), kinds, strict=True))
         return self._known[state]

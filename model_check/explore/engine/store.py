@@ -337,14 +337,15 @@ class Store:
             if self.on_disk:
                 release(shard.table)
 
-    def joined(self) -> NDArray[np.uint64]:
-        """Concatenate the states of all shards in memory; no states can be inserted afterwards."""
+    def joined(self, *, is_final: bool) -> NDArray[np.uint64]:
+        """Concatenate the states of all shards; if ``is_final``, free what insertion needs."""
         words, at = zeros(self.count * self.width, np.uint64), 0
         for shard in self.shards:
             segment = words[at : at + shard.count * self.width]
             segment[:] = shard.words[: len(segment)]
-            shard.close()
-            shard.words, shard.file, shard.table = segment, None, self._allocate_bytes(LINE)
+            if is_final:
+                shard.close()
+                shard.words, shard.file, shard.table = segment, None, self._allocate_bytes(LINE)
             at += len(segment)
         return words
 

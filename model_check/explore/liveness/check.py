@@ -1,4 +1,4 @@
-"""Check temporal properties on the state graph of a completed search."""
+"""Check temporal properties on the state graph, or on the part that a search has expanded."""
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -15,6 +15,7 @@ from paxiom.model_check.explore.liveness.graph import (
     GraphResult,
     fair_sccs,
 )
+from paxiom.model_check.explore.liveness.parts import graph_properties
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import LivenessResult, TemporalResult, Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE
@@ -81,6 +82,35 @@ def check_liveness(
     )
 
 
+def violation_in_part(
+    states: States, visited: Iterable[GlobalState], expanded: int, poll: Callable[[], None]
+) -> Violation | None:
+    """Look for a violation among the first ``expanded`` of the visited states."""
+    model, global_states = states.model, [*visited]
+    graph = graph_of(states, global_states, poll, frontier=range(expanded, len(global_states)))
+    return first_violation(
+        model,
+        lambda prop: worst(check_groups(model, graph, global_states, prop).values()),
+        partial(trace_of, states, global_states.__getitem__),
+    )
+
+
+def first_violation(
+    model: Model, check: Callable[[Property], GraphResult], trace: Callable[[Behaviour], Trace]
+) -> Violation | None:
+    """Check the temporal properties in a part of the graph, where only VIOLATED means anything."""
+    for prop in graph_properties(model):
+        if (result := check(prop)).verdict is Verdict.VIOLATED:
+            assert result.behaviour is not None
+            return Violation.of(prop, trace(result.behaviour))
+    return None
+
+
+def without_verdicts(model: Model) -> LivenessResult:
+    """Return the result that accompanies a violation in a part: only the assumed fairness."""
+    return LivenessResult({}, None, has_fair_behaviour=True, timers=declared_fairness(model))
+
+
 def combine_results(
     model: Model,
     results: Iterable[tuple[Property, GraphResult]],
@@ -105,14 +135,17 @@ def combine_results(
 
 
 def graph_of(
-    states: States, global_states: list[GlobalState], poll: Callable[[], None] = lambda: None
+    states: States,
+    global_states: list[GlobalState],
+    poll: Callable[[], None] = lambda: None,
+    frontier: Iterable[int] = (),
 ) -> Graph:
     """Build the state graph; append each new successor, pruned or not, to ``global_states``."""
     numbers = {state: number for number, state in enumerate(global_states)}
     steps: list[list[tuple[int, Action]]] = []
     fairness_of: dict[Action, Fairness] = {}
     round_increases = set[tuple[int, Action]]()
-    beyond, passive = set[int](), set[Action]()
+    beyond, passive = set(frontier), set[Action]()
     for number, state in enumerate(global_states):  # the list grows during the loop
         poll()
         steps.append([])

@@ -32,7 +32,7 @@ MAX_STARTS = 100  # how many states to try as the start of the cycle when choosi
 class Graph:
     """A state graph: numbered states, and edges labelled with actions.
 
-    The states in ``beyond`` lie outside the bounds, so their successors are unknown.
+    The states in ``beyond`` lie outside the bounds or on the frontier: their steps are unknown.
     ``round_increases`` holds the edges (state, action) that only increase rounds. Renumbering the
     rounds turns these edges into self-loops, but they are not stuttering steps.
     ``postponed`` returns the actions that are not enabled in a state only because they have to wait

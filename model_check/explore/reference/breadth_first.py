@@ -2,17 +2,24 @@
 
 from collections import Counter, deque
 from collections.abc import Iterable
+from contextlib import suppress
 
 import psutil
 
 from paxiom.model_check.explore import result
 from paxiom.model_check.explore.clock import now
-from paxiom.model_check.explore.limits import ResourceLimits
-from paxiom.model_check.explore.liveness.check import check_liveness
+from paxiom.model_check.explore.limits import OutOfStates, OutOfTime, ResourceLimits
+from paxiom.model_check.explore.liveness.check import (
+    check_liveness,
+    violation_in_part,
+    without_verdicts,
+)
+from paxiom.model_check.explore.liveness.parts import PartSchedule, graph_properties, with_grace
 from paxiom.model_check.explore.reduction.unbounded_rounds import States
 from paxiom.model_check.explore.result import LivenessResult, Result, Violation
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics import global_state
+from paxiom.model_check.semantics.fairness import is_progress
 from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind, Property
@@ -41,6 +48,8 @@ class BreadthFirstSearch:
         # Each entry holds the index of the violated property (-1 if a handler raised), a state,
         # and the violating step from that state, if there is one.
         self.violations: list[tuple[int, GlobalState, Transition | None]] = []
+        self.part_violation: Violation | None = None  # found in the graph of the expanded states
+        self.terminal_properties = model.terminal_properties
         self.start_time, self.stopped = now(), ""
         self.limits = ResourceLimits()
         self._polls = self._last_measured = 0
@@ -61,7 +70,7 @@ class BreadthFirstSearch:
 
     def visit_all(self, limits: ResourceLimits) -> None:
         """Explore level by level, until a level has a violation or a limit is reached."""
-        self.limits = limits
+        self.limits, schedule = limits, PartSchedule()
         try:
             for start in self.starts:
                 if self.parents and (reason := self._reached_limit(len(self.parents))):
@@ -69,14 +78,31 @@ class BreadthFirstSearch:
                     return
                 self._add_initial(start)
             while self.frontier and not self.violations and not self.stopped:
+                if schedule.add_level(len(self.frontier)) and self._check_part():
+                    return
                 while self.frontier and not self.stopped:
                     self.visit_next()
                     self.stopped = self._reached_limit(len(self.parents))
                 self.depth += bool(self.next_level)
                 self.frontier, self.next_level = self.frontier + self.next_level, deque()
                 self.stopped = self.stopped if self.frontier else ""
+            if isinstance(self.stopped, OutOfStates | OutOfTime) and not self.violations:
+                self._check_part()
         except KeyboardInterrupt:
             self.stopped = result.INTERRUPTED
+
+    def _check_part(self) -> bool:
+        """Return whether the states before the frontier violate a temporal property."""
+        if graph_properties(self.model):
+            limits, self.limits = self.limits, with_grace(self.limits)
+            with suppress(_LimitError):  # the search notices a limit itself
+                self.part_violation = self.violation_in_part(len(self.parents) - len(self.frontier))
+            self.limits = limits
+        return self.part_violation is not None
+
+    def violation_in_part(self, expanded: int) -> Violation | None:
+        """Check the temporal properties on the first ``expanded`` states."""
+        return violation_in_part(self.states, self.parents, expanded, self.poll)
 
     def _add_initial(self, start: GlobalState) -> None:
         if (start := self.states.begin(start)) not in self.parents:
@@ -88,7 +114,10 @@ class BreadthFirstSearch:
         """Expand the next state of the frontier."""
         state = self.frontier.popleft()
         self.states.probe(state)
+        unchecked = self.terminal_properties
         for step in self.states.successors(state):
+            if unchecked and step.target != state and is_progress(self.model, step):
+                unchecked = ()  # the state is not terminal
             if step.pruned_by:
                 self.pruned[step.pruned_by] += 1
             elif step.target is None:  # the handler raised
@@ -106,6 +135,9 @@ class BreadthFirstSearch:
                     self._record_violations(
                         global_state.violated_by_state(self.model, successor), successor, None
                     )
+        for prop in unchecked:
+            if not global_state.satisfied(self.model, state, prop):
+                self._record_violations([prop], state, None)
 
     def _record_violations(
         self, violated: list[Property], state: GlobalState, last: Transition | None
@@ -143,7 +175,9 @@ class BreadthFirstSearch:
     def result(self) -> Result:
         """Check the temporal properties if the search is complete, and return the result."""
         violation, liveness = self.violation(), None
-        if not (violation or self.stopped):
+        if self.part_violation:
+            violation, liveness = self.part_violation, without_verdicts(self.model)
+        elif not (violation or self.stopped):
             try:
                 liveness, violation = self.check_liveness()
             except _LimitError as error:

@@ -24,8 +24,19 @@ from paxiom.impl.protocol import Fairness
 from paxiom.impl.transition_system import TransitionSystem, arguments_of
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.limits import OutOfMemory
-from paxiom.model_check.explore.liveness.check import Valuation, check_valuations, combine_results
-from paxiom.model_check.explore.liveness.graph import Action, Behaviour, Graph, fair_sccs
+from paxiom.model_check.explore.liveness.check import (
+    Valuation,
+    check_valuations,
+    combine_results,
+    first_violation,
+)
+from paxiom.model_check.explore.liveness.graph import (
+    Action,
+    Behaviour,
+    Graph,
+    GraphResult,
+    fair_sccs,
+)
 from paxiom.model_check.explore.plan import Options
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.reference.breadth_first import (
@@ -251,8 +262,8 @@ class DirectSearch(BreadthFirstSearch):
         if is_early or not self.expanded % AUDIT_EVERY:
             self.audit(state)
             self._report("exploring")
-        has_new_action = False
-        for move in self.moves(state):
+        has_new_action, moves = False, self.moves(state)
+        for move in moves:
             number, after = move
             try:
                 is_new = after not in parents
@@ -270,6 +281,9 @@ class DirectSearch(BreadthFirstSearch):
             for prop in self.action_properties:
                 if not self.holds(prop, prop.predicate, state, after):
                     self._record_violations([prop], state, cast("Any", move))
+        for prop in self.terminal_properties:
+            if all(to == state for _, to in moves) and not self.holds(prop, prop.predicate, state):
+                self._record_violations([prop], state, None)
         if has_new_action:
             self.audit(state)
 
@@ -319,39 +333,40 @@ class DirectSearch(BreadthFirstSearch):
         if not self.model.temporal_properties:
             return None, None
         self._report("liveness")
-        return self._check_graph(*self._graph())
+        graph, states = self._graph(len(self.parents))
+        results = [(x, self._check(graph, states, x)) for x in self.model.temporal_properties]
+        # Without a bound, every finite behaviour can be extended to a fair one.
+        is_fair = not graph.beyond or any(fair_sccs(graph, graph.reached.keys()))
+        trace = partial(self._trace, states)
+        return combine_results(self.model, results, trace, has_fair_behaviour=is_fair)
 
-    def _check_graph(
-        self, graph: Graph, states: list[Any]
-    ) -> tuple[LivenessResult | None, Violation | None]:
-        def valuation(prop: Property, state: Any) -> Valuation:
+    def violation_in_part(self, expanded: int) -> Violation | None:
+        """Check the temporal properties on the first ``expanded`` states."""
+        graph, states = self._graph(expanded)
+        check = partial(self._check, graph, states)
+        return first_violation(self.model, check, partial(self._trace, states))
+
+    def _check(self, graph: Graph, states: list[Any], prop: Property) -> GraphResult:
+        def valuation(state: Any) -> Valuation:
             self.poll()
             start = self.holds(prop, prop.after, state) if prop.after else True
             return Valuation(goal=self.holds(prop, prop.predicate, state), start=start, down=False)
 
-        def trace(behaviour: Behaviour) -> Trace:
-            path = (*behaviour.stem, *(behaviour.cycle or ()))
-            start, *targets = (
-                states[number] for number in (*(at for at, _ in path), behaviour.end)
-            )
-            numbers = (cast("int", action) for _, action in path)
-            replayed = self.replay(start, zip(numbers, targets, strict=True))
-            is_lasso = behaviour.cycle is not None
-            return replace(replayed, cycle_start=len(behaviour.stem) if is_lasso else None)
+        return check_valuations(graph, prop, [*map(valuation, states)])
 
-        results = [
-            (prop, check_valuations(graph, prop, [valuation(prop, state) for state in states]))
-            for prop in self.model.temporal_properties
-        ]
-        # Without a bound, every finite behaviour can be extended to a fair one.
-        is_fair = not graph.beyond or any(fair_sccs(graph, graph.reached.keys()))
-        return combine_results(self.model, results, trace, has_fair_behaviour=is_fair)
+    def _trace(self, states: list[Any], behaviour: Behaviour) -> Trace:
+        path = (*behaviour.stem, *(behaviour.cycle or ()))
+        start, *targets = (states[number] for number in (*(at for at, _ in path), behaviour.end))
+        numbers = (cast("int", action) for _, action in path)
+        replayed = self.replay(start, zip(numbers, targets, strict=True))
+        is_lasso = behaviour.cycle is not None
+        return replace(replayed, cycle_start=len(behaviour.stem) if is_lasso else None)
 
-    def _graph(self) -> tuple[Graph, list[Any]]:
-        """Return the state graph and its states, followed by those just outside the bounds."""
+    def _graph(self, expanded: int) -> tuple[Graph, list[Any]]:
+        """Return the graph of the first ``expanded`` states, and those with all others found."""
         numbers = {state: number for number, state in enumerate(self.parents)}
         steps: list[Any] = []
-        for each in self.parents:
+        for each in islice(self.parents, expanded):
             self.poll()
             steps.append([(numbers.setdefault(to, len(numbers)), n) for n, to in self.moves(each)])
         beyond = frozenset(range(len(steps), len(numbers)))

@@ -10,7 +10,7 @@ from typing import Any
 from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
-from paxiom.model_check.explore.reference.gst import search_after_gst
+from paxiom.model_check.explore.reference.gst import continues_after_gst, search_after_gst
 from paxiom.model_check.explore.result import Result, verdict_of
 from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.model.model import Model
@@ -45,7 +45,7 @@ def explore(
     search = new_search(model, initial_states(model) if after is None else [after.end])
     search.visit_all(options)
     result = search.result() if after is None else _continuing(model, after, search.result())
-    if not model.after_gst or result.violation or result.stopped:
+    if not continues_after_gst(model, result):
         return result
     if options.on_progress:
         options.on_progress(Progress("after GST"))

@@ -3,10 +3,12 @@
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from enum import Enum
+from itertools import islice
 
-from paxiom.model_check.explore.limits import ResourceLimits
+from paxiom.model_check.explore.limits import OutOfStates, ResourceLimits
+from paxiom.model_check.explore.liveness.check import without_verdicts
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
-from paxiom.model_check.explore.result import Phase, Result, verdict_of
+from paxiom.model_check.explore.result import INTERRUPTED, Phase, Result, verdict_of
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model, kind_name
 from paxiom.model_check.semantics.budgets import initial_budgets
@@ -16,6 +18,13 @@ from paxiom.model_check.semantics.outcomes import local_events
 from paxiom.model_check.semantics.trace import Trace, across_gst
 
 LOOKAHEAD = 20_000  # how many states beyond a violation are searched for a timer
+STATES_PER_START = 4  # the room that is left for each start, if the first search did not end
+
+
+def continues_after_gst(model: Model, before: Result) -> bool:
+    """Whether a search after GST follows the search with this result."""
+    has_resources = not before.stopped or isinstance(before.stopped, OutOfStates)
+    return bool(model.after_gst) and has_resources and not before.violation
 
 
 def search_after_gst(
@@ -31,7 +40,7 @@ def search_after_gst(
 
     ``before`` is the result of the first search, and ``trace_to`` returns a trace to a state of
     that search. The limit on states applies to each search separately; the others apply to both
-    searches together.
+    searches together. If the first search did not end, the second can only add a violation.
     """
     assert model.after_gst
     if not initial_budgets(model.after_gst).left <= initial_budgets(model).left:
@@ -39,10 +48,12 @@ def search_after_gst(
             f"model {model.name!r}: the budgets of faults, losses and requests continue at GST: in "
             "after_gst(), give each the limit that it has before GST, or leave it out"
         )
+    if before.stopped and limits.max_states:
+        gst_states = islice(gst_states, max(limits.max_states // STATES_PER_START, 1))
     search = BreadthFirstSearch(model.after_gst, gst_states, reduce=reduce)
     search.start_time -= before.seconds
     search.visit_all(limits)
-    if not (search.parents or search.stopped):
+    if not (search.parents or search.stopped or before.stopped):
         raise ModelError(
             f"model {model.name!r}: no reachable state has an empty network, so GST never occurs; "
             "remove empty_at_gst=True"
@@ -55,7 +66,13 @@ def search_after_gst(
     phase = Phase.AFTER_GST if search.stopped else Phase.GRAPH
     after = search.result()
     violation, liveness = after.violation, after.liveness
-    _require_known_timers(search)
+    if not before.stopped:
+        _require_known_timers(search)
+    elif violation:
+        liveness = without_verdicts(model.after_gst)
+    else:
+        stopped = INTERRUPTED if after.stopped == INTERRUPTED else before.stopped
+        return replace(before, stopped=stopped, seconds=after.seconds)
     if violation:
         violation = replace(violation, trace=with_prefix(violation.trace))
     if liveness and liveness.exit:
@@ -88,7 +105,7 @@ def _require_known_timers(search: BreadthFirstSearch) -> None:
     if not model.election_timers:
         return
     error = unknown_timer(model, timer_names(model, search.parents))
-    if error and search.violations:  # the name may occur in a state that was not yet visited
+    if error and (search.violations or search.part_violation):  # it may occur in a later state
         limit = len(search.parents) + LOOKAHEAD
         search = BreadthFirstSearch(replace(model, properties=()), search.parents)
         search.visit_all(ResourceLimits(max_states=limit))

@@ -59,7 +59,7 @@ class _Attempt(BreadthFirstSearch):
 
     def visit_all(self, limits: ResourceLimits) -> None:
         super().visit_all(limits)
-        if isinstance(self.stopped, OutOfStates) and not self.violations:
+        if isinstance(self.stopped, OutOfStates) and not (self.violations or self.part_violation):
             raise _TooLargeError  # with its reductions, the engine may need fewer states
 
     def poll(self) -> None:

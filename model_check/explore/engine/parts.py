@@ -1,0 +1,81 @@
+"""Look for deadlocks and fair cycles during a search; see docs/explanation/unfinished.md."""
+
+import gc
+from collections.abc import Iterator
+
+import numpy as np
+
+from paxiom.model_check.explore.engine.kernel import scc
+from paxiom.model_check.explore.engine.kernel.states import SHARDS
+from paxiom.model_check.explore.engine.limits import Watchdog
+from paxiom.model_check.explore.engine.liveness import violation_in_part
+from paxiom.model_check.explore.engine.search import Search, ViolationSite
+from paxiom.model_check.explore.engine.state_graph import allocate_successors, graph_size
+from paxiom.model_check.explore.engine.tracing import global_state_of
+from paxiom.model_check.explore.liveness.parts import PartSchedule, graph_properties, with_grace
+from paxiom.model_check.explore.result import Violation
+from paxiom.model_check.semantics.global_state import satisfied
+
+
+class PartChecker:
+    """Adds deadlocks to the violations of a search, and keeps any other in ``violation``."""
+
+    def __init__(self, watchdog: Watchdog) -> None:
+        self.watchdog, self.schedule = watchdog, PartSchedule()
+        self.violation: Violation | None = None
+        self._examined = [0] * SHARDS  # per shard: how many states were examined for deadlocks
+
+    def after_level(self) -> None:
+        """Run the checks that are due. After resuming, the schedule has levels to catch up on."""
+        search, is_due = self.watchdog.search, False
+        for depth in range(self.schedule.levels, search.depth + 2):
+            is_due = self.schedule.add_level(sum(len(s.level(depth)) for s in search.store.shards))
+        self.find_deadlocks()
+        if is_due:
+            self.check_graph()
+
+    def check_graph(self) -> None:
+        """Check the expanded part of the state graph, if it fits in memory."""
+        watchdog, search, limits = self.watchdog, self.watchdog.search, self.watchdog.limits
+        is_needed = graph_properties(search.model) and not search.violations
+        if is_needed and watchdog.has_room(graph_size(search.store)):
+            watchdog.limits = with_grace(limits)
+            self.violation = violation_in_part(search, watchdog)
+            watchdog.limits = limits
+            gc.collect(1)  # the graph is large, and refers to itself
+
+    def find_deadlocks(self) -> None:
+        """Record the shallowest deadlocks among the states expanded since the last call."""
+        search = self.watchdog.search
+        model, store = search.model, search.store
+        if not model.terminal_properties:
+            return
+        begins, self._examined = self._examined, search.expanded
+        sites = [
+            ViolationSite(model.properties.index(prop), state)
+            for state in _terminal_states(search, begins, self._examined)
+            for prop in model.terminal_properties
+            if not satisfied(model, global_state_of(search.tables, store.ids(state)), prop)
+        ]
+        depth = min((store.depth_of(each.state) for each in sites), default=0)
+        search.violations += [each for each in sites if store.depth_of(each.state) == depth]
+
+
+def _terminal_states(search: Search, begins: list[int], ends: list[int]) -> Iterator[int]:
+    """Yield, from a range of each shard, the first terminal state with each observation."""
+    tables, store, c = search.tables, search.store, search.tables.c
+    # There are two kinds of step here: kind 1 makes progress.
+    kinds = [int(each in tables.encoder.progress) for each in range(len(tables.objects.kinds))]
+    steps, wanted = allocate_successors(c, store, kinds), np.array([0, 1], np.uint8)
+    slots = range(tables.history_slot + 1)
+    for number, (shard, begin, end) in enumerate(zip(store.shards, begins, ends, strict=True)):
+        # The hash table is empty, because it does not matter where a step leads.
+        visited = scc.Visited(shard.words, np.zeros(1, np.uint32), np.zeros(0, np.uint64))
+        moves = np.zeros(end - begin, np.uint8)
+        arguments = c, store.slots, store.layout, store.width, visited, steps
+        scc.mark_enabled(*arguments, wanted, begin, moves)
+        if len(terminal := begin + np.flatnonzero(moves == 0)):
+            indices = store.components(shard.words.reshape(-1, store.width)[terminal], slots)
+            observed = tables.objects.observation_of[c.local[indices * store.slots + slots]]
+            _, firsts = np.unique(observed, axis=0, return_index=True)
+            yield from (terminal[firsts] * SHARDS + number).tolist()

@@ -1,0 +1,38 @@
+"""When to check the expanded part of a state graph; see docs/explanation/unfinished.md."""
+
+from dataclasses import replace
+
+from paxiom.model_check.explore.limits import ResourceLimits
+from paxiom.model_check.model.model import Model
+from paxiom.spec.property import Kind, Property
+
+FIRST_PART, GROWTH = 4_000, 8  # the least size of the first part, and its factor for the next
+MAX_GRACE_SECONDS = 10
+
+
+class PartSchedule:
+    """Chooses the levels before which a search checks the states that it has expanded."""
+
+    def __init__(self) -> None:
+        self.levels = self._last_size = self._expanded = 0
+        self._due_at = FIRST_PART
+
+    def add_level(self, size: int) -> bool:
+        """Count the next level; return whether a check is due before it is expanded."""
+        # Levels cannot shrink forever: either the search ends, or the check takes place.
+        is_due = self._expanded >= self._due_at and size >= self._last_size
+        if is_due:
+            self._due_at = GROWTH * self._expanded
+        self.levels, self._last_size, self._expanded = self.levels + 1, size, self._expanded + size
+        return is_due
+
+
+def graph_properties(model: Model) -> list[Property]:
+    """Return the properties whose violations show in no single state or step."""
+    return [prop for prop in model.temporal_properties if prop.kind is not Kind.AT_TERMINAL_STATES]
+
+
+def with_grace(limits: ResourceLimits) -> ResourceLimits:
+    """Return the limits for checking a part, which a search may do after reaching its own."""
+    seconds = limits.max_seconds and limits.max_seconds + min(limits.max_seconds, MAX_GRACE_SECONDS)
+    return replace(limits, max_states=None, max_seconds=seconds)
