@@ -212,8 +212,8 @@ def simulate(  # noqa: D417 - the other arguments are those of check
     verdict is PASSED. It is INCOMPLETE if no walk satisfies one of the ``reachable`` properties.
 
     With temporal properties or GST, each walk is a *fair run*, on one core: a random prefix, and
-    then a fair scheduler until the run repeats. A run that does not repeat is undecided. If all
-    are, the verdict is INCOMPLETE, and the report's ``trace`` is one of them.
+    then a fair scheduler until the run repeats. A run that does not repeat is undecided. If it
+    leaves a property pending, the verdict is INCOMPLETE, and that run is the report's ``trace``.
 
     Args:
         model: As for :func:`check`, like ``properties``, ``without``, ``workers``, the limits and
@@ -514,9 +514,8 @@ def _onwards(run: Run, chosen: Selection, **options: Any) -> Report:
 
 def _instance(target: Target, result: SweepResult) -> Model:
     """Return the model that the report of a sweep describes, with the origin of its trace."""
-    if result.sweep.violating is None:
-        return result.instance
-    return target.as_configuration(result.instance, result.sweep.violating)
+    options = result.sweep.violating if result.violation else result.sweep.doubtful
+    return result.instance if options is None else target.as_configuration(result.instance, options)
 
 
 def _report(

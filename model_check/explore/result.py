@@ -127,7 +127,8 @@ class Result:
         examples: For each ``@reachable`` property, whether some state satisfies it.
         liveness: The results for any temporal properties, if all states were visited. After a
             violation in a part of the state graph, it lists no property.
-        undecided: A fair random run that did not repeat, if none did.
+        undecided: A run that rules out PASSED: it ends with a property pending, or none repeated.
+        has_pending_run: Whether a fair run ended undecided with a property pending.
         max_multiplicity: The largest number of copies of one message in flight. On a FIFO
             network, the length of the longest queue.
         warnings: Coverage warnings, and signs of an infinite state space.
@@ -169,6 +170,7 @@ class Result:
     met: frozenset[str] = frozenset()  # the properties that were pending in a decided fair run
     undecided_runs: int = 0
     undecided: Trace | None = None
+    has_pending_run: bool = False
     reduced: bool = False
     covering: bool = False
     states_before_covering: int = 0

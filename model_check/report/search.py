@@ -215,9 +215,8 @@ def _rows(
 
 def _fair_run_rows(result: Result) -> Iterator[Row]:
     if result.fair_runs and not result.violation:
-        saved = (
-            "; --trace saves one, which may be a livelock" if result.undecided is not None else ""
-        )
+        is_saved = result.undecided_runs and result.undecided is not None
+        saved = "; --trace saves one, which may be a livelock" if is_saved else ""
         yield (
             "undecided",
             f"{result.undecided_runs:,} of {count(result.fair_runs, 'fair run')}{saved}",

@@ -42,6 +42,7 @@ from paxiom.model_check.model.unbounded import unbounded
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.report.trace import files
+from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import behaviour_document, trace_document
 from paxiom.model_check.report.trace.text import trace_lines
 from paxiom.model_check.run import EnabledStep, Run, Violated
@@ -87,7 +88,7 @@ class _Test:
         except ModelError as error:
             self.impurity = self.impurity or error
 
-    def conclude(self) -> None:
+    def conclude(self, directory: Path | str | None) -> None:
         """After the last example, repeat the calls of all, and say what they have not shown."""
         if self.impurity:
             raise self.impurity
@@ -96,7 +97,11 @@ class _Test:
         self.pool.trim(is_final=True)
         advice = "run more or longer ones, or raise the bounds"
         doubts = [f"no example reached {x!r}: {advice}" for x in self.goals if not self.goals[x]]
-        if doubt := self.evidence.runs and self.evidence.doubt(self.model)[0]:
+        doubt, run = self.evidence.doubt(self.model)
+        if run and directory is not None:
+            path = _save(run.model, behaviour_document(run.model, run.trace), directory)
+            doubt = f"{doubt}. Saved: paxiom show {shlex.quote(str(path))}"
+        if doubt and self.evidence.runs:
             doubts.append(doubt)
         for doubt in doubts:
             warn(f"{self.model.name}: {doubt}", ModelCheckWarning, stacklevel=1)
@@ -160,7 +165,8 @@ class ProtocolMachine(RuleBasedStateMachine):
     :func:`~paxiom.simulate`. Your rules and invariants do not see its steps.
 
     A failure shows the trace, and a command that replays it. After the last example, there is a
-    warning for each ``reachable`` property that none has satisfied.
+    warning for each ``reachable`` property that none has satisfied, and one with a saved trace if a
+    fair run ended undecided with a property pending.
 
     Attributes:
         model: A model, or a function that returns one. Each example draws a configuration from the
@@ -194,7 +200,7 @@ class ProtocolMachine(RuleBasedStateMachine):
         key = getattr(context, "wrapped_test", context)  # an older Hypothesis is merely slower
         if key not in _tests:
             _tests[key] = _Test(_models(type(self)))
-            _after_last_example(_tests[key].conclude)
+            _after_last_example(partial(_tests[key].conclude, self.directory))
         self.__test, self.__is_initialized = _tests[key], False
         self.__branchings = 0
         self.__tried: set[int] = set()  # the seeds of those that were not skipped
@@ -393,11 +399,7 @@ class ProtocolMachine(RuleBasedStateMachine):
             if self.__run.skipped:
                 lines.append(f"Note: {self.__run.skipped}.")
         if document and self.directory is not None:
-            path = Path(
-                self.directory, f"{files.file_stem(model.name, files.dumps(document))}.json"
-            )
-            path.parent.mkdir(parents=True, exist_ok=True)
-            files.save(document, path)
+            path = _save(model, document, self.directory)
             lines.append(f"Saved: paxiom show {shlex.quote(str(path))}")
             if name := _name_of_model(type(self)):
                 words = shlex.join([str(path), name])
@@ -405,6 +407,13 @@ class ProtocolMachine(RuleBasedStateMachine):
             else:
                 lines.append("For a replay command, define the machine at the top level of a file.")
         error.add_note("\n".join(["", *lines, ""]))
+
+
+def _save(model: Model, document: TraceDocument, directory: Path | str) -> Path:
+    path = Path(directory, f"{files.file_stem(model.name, files.dumps(document))}.json")
+    path.parent.mkdir(parents=True, exist_ok=True)
+    files.save(document, path)
+    return path
 
 
 def _after_last_example(function: Callable[[], None]) -> None:

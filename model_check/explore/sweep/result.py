@@ -52,6 +52,7 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
         violating: The shrunk configuration in which a violation was found, if any.
         is_reproduced: Whether an exhaustive search of that configuration gave the counterexample,
             which is then a shortest one unless that was a covering search.
+        doubtful: The configuration of the undecided trace that rules out PASSED, if any.
     """
 
     ranges: dict[str, list[str]]
@@ -64,6 +65,7 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
     invalid: dict[str, str]
     violating: str | None = None
     is_reproduced: bool = False
+    doubtful: str | None = None
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -75,7 +77,7 @@ class SweepResult(Result):
 
     Attributes:
         sweep: The configurations that were exhausted, sampled and not reached.
-        instance: The model of the violating configuration, or else of the first one searched.
+        instance: The model of the violating or doubtful configuration, or else of the first one.
         checked: Every property that some trial checked.
     """
 

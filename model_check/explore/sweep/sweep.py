@@ -28,7 +28,7 @@ from paxiom.model_check.explore.engine.compiling import (
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.limits import ResourceLimits
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
-from paxiom.model_check.explore.rerun import Counterexample, shrink_violation
+from paxiom.model_check.explore.rerun import Counterexample, Rerun, shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Violation
 from paxiom.model_check.explore.sweep.planner import Planner
 from paxiom.model_check.explore.sweep.result import SweepResult
@@ -43,6 +43,7 @@ from paxiom.model_check.explore.sweep.trials import (
     ray_workers,
     worker_count,
 )
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import UNSET, Point, Space, with_index
 
 DEFAULT_SECONDS = 60.0
@@ -107,6 +108,7 @@ class Sweep:
         self._limits: dict[Point, float] = {}  # the time limit of each configuration's last search
         self._spent = Counter[bool]()  # milliseconds spent on walks (True) and searches (False)
         self._seed = 0
+        self._undecided: dict[Point, Callable[[Model], Rerun]] = {}  # see TrialOutcome
         self._started: dict[Hashable, Point] = {}  # the configurations with a trial, by Twins.key
 
     @property
@@ -278,6 +280,8 @@ class Sweep:
                 return
             self.violating, self.last_search = (trial.point, violation), None if is_walk else result
             return
+        if outcome.undecided and trial.point not in self.tally.pending:
+            self._undecided[trial.point] = outcome.undecided
         self.tally.record(trial.point, model, result)
         if result.stopped == INTERRUPTED:
             raise KeyboardInterrupt
@@ -366,12 +370,8 @@ class Sweep:
             unfinished = f"{len(missing)} of the recorded configurations could not be exhausted"
             stopped = self.stopped or (unfinished if missing else None)
             result = self.tally.result(stopped, is_repeat=self.repeat is not None)
-            if (point := self.tally.only_undecided) is not None:  # its trace stayed in a worker
-                trial = Trial(point, ResourceLimits(max_seconds=MIN_SECONDS), Method.SWARM)
-                again = self.runner.result(trial)
-                result = replace(
-                    result, undecided=again.undecided, instance=self.tally.models[point]
-                )
+            if point := self.tally.doubtful:
+                result = replace(result, undecided=self._undecided[point](result.instance).trace)
             return replace(result, seconds=self.seconds, workers=self.workers)
         point, violation = self.violating
         with self.space.naming_errors(point):

@@ -22,6 +22,7 @@ from paxiom.spec.property import Kind, Property
 
 MAX_LISTED = 5  # maximum number of configurations to list as not reached
 MAX_VISITED = 2000  # maximum number of configurations to examine when enumerating them
+PENDING = "a temporal property was still pending at the bounds or at the end of a fair run"
 
 
 class Tally:
@@ -39,6 +40,7 @@ class Tally:
         self.reached: set[str] = set()  # the ``reachable`` properties that some trial satisfied
         self.met: set[str] = set()  # the temporal properties that some fair run decided
         self.fair_runs, self.undecided_runs = Counter[Point](), Counter[Point]()
+        self.pending: set[Point] = set()  # a search or a fair run ended with a property pending
         self.gaps: dict[str, bool] = {}  # open if a complete search had it, and no trial closed it
         self.overrides: dict[str, bool] = {}  # whether each has differed from its base in a trial
 
@@ -51,6 +53,8 @@ class Tally:
             self.overrides[name] = differed or self.overrides.get(name, False)
         self.fair_runs[point] += result.fair_runs
         self.undecided_runs[point] += result.undecided_runs
+        if result.is_undecided or result.has_pending_run:
+            self.pending.add(point)
         is_complete = bool(result) or result.verdict is Verdict.VACUOUS or result.is_undecided
         if is_complete:
             self.complete.add(point)
@@ -92,6 +96,9 @@ class Tally:
             if prop.kind is Kind.REACHABLE
         }
         is_finished = not (summary.not_reached or self.sampled or self.undecided)
+        if point := self.doubtful:
+            model, reason = self.models[point], PENDING if point in self.pending else NO_DECIDED_RUN
+            stopped = stopped or f"{self.space.describe(point)}, {reason}"
         if not (stopped or is_finished or is_repeat):
             stopped = next(self._omissions(examples), None)
         inert = [name for name, differed in self.overrides.items() if not differed]
@@ -143,10 +150,14 @@ class Tally:
         )
 
     @property
-    def only_undecided(self) -> Point | None:
-        """A configuration with fair runs, if no fair run of any was decided."""
+    def doubtful(self) -> Point | None:
+        """The smallest configuration whose undecided search or fair run rules out PASSED."""
         is_any_decided = self.fair_runs - self.undecided_runs
-        return None if is_any_decided else next(iter(+self.undecided_runs), None)
+        points = self.pending if is_any_decided else self.pending.union(+self.undecided_runs)
+        for point in sorted(points, key=lambda at: (sum(at), at)):
+            if not any(self.space.includes(each, point) for each in self.exhausted):
+                return point
+        return None
 
     @property
     def properties(self) -> dict[str, Property]:
@@ -169,8 +180,6 @@ class Tally:
         """Yield each gap in coverage that rules out the verdict PASSED."""
         if not any(each.transitions for each in self._results):
             yield "no trial took a step"
-        if self.only_undecided is not None:
-            yield NO_DECIDED_RUN
         decided = {name for at in self.exhausted for name in _property_names(self.models[at])}
         decided |= self.met
         for name, prop in self.properties.items():
@@ -192,7 +201,7 @@ class Tally:
             )
 
     def _warnings(self) -> Iterator[str]:
-        """Warn about values that are never valid, false axioms and undecided searches."""
+        """Warn about values that are never valid, false axioms and unchecked coverage."""
         space, tried = self.space, [*self.models, *self.skipped]
         smallest = [*islice(self.space.by_size(), MAX_VISITED)]
         for position, axis in enumerate(space.axes):
@@ -206,9 +215,6 @@ class Tally:
             yield f"{space.describe(point)}: {space.rejected[point]}"
         if self.sampled and not self.complete:
             yield "no configuration was exhausted, so coverage was not checked: lower the ranges"
-        if self.undecided:
-            where = space.describe(min(self.undecided))
-            yield f"undecided {where}: a temporal property is pending at the bounds"
 
     def _summary(
         self, violating: Point | None = None, *, is_reproduced: bool = False
@@ -228,6 +234,7 @@ class Tally:
             invalid=self._invalid(),
             violating=space.flags(violating) if violating else None,
             is_reproduced=is_reproduced,
+            doubtful=space.flags(self.doubtful) if self.doubtful and not violating else None,
         )
 
     def _not_reached(self, tried: set[Point]) -> int:

@@ -24,12 +24,13 @@ from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.engine.limits import POLL_SECONDS
 from paxiom.model_check.explore.limits import ResourceLimits, default_max_memory
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
-from paxiom.model_check.explore.rerun import Counterexample
+from paxiom.model_check.explore.rerun import Counterexample, Rerun, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import Result
 from paxiom.model_check.explore.walks.fair import why_not_sampled
 from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.explore.walks.weighted import weighted_walks
+from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.packages import require
 from paxiom.model_check.model.ranges import Point, Space
 from paxiom.model_check.semantics.adapter import adapters
@@ -64,11 +65,13 @@ class TrialOutcome:
         result: The result, without its traces.
         seconds: The CPU time, excluding compilation.
         counterexample: The violation, if any.
+        undecided: Given the model, replays the undecided run or the trace that leaves the bounds.
     """
 
     result: Result
     seconds: float
     counterexample: Counterexample | None
+    undecided: Callable[[Model], Rerun] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,11 +112,16 @@ class Runner:
             result = self.result(trial, on_progress)
             seconds = now() - result.compile_seconds
         liveness = result.liveness and replace(result.liveness, exit=None)
-        found = result.violation
+        found, replay = result.violation, None
+        trace = result.liveness.exit if result.liveness else result.undecided
+        if trace is not None:
+            start = start_of(self.space.valid_model(trial.point), trace)
+            replay = partial(rerun, schedule=steps_of(trace), gst=trace.gst, start=start)
         return TrialOutcome(
             replace(result, violation=None, liveness=liveness, undecided=None),
             seconds,
             Counterexample.of(self.space.valid_model(trial.point), found) if found else None,
+            replay,
         )
 
 

@@ -92,12 +92,13 @@ class Evidence:
 
     Attributes:
         met: The temporal properties that were pending in a decided run.
+        pending: The first undecided run that ended with a property pending.
     """
 
     def __init__(self) -> None:
         self.runs = self.undecided = 0
         self.met, self._timers = set[str](), set[str]()
-        self._unmet = dict[str, FairRun]()  # the first run that left each property pending
+        self.pending: FairRun | None = None
         self._first: FairRun | None = None
 
     def add(self, run: FairRun) -> None:
@@ -107,17 +108,18 @@ class Evidence:
             self.met |= run.pending
         else:
             self.undecided += 1
-            self._unmet = dict.fromkeys(sorted(run.pending), run) | self._unmet
+            if run.pending:
+                self.pending = self.pending or run
         if run.after and run.model.after_gst and run.model.after_gst.election_timers:
             states = (step.target for step in run.after.steps if step.target)
             self._timers |= timer_names(run.model.after_gst, (run.after.initial, *states))
 
     def doubt(self, model: Model) -> tuple[str | None, FairRun | None]:
         """Say why the runs do not support PASSED, if they do not, and give one that shows it."""
+        if run := self.pending:
+            return f"{min(run.pending)!r} was still pending in a fair run that did not repeat", run
         if self.runs and self.undecided == self.runs:
             return NO_DECIDED_RUN, self._first
-        if name := min(self._unmet.keys() - self.met, default=None):
-            return f"no fair run in which {name!r} was pending repeated", self._unmet[name]
         return unknown_timer(model.after_gst or model, self._timers), None
 
 
@@ -182,8 +184,10 @@ class FairRuns:
         if trace.cycle_start is None:
             unmet = (x.name for x in results if results[x].verdict is Verdict.INCOMPLETE)
             return replace(run, pending=frozenset(unmet))
-        if any(result.verdict is Verdict.VIOLATED for result in results.values()):
-            return replace(run, violation=check_lasso(self.model, run.trace, lambda _: True)[1])
+        if failed := [x for x in results if results[x].verdict is Verdict.VIOLATED]:
+            _, confirmed = check_lasso(self.model, run.trace, lambda _: True)
+            unmet = (x.name for x in failed if x.kind.is_liveness)
+            return replace(run, violation=confirmed, pending=frozenset(unmet))
         # A property of terminal states is pending only where it is violated.
         met = (x.name for x in results if results[x].pending or x.kind is Kind.AT_TERMINAL_STATES)
         return replace(run, is_decided=True, pending=frozenset(met))

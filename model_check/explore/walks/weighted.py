@@ -121,6 +121,7 @@ class _Walker:
             undecided_runs=self.evidence.undecided,
             met=frozenset(self.evidence.met),
             undecided=undecided.trace if undecided else None,
+            has_pending_run=self.evidence.pending is not None,
             limit=self.limits.depth,
             seed=self.limits.seed,
             examples=examples,

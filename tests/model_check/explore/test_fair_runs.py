@@ -237,5 +237,5 @@ def test_a_stateful_test_that_has_reached_gst_continues_from_there() -> None:
 
 
 def test_a_stateful_test_warns_if_no_run_was_decided(models: dict[str, Any]) -> None:
-    with pytest.warns(ModelCheckWarning, match="no fair run repeated"):
+    with pytest.warns(ModelCheckWarning, match="did not repeat"):
         run_machine(machine_of(models["counting"]), 3)

@@ -172,7 +172,7 @@ def test_a_temporal_property_that_is_never_decided_is_incomplete() -> None:
     )
 
     assert result.verdict is Verdict.INCOMPLETE
-    assert result.stopped == "no trial decided the temporal property 'two'"
+    assert "still pending at the bounds" in result.stopped
 
 
 def test_a_sweep_that_ends_before_a_reachable_property_is_satisfied_is_incomplete() -> None:

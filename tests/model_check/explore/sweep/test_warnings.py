@@ -100,7 +100,7 @@ def test_an_incomplete_trial_disproves_a_warning(arguments: str, method: Method)
     assert not warnings_after(model, large, small)
 
 
-def test_an_undecided_configuration_is_listed_and_fails_strict(paxiom: Run) -> None:
+def test_an_undecided_configuration_is_listed_and_incomplete(paxiom: Run) -> None:
     ranged(
         "def model(goal: Annotated[int, Vary(1, 3, 4)] = 1):\n"
         "    there = replace(two, predicate=lambda count: count == goal)\n"
@@ -110,7 +110,7 @@ def test_an_undecided_configuration_is_listed_and_fails_strict(paxiom: Run) -> N
     ran = paxiom(*STRICT, "--sweep")
 
     summary = json.loads(ran.out)["sweep"]
-    assert ran.code == 1
+    assert ran.code == 3
     assert {each["options"] for each in summary["undecided"]} == {"--goal 3", "--goal 4"}
     assert summary["sampled"] == []
     assert "undecided 2 configurations" in " ".join(
