@@ -128,6 +128,13 @@ class Axis:
         shown = ({key: at[key] for key in varying if _is_set(at[key])} for at in self.settings)
         return [f"({flags(option_values(each))})" for each in shown]
 
+    @property
+    def constraint(self) -> str:
+        """The name of ``where``, and the first line of its docstring."""
+        where = self.where.func if isinstance(self.where, partial) else self.where
+        name = getattr(where, "__name__", type(where).__name__)
+        return ": ".join([name, *(inspect.getdoc(where) or "").splitlines()[:1]])
+
     def smaller(self, index: int) -> list[int]:
         """Return the indexes of the values to try when shrinking, smallest first.
 
@@ -196,6 +203,7 @@ class Space:
         self.adjust: Callable[[Model], Model | None] = _unchanged
         self.rejected: dict[Point, str] = {}  # why each invalid configuration was rejected
         self.excluded: set[Point] = set()  # those among them that a constraint rejected
+        self.constrained: set[str] = set()  # the axes whose ``where`` has been false
         self.false_axioms: set[Point] = set()  # those among them that violate an axiom of a spec
 
     @property
@@ -318,11 +326,11 @@ class Space:
             raise ModelError(f"{self.describe(point)}: {problem}") from error
         if not isinstance(model, Model):
             raise UserError(f"the model function returned {type(model).__name__}, not a Model")
-        for axis in self.axes:
-            if axis.where and not axis.where(model):
-                self.rejected[point] = f"the constraint on {axis.name} is false"
-                self.excluded.add(point)
-                return None
+        if failed := [axis.name for axis in self.axes if axis.where and not axis.where(model)]:
+            self.rejected[point] = f"the constraint on {failed[0]} is false"
+            self.excluded.add(point)
+            self.constrained.update(failed)
+            return None
         if (adjusted := self.adjust(model)) is None:
             self.rejected[point] = "it has none of the chosen properties"
             self.excluded.add(point)

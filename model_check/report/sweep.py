@@ -18,6 +18,9 @@ def range_rows(ranges: Mapping[str, list[str]]) -> list[Row]:
 def sweep_rows(sweep: SweepSummary) -> Iterator[Row]:
     """Say what a sweep without a violation covered."""
     yield from range_rows(sweep.ranges)
+    for constraint in dict.fromkeys(sweep.left_out.values()):
+        options = ", ".join(f"--{x}" for x in sweep.left_out if sweep.left_out[x] == constraint)
+        yield "left out", f"combinations with {options} that fail {constraint}"
     yield from _searched("exhausted", sweep.exhausted)
     if sweep.undecided:
         yield from _searched("undecided", sweep.undecided)

@@ -49,6 +49,7 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
         smallest_not_reached: A few of the smallest configurations that no searched one subsumes.
         invalid: Each error with which the model function rejected a configuration, and the
             smallest such configuration. Only those that the sweep considered are included.
+        left_out: For each range whose ``where`` has excluded one of those, that predicate.
         violating: The shrunk configuration in which a violation was found, if any.
         is_reproduced: Whether an exhaustive search of that configuration gave the counterexample,
             which is then a shortest one unless that was a covering search.
@@ -63,6 +64,7 @@ class SweepSummary(Struct, frozen=True, kw_only=True):
     not_reached: int
     smallest_not_reached: list[str]
     invalid: dict[str, str]
+    left_out: dict[str, str]
     violating: str | None = None
     is_reproduced: bool = False
     doubtful: str | None = None

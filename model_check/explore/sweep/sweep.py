@@ -43,6 +43,7 @@ from paxiom.model_check.explore.sweep.trials import (
     ray_workers,
     worker_count,
 )
+from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import UNSET, Point, Space, with_index
 
@@ -71,6 +72,12 @@ def _immediate_interrupts() -> Iterator[None]:
             previous = signal.signal(signal.SIGINT, partial(signal.default_int_handler))
             stack.callback(signal.signal, signal.SIGINT, previous)
         yield
+
+
+def _left_to_caller(_trial: Trial) -> Future[TrialOutcome | None]:
+    future = Future[TrialOutcome | None]()
+    future.set_result(None)
+    return future
 
 
 class Sweep:
@@ -108,6 +115,7 @@ class Sweep:
         self._limits: dict[Point, float] = {}  # the time limit of each configuration's last search
         self._spent = Counter[bool]()  # milliseconds spent on walks (True) and searches (False)
         self._seed = 0
+        self._error: ModelError | None = None  # the first that a trial has raised
         self._undecided: dict[Point, Callable[[Model], Rerun]] = {}  # see TrialOutcome
         self._started: dict[Hashable, Point] = {}  # the configurations with a trial, by Twins.key
 
@@ -136,7 +144,7 @@ class Sweep:
             usual = SEARCH, REDUCED, SMALL_GROUPS, WALKS
             prepare(lambda: self.on_progress(Progress("compiling")), features=usual)
             self.seconds, count = 0, worker_count(workers, self.max_memory)
-            here = Workers(1, self.max_memory, self._run_here)
+            here = Workers(1, self.max_memory, _left_to_caller)
             if ray is not None:
                 with ray_workers(self.runner, ray, self.max_memory) as pool:
                     self.seconds = 0
@@ -148,6 +156,8 @@ class Sweep:
             self.stopped = INTERRUPTED
         except BrokenExecutor:
             self.stopped = "a worker process died, perhaps for lack of memory: set --max-memory"
+        if self._error and not self.violating:
+            raise self._error
 
     def _drive(self, workers: Workers, until: float = inf) -> bool:
         """Keep ``workers`` busy; return whether the sweep ended within ``until`` seconds."""
@@ -167,21 +177,28 @@ class Sweep:
             self._report()
             for future in wait(running, POLL_SECONDS, FIRST_COMPLETED).done:
                 trial = running.pop(future)
-                outcome = future.result() or self._outcome(trial)
-                self.seconds = began[trial] + outcome.seconds
-                self._record(trial, outcome)
+                self._finish(trial, future.result(), began[trial])
                 idle.append(self.seconds)
         return bool(self.violating or self.stopped)
 
-    def _run_here(self, trial: Trial) -> Future[TrialOutcome | None]:
-        future = Future[TrialOutcome | None]()
-        future.set_result(self._outcome(trial))
-        return future
+    def _finish(self, trial: Trial, outcome: TrialOutcome | None, began: float) -> None:
+        """Record a trial. If no worker has given it an outcome, run it in this process.
 
-    def _outcome(self, trial: Trial) -> TrialOutcome:
-        """Run a trial in this process. Add its configuration to any ModelError."""
-        with self.space.naming_errors(trial.point):
-            return self.runner.outcome(trial, self._report)
+        A ModelError may be the effect of a bug that another configuration shows as a violation.
+        So it ends the sweep at once only if no trial has succeeded yet.
+        """
+        self.seconds = began
+        try:
+            with self.space.naming_errors(trial.point):
+                outcome = outcome or self.runner.outcome(trial, self._report)
+        except ModelError as error:
+            if not self.tally.models:
+                raise
+            self._error = self._error or error
+            self.tally.skipped.add(trial.point)
+        else:
+            self.seconds = began + outcome.seconds
+            self._record(trial, outcome)
 
     def _report(self, trial: Progress | None = None) -> None:
         if trial and trial.phase == "compiling":
@@ -343,7 +360,10 @@ class Sweep:
         """Replay the trace in a configuration. If it still violates, keep that counterexample."""
         assert self.violating is not None
         known = Counterexample.of(self.space.valid_model(self.violating[0]), self.violating[1])
-        violation = known.reproduced(self.space.valid_model(point))
+        try:
+            violation = known.reproduced(self.space.valid_model(point))
+        except ModelError:
+            return False
         if violation:
             self.violating, self.last_search = (point, violation), None
         return violation is not None
@@ -352,8 +372,10 @@ class Sweep:
         """Search a configuration exhaustively. If there is a violation, keep its counterexample."""
         assert self.violating is not None
         limits = ResourceLimits(max_seconds=seconds, max_memory=self.max_memory)
-        with self.space.naming_errors(point):
+        try:
             result = self.runner.result(Trial(point, limits), self._report)
+        except ModelError:
+            return False
         if result.violation:
             self.violating = point, result.violation
         else:

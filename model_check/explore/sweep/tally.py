@@ -36,7 +36,7 @@ class Tally:
         self.undecided: dict[Point, Result] = {}
         self.complete: set[Point] = set()  # exhausted or undecided, so no more trials are needed
         self.twins = Twins(space)
-        self.skipped: set[Point] = set()  # the twins of configurations that had a trial
+        self.skipped: set[Point] = set()  # its twin had a trial, or its own trial raised
         self.reached: set[str] = set()  # the ``reachable`` properties that some trial satisfied
         self.met: set[str] = set()  # the temporal properties that some fair run decided
         self.fair_runs, self.undecided_runs = Counter[Point](), Counter[Point]()
@@ -232,6 +232,7 @@ class Tally:
             not_reached=self._not_reached(tried),
             smallest_not_reached=[*map(space.flags, smallest)],
             invalid=self._invalid(),
+            left_out={x.name: x.constraint for x in space.axes if x.name in space.constrained},
             violating=space.flags(violating) if violating else None,
             is_reproduced=is_reproduced,
             doubtful=space.flags(self.doubtful) if self.doubtful and not violating else None,

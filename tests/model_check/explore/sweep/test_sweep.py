@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import Model, Verdict, check
+from paxiom import Model, ModelError, Verdict, check
 from paxiom.model_check.explore.check import search
 from paxiom.model_check.explore.engine.explorer import interruptible
 from paxiom.model_check.explore.limits import ResourceLimits
@@ -111,7 +111,7 @@ def test_a_rejected_value_fails_strict_even_if_another_option_is_fixed(
     assert error in " ".join(ran.out.partition("warning: ")[2].split())
 
 
-def test_a_rejected_combination_is_listed_and_a_constraint_is_not() -> None:
+def test_a_rejected_combination_is_listed_apart_from_a_constraint() -> None:
     result = sweep(
         "Small = Annotated[int, Vary(1, 2, 3, where=lambda model: model.protocol.top < 3)]\n"
         "def model(top: Small = 1, spare: Annotated[bool, Vary(False, True)] = False):\n"
@@ -120,7 +120,41 @@ def test_a_rejected_combination_is_listed_and_a_constraint_is_not() -> None:
     )
 
     assert result.sweep.invalid == {"no spare": "--top 2 --spare"}
+    assert result.sweep.left_out == {"top": "<lambda>"}
     assert result.warnings == ()
+
+
+@pytest.mark.parametrize("most", [1, 2])
+def test_the_report_names_a_constraint_if_it_has_left_something_out(most: int) -> None:
+    report = sweep(
+        "from functools import partial\n"
+        "def few(most, model):\n"
+        "    'Faults are rare.\\n\\nDetails.'\n"
+        "    return model.faults.crashes + model.faults.crash_stops <= most\n"
+        f"FEW = Vary(crashes=(0, 1), crash_stops=(0, 1), where=partial(few, {most}))\n"
+        "class Durable(Count):\n"
+        "    def recover(self, node, record): return Step(0)\n"
+        "def model(faults: Annotated[Faults, FEW] = Faults()):\n"
+        "    return counter(1, faults=faults, protocol=Durable)"
+    )
+
+    row = "combinations with --crashes, --crash-stops that fail few: Faults are rare."
+    assert dict(report.rows).get("left out") == (row if most == 1 else None)
+
+
+@pytest.mark.parametrize(
+    "broken",
+    [
+        "counter(top, replace(below(9), predicate=lambda count: 1 / (1 - count) > 0))",
+        "replace(counter(top), observe=lambda count: count // (1 - count))",
+    ],
+)
+def test_the_error_of_one_configuration_is_raised_only_without_a_violation(broken: str) -> None:
+    model = f"def model(top: Top = 1): return {broken} if top == 2 else counter(top, below(LIMIT))"
+
+    assert sweep(f"LIMIT = 3\n{model}").sweep.violating == "--top 3"  # shrinking tries 2 again
+    with pytest.raises(ModelError, match="with --top 2"):
+        sweep(f"LIMIT = 9\n{model}")
 
 
 @pytest.mark.parametrize("name", ["workers", "max_states", "trace"])
