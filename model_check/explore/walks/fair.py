@@ -4,6 +4,9 @@ The scheduler always takes the enabled action that has waited longest, so it sta
 memory is finite: once a state recurs with the actions in the same order, the run is a lasso. Only
 :func:`~paxiom.model_check.explore.liveness.lasso.check_lasso` calls a lasso a violation. A run that
 does not repeat, or that leaves the bounds, is *undecided*.
+
+Weak fairness allows more: an action that is disabled now and then need never be taken. So some runs
+first try an *adversarial* scheduler, which may be unfair. Its run counts only if it is a violation.
 """
 
 from collections import defaultdict
@@ -42,6 +45,8 @@ from paxiom.spec.property import Kind, Property
 STEPS_PER_NODE = 100  # after which a run is undecided; times the period, if leaders rotate
 NO_DECIDED_RUN = "no fair run repeated within its limit and the bounds"
 UNFAIR_SHARES = 0, 0.5, 1  # each run draws how many of the actions without fairness it takes
+ADVERSARIAL_SHARE = 0.25  # of the runs
+AVOIDED_SHARES = 0.1, 0.4  # an adversarial scheduler draws how many actions it avoids
 
 
 def why_not_sampled(model: Model) -> str:
@@ -139,22 +144,18 @@ class FairRuns:
         model = self.model
         if cursor.synchronous:
             phase, earlier = gst_suffix(model, cursor.trace)
-            suffix, violated = self._schedule(phase, earlier.end, rng)
             before = Trace(cursor.trace.initial, cursor.trace.steps[: cursor.trace.gst])
-            after = suffix.following(earlier)
-            yield self._decided(FairRun(model, before, after), phase, after, violated)
+            yield self._completed(FairRun(model, before, earlier), phase, rng)
             return
         if rng.getrandbits(1):
-            faults = [x for x in cursor.steps() if isinstance(x.event, Fail) and not x.pruned_by]
-            if faults := [each for each in faults if each.outcome.fault != BYZANTINE]:
+            steps = cursor.steps(only=lambda event: isinstance(event, Fail))
+            if faults := [x for x in steps if not x.pruned_by and x.outcome.fault != BYZANTINE]:
                 cursor = cursor.after(rng.choice(faults))
                 if violation := violation_at(cursor):
                     yield FairRun(model, cursor.trace, violation=violation)
                     return
         if model.temporal_properties:
-            suffix, violated = self._schedule(model, cursor.state, rng)
-            whole = suffix.following(cursor.trace)
-            yield self._decided(FairRun(model, whole), model, whole, violated)
+            yield self._completed(FairRun(model, cursor.trace), model, rng)
         if model.after_gst:
             yield self._after_gst(cursor, model.after_gst, rng)
 
@@ -163,20 +164,29 @@ class FairRuns:
         model, limit = self.model, len(cursor.trace) + _limit(self.model)
         awaited = (Recover, Deliver) if model.drains_before_gst else Recover
         while not allows_gst(model, cursor.state):
-            steps = [x for x in cursor.steps() if isinstance(x.event, awaited)]
+            steps = [*cursor.steps(only=lambda event: isinstance(event, awaited))]
             steps = [x for x in steps if not (x.pruned_by or x.outcome.fault)]
             if not steps or len(cursor.trace) > limit:
                 return FairRun(model, cursor.trace)
             cursor = cursor.after(rng.choice(steps))
             if violation := violation_at(cursor):
                 return FairRun(model, cursor.trace, violation=violation)
-        suffix, violated = self._schedule(phase, state_at_gst(model, cursor.state), rng)
-        return self._decided(FairRun(model, cursor.trace, suffix), phase, suffix, violated)
+        at_gst = Trace(state_at_gst(model, cursor.state), ())
+        return self._completed(FairRun(model, cursor.trace, at_gst), phase, rng)
 
-    def _decided(
-        self, run: FairRun, phase: Model, trace: Trace, violated: list[Property]
-    ) -> FairRun:
-        """Give a run its result. ``trace`` is the part of it that ``phase`` is about."""
+    def _completed(self, prefix: FairRun, phase: Model, rng: Random) -> FairRun:
+        """Continue a run in its last phase, and give it its result."""
+        if rng.random() < ADVERSARIAL_SHARE:
+            run = self._scheduled(prefix, _Scheduler(phase, rng, is_adversarial=True))
+            if run.violation:
+                return run
+        return self._scheduled(prefix, _Scheduler(phase, rng, is_adversarial=False))
+
+    def _scheduled(self, run: FairRun, scheduler: "_Scheduler") -> FairRun:
+        phase, earlier = scheduler.model, run.before if run.after is None else run.after
+        suffix, violated = self._steps(scheduler, earlier.end)
+        trace = suffix.following(earlier)
+        run = replace(run, before=trace) if run.after is None else replace(run, after=trace)
         if violated or (trace.steps and trace.steps[-1].target is None):
             violation = Violation.of(violated[0] if violated else None, run.trace)
             return replace(run, violation=violation)
@@ -192,11 +202,9 @@ class FairRuns:
         met = (x.name for x in results if results[x].pending or x.kind is Kind.AT_TERMINAL_STATES)
         return replace(run, is_decided=True, pending=frozenset(met))
 
-    def _schedule(
-        self, phase: Model, start: GlobalState, rng: Random
-    ) -> tuple[Trace, list[Property]]:
+    def _steps(self, scheduler: "_Scheduler", start: GlobalState) -> tuple[Trace, list[Property]]:
         """Take steps until they repeat, or violate the safety properties that are returned too."""
-        scheduler, limit = _Scheduler(phase, rng), _limit(phase)
+        phase, limit = scheduler.model, _limit(scheduler.model)
         state, steps, seen = start, list[Transition](), dict[Hashable, int]()
         violated = self._checked(phase, start)
         while not violated and len(steps) < limit:
@@ -232,14 +240,19 @@ class _Scheduler:
     Chance decides only about an action that is new: its place in the queue, which alternative it
     always takes, and whether it is ever taken if it has no fairness.
 
+    An adversarial scheduler avoids some actions: it takes them only if nothing else is enabled. It
+    also draws an alternative for each state of the node.
+
     Attributes:
         queue: A number for each action that has been enabled, the last one taken last.
     """
 
-    def __init__(self, model: Model, rng: Random) -> None:
+    def __init__(self, model: Model, rng: Random, *, is_adversarial: bool) -> None:
         self.model, self.rng, self.queue = model, rng, list[int]()
         self._numbers, self._unfair_share = dict[Hashable, int](), rng.choice(UNFAIR_SHARES)
-        self._draws: list[tuple[float, bool]] = []  # by number: which alternative, and whether
+        self._is_adversarial, self._avoided_share = is_adversarial, rng.choice(AVOIDED_SHARES)
+        self._avoided, self._taken_if_unfair = set[int](), set[int]()
+        self._alternatives = defaultdict[Hashable, float](rng.random)
 
     def next_step(self, state: GlobalState) -> Transition | None:
         """Return the next step, which is pruned only if it must be; None to stutter forever."""
@@ -249,8 +262,9 @@ class _Scheduler:
             for event in events_at(model, state, position):
                 if not isinstance(event, Fail):
                     enabled[self._number(position, event)].append((position, event))
-        for number in filter(enabled.__contains__, self.queue):
-            alternative, is_taken = self._draws[number]
+        waiting = [number for number in self.queue if number in enabled]
+        for number in sorted(waiting, key=self._avoided.__contains__):
+            is_taken = number in self._taken_if_unfair
             steps = [
                 step
                 for position, event in enabled[number]
@@ -261,14 +275,19 @@ class _Scheduler:
             if steps := [step for step in steps if not step.pruned_by] or steps:
                 self.queue.remove(number)
                 self.queue.append(number)
-                return steps[int(alternative * len(steps))]
+                local = state.locals[model.nodes.index(steps[0].node)]
+                choice = (number, local) if self._is_adversarial else number
+                return steps[int(self._alternatives[choice] * len(steps))]
         return None
 
     def _number(self, position: int, event: Event) -> int:
         action = position, without_rounds(event) if self.model.rounds else event
         if action not in self._numbers:
             self._numbers[action] = number = len(self._numbers)
-            self._draws.append((self.rng.random(), self.rng.random() < self._unfair_share))
+            if self.rng.random() < self._unfair_share:
+                self._taken_if_unfair.add(number)
+            if self._is_adversarial and self.rng.random() < self._avoided_share:
+                self._avoided.add(number)
             self.queue.insert(self.rng.randint(0, number), number)
         return self._numbers[action]
 

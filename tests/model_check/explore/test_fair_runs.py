@@ -11,6 +11,7 @@ from hypothesis.stateful import initialize
 
 from paxiom import (
     Bound,
+    Fairness,
     Faults,
     Model,
     ModelError,
@@ -79,6 +80,43 @@ def test_five_nodes_crash_and_stop(phase: Any, *, resumes: bool) -> None:
     if not resumes:  # shrunk to the crash, the restart, and at most one step of each other node
         assert report.trace
         assert len(report.trace.steps) <= 6
+
+
+@pytest.mark.parametrize("phase", [lambda model: model, with_gst])
+@pytest.mark.parametrize("strength", [Fairness.WEAK, Fairness.STRONG])
+def test_only_weak_fairness_starves_a_timer_that_is_briefly_off(
+    phase: Any, strength: Fairness
+) -> None:
+    class Exiting(Automata):
+        def timers(self, state: str) -> tuple[str, ...]:
+            return {"a": ("timer",), "done": ()}.get(state, ("timer", "exit"))
+
+        def fire(self, state: str, timer: object) -> Step[str]:
+            return to("done") if timer == "exit" else self.on_timer[state]
+
+        def fairness(self, timer: object) -> Fairness:
+            return strength
+
+    circle = Exiting((to("a"),), {"a": to("b"), "b": to("c"), "c": to("d"), "d": to("a")})
+    report = simulate(phase(model_of(circle, ALL_DONE)), walks=200, depth=2)
+
+    assert report.verdict.name == ("VIOLATED" if strength is Fairness.WEAK else "PASSED")
+
+
+@pytest.mark.parametrize(("listening", "verdict"), [("a", "VIOLATED"), ("ab", "PASSED")])
+def test_a_message_starves_only_if_its_receiver_is_sometimes_deaf(
+    listening: str, verdict: str
+) -> None:
+    stops = {(state, "stop"): to("done") for state in listening}
+    protocol = Automata((to("done", n2="stop"), to("b")), {"a": to("b"), "b": to("a")}, stops)
+
+    assert simulate(model_of(protocol, ALL_DONE), walks=200, depth=1).verdict.name == verdict
+
+
+def test_a_livelock_may_need_another_alternative_in_each_state() -> None:
+    forks: Any = {"a": [to("done"), to("z")], "z": [to("a"), to("done")]}
+
+    assert simulate(model_of(Automata((to("a"),), forks), ALL_DONE), walks=200, depth=1).violated
 
 
 def test_an_invariant_after_gst_is_checked() -> None:
