@@ -1,8 +1,11 @@
 """Mutants of membership changes in Raft, and of its recovery after the loss of quorum."""
 
+from dataclasses import replace
+
 from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Step
 from paxiom.impl.quorum import QuorumSystem, majority
-from paxiom.impl.raft import Candidate, Peer, RequestVote, Server
+from paxiom.impl.raft import AppendEntries, Candidate, Peer, RequestVote, Server
 from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.raft.membership import Configuration, Membership
 from paxiom.impl.requests import Nodes
@@ -206,6 +209,18 @@ class FollowsDeadLeader(FullRaft):
 
     def forgets_silent_leader(self, server: Server) -> bool:
         return False
+
+
+@mutant(raft_full, "termination", snapshot_every=3, liveness=True)
+class FollowsOnlyKnownMembers(FullRaft):
+    """A server takes no entries from a leader that its configuration lacks (against OD §4.1)."""
+
+    def on_append_entries(
+        self, server: Server, source: NodeId, append: AppendEntries
+    ) -> Step[Server] | None:
+        if not self.members_of(server).has_voter(source):
+            append = replace(append, entries=())
+        return super().on_append_entries(server, source, append)
 
 
 @mutant(

@@ -2,13 +2,16 @@
 
 from collections.abc import Hashable
 from functools import partial
+from random import Random
 from typing import Any
 
 import pytest
 
-from paxiom import ModelError, Reply, Step, check
+from paxiom import ModelError, NodeId, Reply, Run, Step, check
 from paxiom.impl.raft import Server
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
+from paxiom.impl.requests import ConfChange
+from paxiom.model_check.explore.walks.fair import FairRuns
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.model import Model
@@ -18,6 +21,7 @@ from paxiom.model_check.protocols.raft.extensions.full import raft_full
 from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
+from paxiom.model_check.protocols.raft.mutants.membership import FollowsOnlyKnownMembers
 from support.agreement import both_hold
 from support.mutants import assert_holds
 
@@ -154,3 +158,36 @@ def test_full_raft_refines_the_membership_spec(bounds: dict[str, Any]) -> None:
 @pytest.mark.slow
 def test_full_raft_holds_though_a_server_crashes() -> None:
     assert_holds(raft_full(terms=2, faults=Faults(crashes=1), network=CAPACITY_ONE))
+
+
+class IgnoresUnknownLeader(FullRaft):
+    """Unlike FollowsOnlyKnownMembers it does not respond, so check-quorum deposes the leader."""
+
+    def on_append_entries(self, server: Server, source: Any, append: Any) -> Step[Server] | None:
+        if self.members_of(server).has_voter(source):
+            return super().on_append_entries(server, source, append)
+        return Step(self.follow(server, source)) if append.term == server.term else None
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("protocol", [FullRaft, FollowsOnlyKnownMembers, IgnoresUnknownLeader])
+def test_a_new_voter_succeeds_the_leader_that_added_it(protocol: type[FullRaft]) -> None:
+    run = Run(raft_full(protocol=protocol, liveness=True))
+    run.fire("n1", "ELECTION")
+    for _ in ("pre-vote", "vote", "no-op"):
+        run.deliver("n1", "n2")
+        run.deliver("n2", "n1")
+    run.request("n1", ConfChange(add=frozenset({NodeId("n3")})))
+    for link in ("n1", "n3"), ("n3", "n1"), ("n1", "n3"):
+        run.deliver(*link)
+    run.crash("n1", fault="crash-stop")
+
+    (fair,) = FairRuns(run.model).continuing(run._cursor, Random(0))  # noqa: S311
+
+    assert fair.is_decided == (protocol is FullRaft)
+    assert bool(fair.violation) == (protocol is FollowsOnlyKnownMembers)
+    if protocol is IgnoresUnknownLeader:  # each election adds a no-op, so there is no lasso
+        server = fair.trace.end.locals[2].state.server
+        assert fair.pending == {"termination"}
+        assert server.commit == 1
+        assert server.last_index > 10
