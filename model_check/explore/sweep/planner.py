@@ -66,10 +66,15 @@ class Planner:
             self._enqueue_around(point)
         yield from self.space.by_size()
 
-    def walks(self) -> Iterator[Point]:
+    def walks(self, *, for_fair_runs: bool = False) -> Iterator[Point]:
         """Yield configurations for random walks: random ones, and eventually all."""
+        samples = [*self.space.samples]
+        for at, default in enumerate(self.space.default):
+            # Two integers are often a switch and no bound, and fair runs get few trials.
+            if for_fair_runs and len(self.space.axes[at].numbers) == 2 and default != UNSET:  # noqa: PLR2004
+                samples[at] = [0, 1, default, default]
         for _ in range(DRAWS):
-            yield tuple(map(self._rng.choice, self.space.samples))
+            yield tuple(map(self._rng.choice, samples))
         yield from self.space.by_size()
 
     def seconds(self, point: Point) -> float:

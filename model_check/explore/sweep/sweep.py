@@ -54,6 +54,7 @@ SEARCH_SHARE = 0.1  # the same for any other search
 WALK_SHARE = 0.35  # the fraction of the time that is spent on random walks
 FAIR_RUN_SHARE = 0.6  # the same, with temporal properties
 WALK_SECONDS = 0.6  # the first limit of a trial of walks; it grows with the time already spent
+FAIR_RUN_SECONDS = 1.5  # the same for fair runs, which need many walks to tell what is novel
 SIMULATION_EVERY = 8  # every eighth random-walk trial is a uniform simulation
 MIN_SECONDS = 1.0  # the shortest time limit of a search
 SHRINK_SHARE = 0.25  # additional time for shrinking, as a fraction of the time budget
@@ -253,10 +254,11 @@ class Sweep:
         return Trial(point, self._within_budget(seconds, max_memory))
 
     def _walks(self, max_memory: int | None) -> Iterator[Trial]:
-        method, seconds = Method.SWARM, WALK_SECONDS * (1 + self.seconds / 60)
+        first = FAIR_RUN_SECONDS if self._has_liveness else WALK_SECONDS
+        method, seconds = Method.SWARM, first * (1 + self.seconds / 60)
         if self._seed % SIMULATION_EVERY == SIMULATION_EVERY - 1 and not self._has_liveness:
             method, seconds = Method.SIMULATION, 2 * seconds
-        for point in self._valid(self.planner.walks()):
+        for point in self._valid(self.planner.walks(for_fair_runs=self._has_liveness)):
             model = self.space.valid_model(point)
             if model.has_liveness or not model.rounds:  # uniform walks do not bound their gap
                 self._seed += 1

@@ -13,13 +13,14 @@ from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.result import INTERRUPTED, Verdict, Violation
 from paxiom.model_check.explore.verdict_checks import with_verdict_checks
 from paxiom.model_check.explore.walks.fair import Evidence, FairRun, FairRuns, require_sampled
+from paxiom.model_check.explore.walks.prefixes import Prefixes
 from paxiom.model_check.explore.walks.result import RandomWalkResult, Walks
 from paxiom.model_check.explore.walks.schedule import Schedule
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.trace import Trace
 from paxiom.spec.property import Kind
 
-BRANCH_ONE_IN = 4  # a fair run begins at the last state of a walk, and at one in so many others
+NOVEL_SHARE = 0.75  # of the fair runs; the others begin at the end of a walk, or anywhere in it
 
 
 @with_verdict_checks
@@ -67,6 +68,7 @@ class _Walker:
 
     def _walks(self, rng: Random) -> Iterator[None]:
         """Yield after each walk or, if there are fair runs, after each of those."""
+        prefixes = Prefixes()
         while True:
             walk = Schedule(self.model, Random(rng.random()), self.limits.depth)  # noqa: S311
             cursors = [walk.cursor, *walk]
@@ -76,11 +78,12 @@ class _Walker:
                 self.violation = walk.violation
                 yield
                 continue
-            some = [cursor for cursor in cursors[:-1] if not rng.randrange(BRANCH_ONE_IN)]
-            for cursor in (*some, walk.cursor):
-                for run in self.fair.continuing(cursor, rng):
-                    self._record(run, len(cursor.trace))
-                    yield
+            prefixes.add(cursors)
+            novel = prefixes.pop() if rng.random() < NOVEL_SHARE else None
+            cursor = novel or rng.choice((walk.cursor, rng.choice(cursors)))
+            for run in self.fair.continuing(cursor, rng):
+                self._record(run, len(cursor.trace))
+                yield
 
     def _record(self, run: FairRun, shared: int) -> None:
         """Count a fair run, whose first ``shared`` steps are those of its walk."""

@@ -73,3 +73,13 @@ def test_five_nodes_come_before_the_expensive_configurations() -> None:
         planner.searched(point, seconds, is_exhausted=True, is_active=True)
 
     assert spent < 20
+
+
+@pytest.mark.parametrize("for_fair_runs", [False, True])
+def test_only_fair_runs_prefer_the_default_of_two_integers(*, for_fair_runs: bool) -> None:
+    def switched(every: Annotated[int, Vary(1, 2)] = 1) -> Model:
+        raise NotImplementedError
+
+    points = [*Planner(Space(switched)).walks(for_fair_runs=for_fair_runs)]
+
+    assert (points.count((0,)) > points.count((1,))) == for_fair_runs
