@@ -21,6 +21,7 @@ from typing import NamedTuple
 
 import hypothesis
 from held_out import HELD_OUT
+from held_out_liveness import HELD_OUT_LIVENESS
 
 from paxiom import Model, ModelError, Violated, protocols
 from paxiom.model_check.explore.check import search
@@ -48,7 +49,11 @@ MISCONFIGURED = {
     "hotstuff.TooFewSignatures": "quorum",
 }
 CORE_MODELS = (protocols.paxos, protocols.multi_paxos, protocols.raft, protocols.zab, protocols.vr)
-MUTANTS = {f"{x.model_name}.{x.protocol.__name__}": x for x in all_mutants() if x.violates}
+MUTANTS = {
+    f"{x.model_name}.{x.protocol.__name__}": x
+    for x in (*all_mutants(), *HELD_OUT_LIVENESS)
+    if x.violates
+}
 # Written without reading or running the sweep, and first swept once its design was final.
 NEW = [
     "paxos.ProposesOnEveryPromise",
@@ -68,6 +73,7 @@ NEW = [
     "pbft.ExecutesOncePrepared",
 ]
 EARLIER = [name for name, each in MUTANTS.items() if each in HELD_OUT]  # and an older design
+NEW_LIVENESS = [name for name, each in MUTANTS.items() if each in HELD_OUT_LIVENESS]
 LIVENESS = [name for name, each in MUTANTS.items() if each.arguments.get("liveness")]
 CORE = [
     name
@@ -75,7 +81,14 @@ CORE = [
     if each.model in CORE_MODELS and name not in (*MISCONFIGURED, *NEW, *EARLIER, *LIVENESS)
 ]
 REST = [name for name in MUTANTS if name not in (*CORE, *NEW, *EARLIER, *LIVENESS)]
-GROUPS = {"core": CORE, "liveness": LIVENESS, "rest": REST, "new": NEW, "earlier": EARLIER}
+GROUPS = {
+    "core": CORE,
+    "liveness": [name for name in LIVENESS if name not in NEW_LIVENESS],
+    "new-liveness": NEW_LIVENESS,
+    "rest": REST,
+    "new": NEW,
+    "earlier": EARLIER,
+}
 
 Function = partial[Model]
 
