@@ -300,7 +300,23 @@ def _require_own_modules(file: Path, root: Path, name: str) -> None:
                 ) from None
             if own not in seen:
                 seen.add(own)
+                _reject_bare_siblings(Path(own), root)
                 pending += _imports_of(Path(own), root)
+
+
+def _reject_bare_siblings(file: Path, root: Path) -> None:
+    """Refuse a file in a package that imports a module beside it as if there were no package."""
+    packages = file.parent.relative_to(root).parts
+    tops = {name.partition(".")[0] for name in _imports_of(file, root)}
+    for top in sorted(tops - {*sys.stdlib_module_names, *packages, file.stem}):
+        beside = _origins(top, [str(file.parent)], {}).get(top)
+        actual = _origins(top, sys.path, sys.modules).get(top, "")
+        is_library = actual.startswith(tuple(INSTALLED))
+        if packages and beside and not (is_library or _is_same_file(actual, Path(beside))):
+            raise UserError(
+                f"{file} is in a package, so {top!r} does not mean {beside}: write "
+                f"'from . import {top}', or rename that file"
+            ) from None
 
 
 def _imports_of(file: Path, root: Path) -> list[str]:

@@ -86,6 +86,20 @@ def test_a_module_of_another_project_is_refused(files: dict[str, str]) -> None:
         import_file(project("new", files))
 
 
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"pkg/m.py": "import wire", "wire.py": ""},
+        {"pkg/m.py": "from . import a", "pkg/a.py": "from wire import *", "wire.py": ""},
+        {"pkg/m.py": "import wire"},
+    ],
+    ids=["another module", "transitive", "no module"],
+)
+def test_a_bare_import_of_a_sibling_in_a_package_is_refused(files: dict[str, str]) -> None:
+    with pytest.raises(UserError, match=r"write 'from \. import wire'"):
+        import_file(project("new", files | {"pkg/__init__.py": "", "pkg/wire.py": ""}))
+
+
 def test_a_sibling_that_the_standard_library_hides_is_refused() -> None:
     with pytest.raises(UserError, match=r"needs .*new/queue\.py"):
         import_file(project("new", {"m.py": "import queue", "queue.py": ""}))
