@@ -155,7 +155,9 @@ class Tally:
         is_any_decided = self.fair_runs - self.undecided_runs
         points = self.pending if is_any_decided else self.pending.union(+self.undecided_runs)
         for point in sorted(points, key=lambda at: (sum(at), at)):
-            if not any(self.space.includes(each, point) for each in self.exhausted):
+            protocols = self.models[point].protocols  # more nodes, say, are no higher bound
+            same = (at for at in self.exhausted if self.models[at].protocols == protocols)
+            if not any(self.space.includes(each, point) for each in same):
                 return point
         return None
 

@@ -26,10 +26,11 @@ from paxiom import Bound, Faults, Model, Protocol, Step, Subject, Vary, after_gs
 class Countdown(Protocol):
     """It stops at 0. After a restart, it first counts up to 5."""
     nodes: tuple = ("n1",)
+    last: int = 5
     def start(self, node): return Step(-2)
     def recover(self, node, record): return Step(1)
     def timers(self, count): return ("tick",) if count else ()
-    def fire(self, count, timer): return Step(0 if count == 5 else count + 1)
+    def fire(self, count, timer): return Step(0 if count == self.last else count + 1)
 
 @eventually(Subject.NODE)
 def stops(count): return count == 0
@@ -89,6 +90,17 @@ def test_only_an_exhausted_configuration_that_includes_a_pending_run_excuses_it(
     assert not passes_after("--top 5", search)
     assert not passes_after("--crashes 1 --top 5", weighted_walks, walks)
     assert passes_after("--crashes 1 --top 5", search)
+
+
+@pytest.mark.parametrize(
+    "protocol", ["Countdown(last=10 - top)", "Countdown(tuple('abc'[:top - 2]))"]
+)
+def test_a_higher_value_that_changes_the_protocol_excuses_nothing(
+    paxiom: Run, protocol: str
+) -> None:
+    source = COUNTDOWN.replace("Countdown()", protocol)
+
+    assert paxiom("check", str(write("other.py", source)), "--sweep", "--workers=1").code == 3
 
 
 def test_a_stateful_test_warns_and_saves_the_run(model: Any, paxiom: Run) -> None:
