@@ -106,6 +106,11 @@ def test_a_lasso_names_the_step_that_resets_a_timer() -> None:
     assert "weakly fair, reset at step 2" in str(report)
 
 
+@pytest.mark.parametrize("handlers", [RELAYS, POLLS])
+def test_a_lasso_also_lists_a_timer_that_is_never_due(handlers: Handlers) -> None:
+    assert "weakly fair, reset at step" in str(check(claim(Timed(handlers), Kind.EVENTUALLY)))
+
+
 def test_a_timer_that_is_cancelled_and_set_again_has_had_its_turn() -> None:
     handlers = RESCUE | {
         ("n1", "election"): to("n1", n2="pause"),

@@ -19,7 +19,12 @@ from paxiom.model_check.explore.result import Verdict, Violation
 from paxiom.model_check.model.environment import BYZANTINE
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.semantics.declarations import ClientRequest, Fire, Recover
-from paxiom.model_check.semantics.fairness import fairness, is_being_reset, is_progress
+from paxiom.model_check.semantics.fairness import (
+    fairness,
+    is_being_reset,
+    is_progress,
+    postponed_steps,
+)
 from paxiom.model_check.semantics.global_state import GlobalState, Transition
 from paxiom.model_check.semantics.trace import Trace, gst_suffix
 from paxiom.spec.property import Kind, Property
@@ -125,7 +130,15 @@ def _constraints(model: Model, trace: Trace) -> Iterator[FairnessConstraint]:
         for action, step in _enabled(states, state).items()
         if isinstance(step.event, Fire)
     }
+    reset_timers = {  # a node that expects its heartbeats never enables these
+        fairness_action(model, step): step
+        for state in cycle_states
+        for step in postponed_steps(model, state)
+        if not step.outcome.fault
+        if any(is_being_reset(model, each, step.node, step.event) for each in cycle_states)
+    }
     for action, step in {
+        **reset_timers,
         **stem_timers,
         **{k: s for each in enabled for k, s in each.items()},
     }.items():
