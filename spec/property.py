@@ -22,7 +22,7 @@ class Kind(Enum):
     STEP = "step"  # action property
     REACHABLE = "reachable"  # EF P
 
-    # Temporal properties, which are checked on the complete state graph.
+    # Temporal properties, which are checked on the state graph.
     EVENTUALLY = "eventually"  # <>P
     ALWAYS_EVENTUALLY = "always eventually"  # []<>P
     EVENTUALLY_ALWAYS = "eventually always"  # <>[]P
@@ -32,7 +32,7 @@ class Kind(Enum):
 
     @property
     def is_temporal(self) -> bool:
-        """Whether this property is checked on the complete state graph, after the search."""
+        """Whether this property is checked on the state graph."""
         return self not in (Kind.ALWAYS, Kind.STEP, Kind.REACHABLE)
 
     @property

@@ -31,7 +31,7 @@ from support.raft_rules import assert_reads_are_confirmed
 NODES = node_ids(5)
 SEEDS, CHANGES = range(20), 8
 WRITERS = 4  # besides these clients, one checks progress and two read
-POLL, PATIENCE = 0.02, 60.0  # simulated seconds
+POLL, TIMEOUT = 0.02, 60.0  # simulated seconds
 
 
 class WatchedMachine(Machine):
@@ -117,12 +117,12 @@ class Interrupting(Simulator):
     def require_progress(self) -> None:
         for operation in (Put("x", str(self.world.now)), Get("x")):
             number = len(self.recorder.times)
-            self.call(0, operation, PATIENCE)
+            self.call(0, operation, TIMEOUT)
             self.wait_until(partial(self.is_free, 0))
             assert self.recorder.calls[number].result, "progress"
 
     def wait_until(self, condition: Callable[[], bool]) -> None:
-        deadline = self.world.now + PATIENCE
+        deadline = self.world.now + TIMEOUT
         while not condition():
             self.world.run(POLL)
             if self.failures:

@@ -24,7 +24,7 @@ from support.live.cluster import PRELUDE
 from support.running import free_addresses
 
 N1, N2, N3, N4 = NODES = node_ids(4)
-PATIENCE = 300  # seconds for the whole test
+TIMEOUT = 300  # seconds for the whole test
 PAUSE = 0.02  # seconds between two calls of a client
 
 
@@ -36,7 +36,7 @@ class Clients:
         self.reads = Counter[str]()  # by the address that served them
 
     async def run(self, node: NodeId) -> None:
-        async with connect(KeyValueStore, self.addresses[node], timeout=PATIENCE) as client:
+        async with connect(KeyValueStore, self.addresses[node], timeout=TIMEOUT) as client:
             core = client.channel(0).core
             for number in count():
                 operation = Get("x") if number % 2 else Put("x", f"{node} {number}")
@@ -58,7 +58,7 @@ def replace_member(addresses: dict[NodeId, str], cwd: Path) -> None:
     """Replace n1 by n4. If nodes are slow to respond, the leader refuses to begin."""
     command = f"cluster member replace {N1} {N4}={addresses[N4]} --endpoints {addresses[N2]}"
     for _ in range(10):
-        ran = spawn(*command.split(), "--timeout", str(PATIENCE), cwd=cwd)
+        ran = spawn(*command.split(), "--timeout", str(TIMEOUT), cwd=cwd)
         if "would lose its quorum" not in ran.err:
             assert ran.code == 0, ran.err
             return
@@ -78,7 +78,7 @@ def test_the_history_is_linearizable_if_the_leader_dies_during_a_replacement(
     clients = Clients(addresses)
 
     async def scenario() -> None:
-        async with asyncio.timeout(PATIENCE), asyncio.TaskGroup() as group:
+        async with asyncio.timeout(TIMEOUT), asyncio.TaskGroup() as group:
             tasks = [group.create_task(clients.run(node)) for node in NODES]
             await clients.wait_for_reads(N1, N2, N3)
             joiner.start(N4)
@@ -87,7 +87,7 @@ def test_the_history_is_linearizable_if_the_leader_dies_during_a_replacement(
             assert founders.running[killed].wait() == -signal.SIGKILL
             founders.start(killed)
             await clients.wait_for_reads(N2, N3, N4)
-            async with connect(KeyValueStore, addresses[N4], timeout=PATIENCE) as client:
+            async with connect(KeyValueStore, addresses[N4], timeout=TIMEOUT) as client:
                 assert {*await client.status()} == {N2, N3, N4}
             for task in tasks:
                 task.cancel()
