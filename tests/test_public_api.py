@@ -63,7 +63,7 @@ def test_each_property_decorator_has_its_own_help() -> None:
 
     assert "Declare an invariant" in always
     assert "Declare an invariant" not in leads_to
-    assert "leads_to(subject, role, after)" in leads_to
+    assert "leads_to(subject, role, after, explain)" in leads_to
 
 
 def test_a_property_decorator_takes_only_its_own_options() -> None:

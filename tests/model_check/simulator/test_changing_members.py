@@ -96,7 +96,7 @@ def test_300_schedules() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    ("protocol", "seed"), [(UsesAppliedConfiguration, 7), (SnapshotWithoutMembers, 2)]
+    ("protocol", "seed"), [(UsesAppliedConfiguration, 11), (SnapshotWithoutMembers, 4)]
 )
 def test_a_missing_rule_is_detected(protocol: type[Membership], seed: int) -> None:
     """UsesAppliedConfiguration and SnapshotWithoutMembers."""

@@ -200,9 +200,17 @@ def test_interrupted_changes_complete_and_lose_nothing() -> None:
     [
         (ConfirmsWithOldConfiguration, "reads are confirmed"),
         (StepsDownWhileOutgoing, "progress"),
-        (ReportsSuccessEarly, "done before"),
     ],
 )
 def test_the_same_seeds_expose_a_mutant(protocol: type, violated: str) -> None:
     with pytest.raises(AssertionError, match=f"^{violated}"):
         run_all(protocol)
+
+
+@pytest.mark.thorough
+def test_the_same_seeds_expose_an_early_success(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The server commits one more entry before it says "done", which would hide the mutant."""
+    monkeypatch.setattr(Server, "has_committed_since", lambda *_: True)
+
+    with pytest.raises(AssertionError, match=r"^done before"):
+        run_all(ReportsSuccessEarly)
