@@ -83,7 +83,7 @@ def check(model: Model) -> tuple[int, str | None, list[str]]:
 def initial_state(model: Model) -> State:
     """Start every node."""
     nodes = frozendict({node: Node() for node in model.protocol.nodes})
-    state = State(nodes, frozendict(), model.monitor.initial(), model.faults.crashes)
+    state = State(nodes, frozendict(), model.monitor.initial(), int(model.faults.crashes))
     for node in nodes:
         state = execute(model, state, node, single(model.protocol.start(node)))
     return state
@@ -93,9 +93,9 @@ def successors(model: Model, state: State) -> Iterator[tuple[NodeId, str, State]
     """Yield the edges that leave a state. A step completes, or a crash cuts it short."""
     for node in state.nodes:
         for action, before, response in events(model, state, node):
-            if step := single(response):
-                if all(bound.within(step.state) for bound in model.bounds):
-                    yield node, action, execute(model, before, node, step)
+            step = single(response)
+            if step and all(bound.within(step.state) for bound in model.bounds):
+                yield node, action, execute(model, before, node, step)
                 if state.crashes:
                     for done in partial_effects(step.effects):
                         yield node, f"{action}, crashes midway", crash(model, before, node, done)
@@ -217,6 +217,7 @@ def require_supported(model: Model) -> None:
         require(not (prop.kind.is_temporal or prop.subject.reads_messages), f"property {prop.name}")
     require(model.network.delivery in (Delivery.ONCE, Delivery.DUPLICATING), "ordered delivery")
     require(getattr(model.requests, "per_node", not model.requests), "several or endless workloads")
+    require(model.faults.crashes != "unlimited", "unlimited crashes")
     require(not model.monitor.watches_states, "a monitor that watches states")
 
 

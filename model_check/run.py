@@ -13,7 +13,7 @@ from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.liveness.lasso import check_lasso
 from paxiom.model_check.explore.rerun import TraceMismatchError, violation_at
 from paxiom.model_check.explore.result import Verdict, Violation
-from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Fault, Status
+from paxiom.model_check.model.environment import BYZANTINE, CRASH, FAULTS, Fault, Status
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import Model, kind_name
@@ -24,7 +24,7 @@ from paxiom.model_check.report.layout import count
 from paxiom.model_check.report.replay import violation_report
 from paxiom.model_check.report.report import Report
 from paxiom.model_check.report.trace import files
-from paxiom.model_check.report.trace.calls import CRASH, OPTIONS, call_of
+from paxiom.model_check.report.trace.calls import OPTIONS, call_of
 from paxiom.model_check.report.trace.format import TraceDocument
 from paxiom.model_check.report.trace.recording import behaviour_document, record
 from paxiom.model_check.report.trace.replay import as_recorded, rerun_exactly
@@ -184,7 +184,7 @@ class Run:
         by_command = _matching(command, lambda event: event.command)
         self._choose(node, events.ClientRequest, choice, by_command)
 
-    def crash(self, node: str, /, *, fault: str = CRASH) -> None:
+    def crash(self, node: str, /, *, fault: str = CRASH.label) -> None:
         """Crash a node between two steps; see :class:`Choice` for ``fault``."""
         __tracebackhide__ = True
         self._choose(node, events.Fail, {"fault": fault})
@@ -524,7 +524,7 @@ def _matching(pattern: object, value_of: Callable[[Any], Hashable]) -> Filter:
 
 def _fault_of(kind: type, choice: Mapping[str, Any]) -> Fault | None:
     """Return the fault with which a step ends, given the class of its event and its Choice."""
-    label, labels = choice.get("fault", CRASH), [each.label for each in FAULTS]
+    label, labels = choice.get("fault", CRASH.label), [each.label for each in FAULTS]
     if label not in labels:
         raise StepError(f"there is no fault {label!r}; choose from {', '.join(labels)}")
     is_faulty = kind is events.Fail or not {"crash_after", "sent_to", "fault"}.isdisjoint(choice)

@@ -6,7 +6,7 @@ A verdict holds only under these assumptions, so every result prints them.
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field, fields
 from enum import Enum
-from typing import Any, TypeGuard
+from typing import Any, Final, Literal, TypeGuard
 
 from paxiom.impl.names import Label, NodeId
 from paxiom.model_check.model.errors import ModelError, not_a_tuple, require_counts
@@ -164,7 +164,10 @@ class Faults:
     A crash may occur between steps, or before any effect of a step.
 
     Attributes:
-        crashes: Crash-recovery faults. The node may restart from its last :class:`Persist`.
+        crashes: Crash-recovery faults. The node may restart from its last :class:`Persist`. With
+            ``"unlimited"``, any number may occur, which on a duplicating network is often faster
+            to check than one. That rules out ``Network(resets=...)``, and temporal properties
+            other than those of :func:`after_gst`.
         crash_stops: Crash-stop faults. The node never restarts.
         disk_losses: Crashes that also erase stable storage. The node may restart.
         byzantine: Nodes that are Byzantine from the start. Requires a :class:`ByzantineProtocol`
@@ -176,7 +179,7 @@ class Faults:
     """
 
     # The limits are the only list of fault kinds: FAULTS is derived from them.
-    crashes: int = _kind("crash", "crashes", Status.DOWN, keeps_disk=True)
+    crashes: int | Literal["unlimited"] = _kind("crash", "crashes", Status.DOWN, keeps_disk=True)
     crash_stops: int = _kind("crash-stop", "crashes permanently", Status.STOPPED)
     disk_losses: int = _kind("disk loss", "crashes and loses its disk", Status.DOWN)
     byzantine: int = _kind("Byzantine fault", "is Byzantine from the start", Status.BYZANTINE)
@@ -184,22 +187,44 @@ class Faults:
 
     def __post_init__(self) -> None:
         """Validate the limits."""
-        require_counts("Faults", 0, **{each.plural: getattr(self, each.plural) for each in FAULTS})
+        counts = {each.plural: getattr(self, each.plural) for each in FAULTS}
+        if self.has_unlimited_crashes:
+            del counts[CRASH.plural]
+        elif not isinstance(self.crashes, int):
+            problem = f"crashes must be a number or {UNLIMITED!r}, not {self.crashes!r}"
+            raise ModelError(f"Faults: {problem}")
+        require_counts("Faults", 0, **counts)
         if self.nodes is not None:
             _require_nodes("Faults", self.nodes)
 
     @property
+    def has_unlimited_crashes(self) -> bool:
+        """Whether ``crashes`` is "unlimited"."""
+        return self.crashes == UNLIMITED
+
+    @property
+    def kinds(self) -> tuple[Fault, ...]:
+        """The kinds of fault that may occur."""
+        return tuple(each for each in FAULTS if getattr(self, each.plural))
+
+    @property
     def limits(self) -> dict[Fault, int]:
-        """The nonzero limits, by kind of fault."""
-        return {each: limit for each in FAULTS if (limit := getattr(self, each.plural))}
+        """The limit on each kind of fault that may occur, except for unlimited crashes."""
+        return {each: getattr(self, each.plural) for each in self.kinds if self.cost(each)}
+
+    def cost(self, fault: Fault) -> tuple[Fault, ...]:
+        """Return the budget operations of a fault: none for an unlimited crash."""
+        return () if fault == CRASH and self.has_unlimited_crashes else (fault,)
 
     @property
     def allow_recovery(self) -> bool:
         """Whether a node may crash and restart."""
-        return any(each.status is Status.DOWN for each in self.limits)
+        return any(each.status is Status.DOWN for each in self.kinds)
 
 
+UNLIMITED: Final = "unlimited"
 FAULTS = tuple(Fault(each.name, *each.metadata["kind"]) for each in fields(Faults) if each.metadata)
+(CRASH,) = (each for each in FAULTS if each.keeps_disk)
 (BYZANTINE,) = (each for each in FAULTS if each.status is Status.BYZANTINE)
 
 

@@ -80,7 +80,7 @@ class Option:
     field: str | None = None
     record: Any = None
     is_default_computed: bool = False
-    literals: tuple[str, ...] = ()  # the values of a Literal
+    literals: tuple[str, ...] = ()  # the values of a Literal, which an int may have besides
 
     def __hash__(self) -> int:
         return hash((self.parameter, self.field))  # ``record`` need not be hashable
@@ -93,7 +93,7 @@ class Option:
         """The values of an enum or a Literal, by their spelling; empty for any other type."""
         if issubclass(self.kind, Enum):
             return {str(member.value): member for member in self.kind}
-        return {each: each for each in self.literals}
+        return {each: each for each in self.literals} if self.kind is str else {}
 
     def is_spelled(self, name: str) -> bool:
         """Whether ``--name`` sets this option."""
@@ -104,7 +104,7 @@ class Option:
         """Describe the option: its name, the values that it accepts and its default."""
         if self.kind is bool:
             return f"{self} / --no-{self.name}" if self.default in (True, None) else str(self)
-        metavar = "|".join(self.choices) or self.kind.__name__.upper()
+        metavar = "|".join(self.choices or (self.kind.__name__.upper(), *self.literals))
         if self.default is REQUIRED:
             return f"{self} {metavar} (required)"
         default = self.default.value if isinstance(self.default, Enum) else self.default
@@ -118,6 +118,8 @@ class Option:
             return self.nullable
         if self.choices:
             return value in self.choices.values()
+        if value in self.literals:
+            return True
         return type(value) is self.kind or (self.kind is float and type(value) is int)
 
     def convert(self, text: str) -> object:
@@ -128,10 +130,13 @@ class Option:
             if text.lower() in members:
                 return members[text.lower()]
             raise UserError(f"{self} must be one of {', '.join(members)}, not {text!r}")
+        if text in self.literals:
+            return text
         try:
             return BOOLEANS[text.lower()] if self.kind is bool else self.kind(text)
         except (KeyError, ValueError):
-            raise UserError(f"{self} takes {TYPE_DESCRIPTIONS[self.kind]}, not {text!r}") from None
+            expected = " or ".join([TYPE_DESCRIPTIONS[self.kind], *map(repr, self.literals)])
+            raise UserError(f"{self} takes {expected}, not {text!r}") from None
 
 
 # --- from a signature --------------------------------------------------------------------------
@@ -209,14 +214,23 @@ def _option_type(hint: object, default: object) -> tuple[type | None, bool, tupl
     if get_origin(hint) in (Union, UnionType):
         parts = [part for part in get_args(hint) if part is not NoneType]
         nullable = len(parts) < len(get_args(hint))
+        match parts:
+            case [number, words] if number is int and _literals(words):
+                return int, nullable, _literals(words)
         hint = parts[0] if len(parts) == 1 else None
     hint = getattr(hint, "__supertype__", hint)  # a NewType, such as Round
-    if get_origin(hint) is Literal and all(isinstance(each, str) for each in get_args(hint)):
-        return str, nullable, get_args(hint)
+    if literals := _literals(hint):
+        return str, nullable, literals
     if not isinstance(hint, type) or get_origin(hint):
         return None, nullable, ()
     is_supported = hint in TYPE_DESCRIPTIONS or issubclass(hint, Enum) or is_dataclass(hint)
     return (hint if is_supported else None), nullable, ()
+
+
+def _literals(hint: object) -> tuple[str, ...]:
+    """Return the values of a Literal of strings, or () for any other type."""
+    values = get_args(hint) if get_origin(hint) is Literal else ()
+    return values if all(isinstance(each, str) for each in values) else ()
 
 
 # --- from the command line ---------------------------------------------------------------------

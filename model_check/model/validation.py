@@ -192,7 +192,24 @@ def _names(model: "Model") -> Iterator[str]:
         yield f"two properties have the same name: {names}"
 
 
+def _unlimited_crashes(model: "Model") -> Iterator[str]:
+    if model.synchrony:
+        yield "crashes cannot be unlimited after GST: remove faults= from after_gst()"
+    if temporal := model.temporal_properties:
+        yield (
+            f"{temporal[0].name!r} is a temporal property, which assumes that crashes end: "
+            "limit their number, or check the property in after_gst()"
+        )
+    if model.network.resets is not None:
+        yield (
+            "each crash leaves broken connections, so unlimited crashes would give infinitely "
+            "many states: limit their number, or remove Network(resets=...)"
+        )
+
+
 def _faults(model: "Model") -> Iterator[str]:
+    if model.faults.has_unlimited_crashes:
+        yield from _unlimited_crashes(model)
     if model.faults.allow_recovery and (name := _lacking(model, model.fallible, "recover")):
         confine = ": define it, or confine the faults with Faults(nodes=...)" if model.roles else ""
         yield f"it allows crashes, but {name} does not define recover(node, record){confine}"

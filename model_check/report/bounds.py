@@ -1,10 +1,10 @@
 """The rows that state the environment, the bounds and the assumptions of a search."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from paxiom.model_check.explore.result import DIRECT, Result
 from paxiom.model_check.explore.sweep.result import SweepSummary
-from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Delivery
+from paxiom.model_check.model.environment import BYZANTINE, CRASH, FAULTS, UNLIMITED, Delivery
 from paxiom.model_check.model.json_values import Json, short
 from paxiom.model_check.model.options import spelling
 from paxiom.model_check.report.layout import count
@@ -136,15 +136,15 @@ def _network(network: NetworkSummary) -> str:
     return f"{delivery}, {lost} lost{senders}{partitions}{kept}"
 
 
-def _faults(faults: dict[str, int]) -> str:
-    allowed = {each: limit for each in FAULTS if (limit := faults.get(each.plural, 0))}
-    byzantine = allowed.pop(BYZANTINE, 0)
+def _faults(faults: Mapping[str, int | str]) -> str:
+    limits = {each: n for each in FAULTS if (n := faults.get(each.plural)) and isinstance(n, int)}
+    byzantine = limits.pop(BYZANTINE, 0)
     covered = "sending only replays and the messages that the protocol lists"
     parts = [f"up to {count(byzantine, 'Byzantine node')}, {covered}"] if byzantine else []
-    if allowed:
-        limits = (
-            count(limit, each.label, each.plural.replace("_", " "))
-            for each, limit in allowed.items()
-        )
-        parts.append(f"up to {', '.join(limits)}, between steps or between two effects of a step")
+    benign = ["unlimited crashes"] if faults.get(CRASH.plural) == UNLIMITED else []
+    if limits:
+        counts = (count(n, each.label, each.plural.replace("_", " ")) for each, n in limits.items())
+        benign.append(f"up to {', '.join(counts)}")
+    if benign:
+        parts.append(f"{' and '.join(benign)}, between steps or between two effects of a step")
     return "; ".join(parts) or "none"

@@ -65,7 +65,7 @@ def _fairness(model: Model, timers: Mapping[str, Fairness] | None) -> Iterator[s
             to = f" to {' and '.join(phase.select(workload.nodes))}" if phase.workloads[1:] else ""
             (weak if repeated else unfair).append(f"client requests{to}")
         optional = {
-            "faults": phase.faults.limits,
+            "faults": phase.faults.kinds,
             "message loss": phase.network.lossy,
             "connection resets": phase.network.resets,
             "duplicates": phase.tracks_optional,
@@ -134,7 +134,7 @@ def _exempt(model: Model) -> Iterator[str]:
         for prop in model.all_properties
         if prop.kind.is_temporal and prop.subject in per_node
     ]
-    if names and model.faults.limits:
+    if names and model.faults.kinds:
         yield f"nodes that stay down or are Byzantine need not satisfy {', '.join(names)}"
 
 
@@ -159,7 +159,7 @@ def _after_gst(model: Model) -> Iterator[str]:
     after = model.after_gst
     if not after:
         return
-    if not (after.faults.limits or after.network.lossy):
+    if not (after.faults.kinds or after.network.lossy):
         yield "no faults or loss"
     if partitioned := ", ".join(f"{a}-{b}" for a, b in after.network.partitioned):
         yield f"broken links: {partitioned}"
@@ -188,7 +188,7 @@ def _name(rule: object) -> str:
 
 
 def _undeliverable(model: Model, after: Model) -> Iterator[str]:
-    can_fail = model.faults.limits or after.faults.limits
+    can_fail = model.faults.kinds or after.faults.kinds
     if after.network.delivery is Delivery.FIFO:
         if after.backlog is not None and after.fair_restarts:
             yield f"a node restarts once its backlog exceeds {after.backlog}"

@@ -69,6 +69,7 @@ from paxiom.model_check.semantics.purity.calls import (
     MAX_ALTERNATIVES,
     Alternatives,
     Invocation,
+    UserCodeError,
     call_pure,
     call_user_code,
     checked_step,
@@ -125,7 +126,7 @@ def local_events(model: Model, local: LocalState) -> Iterator[Event]:
     workloads = (model.requests_at[node] for node in nodes if node in model.requests_at)
     yield from map(ClientRequest, dict.fromkeys(c for each in workloads for c in each.commands))
     if any(node in model.fallible for node in nodes):
-        yield from (Fail(fault.label) for fault in model.faults.limits)
+        yield from (Fail(fault.label) for fault in model.faults.kinds)
 
 
 def _timers(model: Model, local: LocalState) -> Iterable[Hashable]:
@@ -251,7 +252,7 @@ def _node_outcomes(
                 yield Outcome(
                     name,
                     _state_after_fault(fault, local.disk, local.role),
-                    budget_ops=(fault,),
+                    budget_ops=model.faults.cost(fault),
                     fault=fault,
                 )
             elif is_in_initial_state(model, node, local):
@@ -453,6 +454,14 @@ def violated_bound(model: Model, local: LocalState) -> str | None:
     return cache[key][1]
 
 
+def exceeded_bound(model: Model, local: LocalState) -> str | None:
+    """Like :func:`violated_bound`, for a state that may be unreachable: None if a bound raises."""
+    try:
+        return violated_bound(model, local)
+    except UserCodeError:
+        return None
+
+
 # --- adapters ----------------------------------------------------------------------------------
 
 
@@ -585,9 +594,11 @@ def _take(
     if model.monitor.watches_states and is_adapted(model, local):
         watched += _newly_observed(model, node, local, up)
     yield Outcome(call.action, up, sent, seen + watched, call.budget_ops, effects)
-    if call.action == "start" or node not in model.fallible:
+    if call.action == "start" or not model.faults.kinds or node not in model.fallible:
         return
-    for fault in model.faults.limits:
+    if exceeded_bound(model, up):  # no bound could see the node once it has crashed
+        return
+    for fault in model.faults.kinds:
         if fault == BYZANTINE:
             continue
         distinct = set()
@@ -601,7 +612,7 @@ def _take(
                     _state_after_fault(fault, disk, local.role),
                     sent,
                     seen + watched,
-                    (*call.budget_ops, fault),
+                    (*call.budget_ops, *model.faults.cost(fault)),
                     executed,
                     fault,
                 )
@@ -686,7 +697,7 @@ def _without_send_order(model: Model, node: NodeId, step: object) -> object:
     """Normalize a step by dropping the order of messages wherever it is unobservable."""
     if not (isinstance(step, Step) and isinstance(step.effects, tuple)):
         return step
-    has_interrupting_faults = model.faults.limits.keys() - {BYZANTINE}
+    has_interrupting_faults = set(model.faults.kinds) - {BYZANTINE}
     order_matters = (
         has_interrupting_faults or model.rounds or model.network.delivery is Delivery.FIFO
     )

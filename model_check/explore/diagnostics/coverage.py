@@ -225,7 +225,7 @@ def _advice(model: Model, result: Result) -> str:
         Status.STOPPED: model.network.resets is not None,  # otherwise it looks like a slow node
         Status.BYZANTINE: any(isinstance(each, ByzantineProtocol) for each in model.protocols),
     }
-    faults = (x for x in FAULTS if x not in model.faults.limits and is_possible[x.status])
+    faults = (x for x in FAULTS if x not in model.faults.kinds and is_possible[x.status])
     flags = ", ".join(f"--{spelling(fault.plural)}" for fault in faults)
     off = [*model._off, *(ENABLED_BY[x] for x in _unused_handlers(model) if x in ENABLED_BY)]
     ways = [f"raise the bounds ({', '.join(result.pruned)})"] if result.pruned else []

@@ -33,7 +33,7 @@ def gaps_in(model: Model, result: Result) -> Iterator[Gap]:
     yield Gap("there is no property to check: only exceptions in handlers were checked", is_empty)
     yield from (Gap(warning, is_open=True) for warning in model._warnings)
     actions = result.actions
-    for fault in model.faults.limits:
+    for fault in model.faults.kinds:
         happened = fault.label in actions or any(at.endswith(f", {fault.label}") for at in actions)
         kind = fault.plural.replace("_", " ")
         yield Gap(f"{kind} are allowed, but none ever happened", not happened)

@@ -302,7 +302,7 @@ def _differences(model: Model, nodes: Sequence[NodeId]) -> Iterable[str]:
     aspects: dict[str, Callable[[NodeId], object]] = {
         "they have different roles": model.role_of.get,
         "only one is in Faults(nodes=...)": lambda node: (
-            model.faults.limits and node in model.fallible
+            model.faults.kinds and node in model.fallible
         ),
         "they receive different numbers of requests": lambda node: limits.get(node, 0),
     }

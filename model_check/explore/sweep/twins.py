@@ -34,7 +34,7 @@ class Twins:
     def _digest_of(self, point: Point) -> Hashable:
         model = self.space.model(point)
         if model and not adapters(model):  # a harness may configure its library by patching it
-            faults = model.faults if model.faults.limits else Faults()
+            faults = model.faults if model.faults.kinds else Faults()
             with suppress(Exception):  # pickling fails in many ways
                 return sha256(pickled(replace(model, faults=faults))).digest()
         return point

@@ -230,7 +230,8 @@ class Schedule:
         for fault in FAULTS:
             probability = self._weight(fault.label) * BACKOFF ** self.moves[fault.label]
             if fault != BYZANTINE and self.rng.random() < probability:
-                return fault if self.cursor.state.budgets.spend((fault,)) else None
+                cost = self.model.faults.cost(fault)
+                return fault if self.cursor.state.budgets.spend(cost) else None
         return None
 
     def _fail(self, index: int, event: Event, fault: Fault) -> bool:

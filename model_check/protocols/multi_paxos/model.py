@@ -187,17 +187,10 @@ class MultiPaxosModel(ProtocolModel):
         if not self.refinement:
             return model
         assert isinstance(model.protocol, MultiPaxos)
-        # As in Paxos, each fault may let a node exceed the bounds by one ballot and one slot.
-        fault_count = sum(faults.limits.values())
         return refined(
             model,
             MultiPaxosMapping(model.protocol, ballot_number),
-            refinement_of(
-                model.protocol,
-                commands,
-                ballots + (len(ranked) * (fault_count + 1) if fault_count else 0),
-                slots + (fault_count + 1 if fault_count else 0),
-            ),
+            refinement_of(model.protocol, commands, ballots, slots),
         )
 
 

@@ -36,7 +36,8 @@ def has_quorum_with_logs(model: Model) -> bool:
 
     Two of three replicas that recover at the same time wait for each other forever.
     """
-    return 2 * sum(model.faults.limits.values()) < len(model.nodes)
+    faults = model.faults
+    return not faults.has_unlimited_crashes and 2 * sum(faults.limits.values()) < len(model.nodes)
 
 
 def view_of(replica: Replica) -> int | None:

@@ -7,11 +7,10 @@ import json
 from collections.abc import Sequence
 from keyword import iskeyword
 
-from paxiom.model_check.model.environment import BYZANTINE, FAULTS, Status
+from paxiom.model_check.model.environment import BYZANTINE, CRASH, FAULTS, Status
 from paxiom.model_check.model.json_values import Json, message_class, short
 from paxiom.model_check.report.trace.format import InFlightRecord, StepRecord
 
-CRASH = FAULTS[0].label  # the fault that is meant unless another is named
 OPTIONS = ("alternative", "crash_after", "sent_to", "fault", "duplicate")  # these name no field
 
 
@@ -41,7 +40,7 @@ def call_of(
             name, arguments = kind.lower(), [node, literal(peer)]
         case {"$": "Fail", "label": label}:
             name, arguments = "corrupt" if label == BYZANTINE.label else "crash", [node]
-            options = {} if label in (CRASH, BYZANTINE.label) else {"fault": label}
+            options = {} if label in (CRASH.label, BYZANTINE.label) else {"fault": label}
         case _:
             name, arguments = "restart", [node]
     keywords = (f"{key}={literal(value)}" for key, value in options.items())
@@ -71,7 +70,8 @@ def _options(step: StepRecord) -> dict[str, Json]:
         options["crash_after"] = len(step.effects)
         if receivers := [each.get("to") for each in step.effects if each.get("$") == "Send"]:
             options["sent_to"] = receivers
-        if (label := next((x.label for x in FAULTS if x.phrase == step.fault), CRASH)) != CRASH:
+        label = next((each for each in FAULTS if each.phrase == step.fault), CRASH).label
+        if label != CRASH.label:
             options["fault"] = label
     return options
 

@@ -72,7 +72,7 @@ class ModelSummary(Struct, frozen=True, kw_only=True):
     protocol: str
     nodes: list[str]
     network: NetworkSummary
-    faults: dict[str, int]
+    faults: dict[str, int | Literal["unlimited"]]
     skew: int | None
     requests: list[RequestsSummary]
     scope: list[str]

@@ -86,7 +86,7 @@ class Description:
         if not self.nodes_alike:
             return False
         cut = {frozenset(pair) for pair in self.network.partitioned}
-        sets = [self.faults.limits and self.faults.nodes, self.requests and self.requests.nodes]
+        sets = [self.faults.kinds and self.faults.nodes, self.requests and self.requests.nodes]
         for one, other in combinations(self.groups[-1], 2):
             swap = {one: other, other: one}
             if cut != {frozenset(swap.get(node, node) for node in pair) for pair in cut}:

@@ -52,6 +52,17 @@ class MessageClasses:
             lambda local: Memo(partial(self._representative, local, {b"": DEAD}))
         )
 
+    def merge(self) -> None:
+        """Choose the representatives again, so that a pass can continue with larger classes.
+
+        Every message that has been met gets one, so that ``learn`` still validates its old one.
+        """
+        met = self.representatives
+        self.forget()
+        for local, messages in met.items():
+            for message in messages:
+                self.representatives[local][message]
+
     def _representative(self, local: int, first: dict[Hashable, int], message: int) -> int:
         chosen = first.setdefault(self.future(local, message), message)
         if chosen != message:  # from now on, the pass may invent states and messages

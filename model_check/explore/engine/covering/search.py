@@ -1,9 +1,8 @@
 """The covering search, for duplicating networks.
 
 One state *covers* another if it has the same local states and history, and at least its messages
-and budgets. The search stores only states that no other covers. It runs in *passes*, each with
-fixed classes of messages. A pass is repeated if one of its assumptions has failed, and abandoned if
-better classes are known.
+and budgets. The search stores only states that no other covers. It runs in *passes*: a pass
+adopts better classes of messages as it grows, and is repeated if one of its assumptions has failed.
 """
 
 from dataclasses import replace
@@ -32,7 +31,7 @@ from paxiom.model_check.semantics.trace import ReplayError
 
 STAGES = 20_000  # the most that the kernel runs between two checks of the limits
 MEMORY_INTERVAL = 64  # checks of the other limits between two measurements of memory
-FIRST_REVIEW, REVIEW_FACTOR = 2_000, 1.5  # the sizes at which a pass may be abandoned, in rows
+FIRST_REVIEW, REVIEW_FACTOR = 2_000, 1.5  # the sizes at which a pass learns its classes, in rows
 ROWS_PER_CALL, MAX_CALLS = 4, 200_000  # see ``allowed_calls``
 
 
@@ -198,6 +197,9 @@ class Passes:
         self._checker = None
         if not classes.learn():
             return False
+        if not (is_complete or found or self.tables.recorded()):
+            self.tables.merge_classes()
+            self._checker = checker
         search.examples |= {name: True for name, is_met in checker.examples.items() if is_met}
         if found:
             witness = Witness(search.shared.model, self.steps, classes, self.tables)

@@ -21,9 +21,11 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
     LOCAL_EVENTS,
     LOST,
     NO_STATE,
+    VIOLATION,
     records_in,
 )
 from paxiom.model_check.explore.engine.tables.steps import Tables
+from paxiom.model_check.model.environment import CRASH, Status
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.semantics.declarations import LocalState
 
@@ -83,7 +85,7 @@ class LocalSteps:
         self.successors = defaultdict[int, set[int]](set)  # of each least local state
         self.failed = set[tuple[int, int]]()  # local states, each with a message that fails there
         self.edges = 0  # grows whenever ``successors`` or ``failed`` does
-        self.idle_actions = set[int]()  # those that lose or ignore a message
+        self.idle_actions = set[int]()  # of the steps that are left out because they are covered
 
     def images(self, image: Callable[[int, int], int]) -> Memo[int, list[int]]:
         """Return a table of all images, given those under each generator."""
@@ -177,7 +179,26 @@ class LocalSteps:
                 images = self.local_images[record.target]
                 successors.update(images[element] for element in self.to_least[local][1])
         self.edges += len(successors)
-        return [each for each in kept if not any(self._exceeds(other, each) for other in kept)]
+        kept = [each for each in kept if not any(self._exceeds(other, each) for other in kept)]
+        if not self.model.faults.has_unlimited_crashes:
+            return kept
+        covered = [each for each in kept if any(self._may_crash_later(x, each) for x in kept)]
+        self.idle_actions.update(each.action for each in covered)
+        return [each for each in kept if each not in covered]
+
+    def _may_crash_later(self, whole: Record, cut: Record) -> bool:
+        """Whether a complete step and then a crash cover a step that a crash has interrupted."""
+        if (whole.flags | cut.flags) & (NO_STATE | VIOLATION):
+            return False
+        actions, crashed = self.objects.actions, self.state(cut.target)
+        (rest, sent), (cut_rest, fewer) = self.parts[whole.operations], self.parts[cut.operations]
+        return (
+            actions[cut.action] == f"{actions[whole.action]}, {CRASH.label}"
+            and crashed.status is Status.DOWN
+            and crashed.disk == self.state(whole.target).disk
+            and rest == cut_rest
+            and sent >= fewer
+        )
 
     def _exceeds(self, one: Record, other: Record) -> bool:
         """Whether one step differs from the other only in sending more, so that it covers it."""

@@ -112,6 +112,11 @@ class CoveringTables:
         t.io[np.arange(kernel.REGISTERS) != kernel.STAMP] = 0
         self.starts = t.io[[kernel.ROWS, kernel.CURSOR]] = kernel.SUCCESSOR + 1
 
+    def merge_classes(self) -> None:
+        """Adopt larger classes within a pass. Each bit still stands for the same message."""
+        self._classes.merge()
+        self.t.classes[:] = self._entries["classes"] = 0
+
     def add_start(self, values: Sequence[int], words: Iterable[int]) -> None:
         """Queue an initial state: a value for each slot, and the operations that add messages."""
         delta = self._delta(tuple(sorted(words, reverse=True)))

@@ -38,6 +38,7 @@ from paxiom.model_check.model.model import kind_name
 from paxiom.model_check.semantics.declarations import Deliver, Event, LocalState, Lose
 from paxiom.model_check.semantics.outcomes import (
     bypasses_handler,
+    exceeded_bound,
     is_watched,
     local_events,
     outcomes,
@@ -177,13 +178,13 @@ class HandlerCache:
     ) -> LocalState | None:
         """Return the renamed local state, or None if the bounds treat it unlike the original."""
         objects = self._objects
-        if bound := objects.exceeded_bound(after):  # a pruned state has no number
+        if bound := exceeded_bound(objects.model, after):  # a pruned state has no number
             image = objects.generators[generator](after)
             states = self.model._cache["state", after.role]
             image = replace(image, state=intern(states, lambda: "a renamed state", image.state))
         else:
             image = cast("LocalState", objects.locals[renamed_words[1]][1])
-        return image if objects.exceeded_bound(image) == bound else None
+        return image if exceeded_bound(objects.model, image) == bound else None
 
     def _is_equivalent(self, generator: int, message: int, image: int) -> bool:
         """Whether a message and its image have the same kind, and the monitor treats them alike."""

@@ -147,16 +147,6 @@ class Interner:
         except UserCodeError:
             return Observation.UNDEFINED
 
-    def exceeded_bound(self, local: LocalState) -> str | None:
-        """Return the name of a bound that ``local`` exceeds, or None.
-
-        None is also returned if evaluating a bound raises an exception.
-        """
-        try:
-            return violated_bound(self.model, local)
-        except UserCodeError:
-            return None
-
     def _record_observation_image(self, generator: int, number: int, image_number: int) -> None:
         """Record an observation's image; raise if ``observe`` does not commute with renaming."""
         assert self.symmetry

@@ -35,7 +35,7 @@ from paxiom.model_check.semantics.budgets import FirstStep, Loss
 from paxiom.model_check.semantics.declarations import Envelope, Event, LocalState, Lose, Outcome
 from paxiom.model_check.semantics.fairness import fairness, is_progress
 from paxiom.model_check.semantics.global_state import Transition, observation
-from paxiom.model_check.semantics.outcomes import remaining_duplicate
+from paxiom.model_check.semantics.outcomes import exceeded_bound, remaining_duplicate
 from paxiom.spec.property import Subject
 
 # Python's integers are faster than NumPy's.
@@ -74,7 +74,7 @@ class OutcomeEncoder:
             operations.append(objects.operation("cost", outcome.budget_ops, objects.budget_slot))
         if outcome.error:
             flags = RAISED | VIOLATION
-        elif objects.exceeded_bound(outcome.local):
+        elif exceeded_bound(self.model, outcome.local):
             flags = PRUNED
         elif isinstance(event, Lose) or duplicate:
             flags = LOST
@@ -98,7 +98,7 @@ class OutcomeEncoder:
             # now.
             if self.is_temporal:
                 observation(self.model, after)
-            target = names.index(objects.exceeded_bound(after) or "")
+            target = names.index(exceeded_bound(self.model, after) or "")
         else:
             target = objects.local(slot, after)
             pair = objects.observation_of.item(before), objects.observation_of.item(target)
@@ -126,7 +126,7 @@ class OutcomeEncoder:
             return self._objects.action(outcome.action)
         step = Transition(self.model.nodes[slot], event, outcome, None)
         # ``targets`` must tell apart the alternatives that a bound may prune.
-        may_be_pruned = self._objects.exceeded_bound(outcome.local) or (
+        may_be_pruned = exceeded_bound(self.model, outcome.local) or (
             outcome.sent and self.model.network.capacity is not None
         )
         number = outcome.alternative.number if outcome.alternative and may_be_pruned else 0

@@ -46,7 +46,7 @@ RARE = {
 def features(full: Explored) -> Iterator[str]:
     model = full.model
     found = {
-        "faults": model.faults.limits,
+        "faults": model.faults.kinds,
         "symmetry": model.symmetry,
         "choice": full.has_choice,
         "violation": full.violated,
