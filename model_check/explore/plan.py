@@ -15,6 +15,7 @@ from paxiom.model_check.explore.progress import ProgressCallback
 from paxiom.model_check.model.environment import Delivery
 from paxiom.model_check.model.errors import UserError
 from paxiom.model_check.model.model import Model
+from paxiom.model_check.semantics.budgets import initial_budgets
 from paxiom.spec.property import Kind, Subject
 
 MAX_GROUP_ORDER = 1_440  # the covering search lists all images of each orbit
@@ -77,8 +78,12 @@ class Plan:
         return self.obstacles.get(reduction) == ""
 
 
-def plan(model: Model, options: Options, explorer: Explorer | None = None) -> Plan:
+def plan(
+    model: Model, options: Options, explorer: Explorer | None = None, *, is_covering: bool = False
+) -> Plan:
     """Return the plan of a search, or of one by a given explorer. No code of the model is called.
+
+    With ``is_covering``, it is the plan from the handover to the covering search onwards.
 
     Raises:
         UserError: If the explorer that the model needs lacks one of the options.
@@ -90,10 +95,11 @@ def plan(model: Model, options: Options, explorer: Explorer | None = None) -> Pl
     lacks = "" if explorer in (Explorer.ENGINE, Explorer.RAY) else "this explorer has none"
     unwanted = "" if options.reduce else "--no-reduction was given"
     unordered = unwanted or lacks or _against_partial_order(model)
+    gst = "GST may occur in any state" if model.after_gst and not is_covering else ""
     obstacles = {
-        Reduction.SYMMETRY: _against_symmetry(model, options) or lacks,
-        Reduction.PARTIAL_ORDER: unordered,
-        Reduction.DEAD_MESSAGES: unordered or against_dead_messages(model),
+        Reduction.SYMMETRY: _against_symmetry(model, options) or gst or lacks,
+        Reduction.PARTIAL_ORDER: unordered or gst,
+        Reduction.DEAD_MESSAGES: unordered or gst or against_dead_messages(model),
         Reduction.COVERING: unordered or _against_covering(model, options, explorer),
     }
     if model.after_gst:
@@ -133,7 +139,7 @@ def _require_supported(model: Model, options: Options, explorer: Explorer) -> No
 def _needs_every_state(model: Model) -> str:
     if model.temporal_properties:
         return f"{model.temporal_properties[0].name!r} is a temporal property"
-    return "GST may occur in any state" if model.after_gst else ""
+    return ""
 
 
 def _against_symmetry(model: Model, options: Options) -> str:
@@ -179,7 +185,18 @@ def _against_covering(model: Model, options: Options, explorer: Explorer) -> str
     order = prod(factorial(len(labels)) for labels in model.symmetry_sets)
     if order > MAX_GROUP_ORDER and not _against_symmetry(model, options):
         return f"the symmetry group has over {MAX_GROUP_ORDER:,} permutations"
-    return ""
+    return _survives_gst(model)
+
+
+def _survives_gst(model: Model) -> str:
+    """Return what survives GST besides the local states and the history, or ""."""
+    if not model.after_gst:
+        return ""
+    if not model.empty_at_gst:
+        return "messages in flight survive GST"
+    if model.skew:
+        return "clocks continue after GST"
+    return "a budget continues after GST" if initial_budgets(model.after_gst).left else ""
 
 
 def _against_ample_sets(after_gst: Model) -> str:

@@ -28,7 +28,7 @@ from paxiom.model_check.explore.distributed.loading import pickled
 from paxiom.model_check.explore.engine import explore as explore_partition
 from paxiom.model_check.explore.engine.checkpoint import ENGINE
 from paxiom.model_check.explore.engine.communicator import Communicator
-from paxiom.model_check.explore.engine.explorer import interruptible
+from paxiom.model_check.explore.engine.limits import interruptible
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import ScheduledStep, rerun, start_of, steps_of
 from paxiom.model_check.explore.result import MANIFEST, Result

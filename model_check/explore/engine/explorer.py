@@ -1,14 +1,12 @@
 """The engine's entry point, which runs a breadth-first search and assembles the result."""
 
 import gc
-import signal
-import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -30,7 +28,7 @@ from paxiom.model_check.explore.engine.handover import (
     is_due,
     is_large,
 )
-from paxiom.model_check.explore.engine.limits import Watchdog
+from paxiom.model_check.explore.engine.limits import Watchdog, interruptible
 from paxiom.model_check.explore.engine.liveness import check_liveness
 from paxiom.model_check.explore.engine.memory import infrequent_gc, spill_directory
 from paxiom.model_check.explore.engine.parts import PartChecker
@@ -112,14 +110,16 @@ def explore(
             stack.callback(lambda: watchdog.search.close())  # noqa: PLW0108 - it may be replaced
             with interruptible(watchdog):
                 _search(watchdog, parts, reader, writer, pauses=may_cover)
-                if may_cover and is_due(watchdog):
-                    outcome = covered(watchdog, _result(watchdog, compile_seconds, None, None))
-                    if isinstance(outcome, Result):
-                        return outcome
-                    # The covering search has filled the tables with speculative calls: start again.
-                    watchdog.search.close()
-                    watchdog.search, gave_up = start(), outcome
-                    gc.collect()
+            if may_cover and is_due(watchdog):
+                outcome = covered(watchdog, _result(watchdog, compile_seconds, None, None), options)
+                if isinstance(outcome, Result):
+                    return outcome
+                # The covering search has filled the tables with speculative calls: start again.
+                watchdog.search.close()
+                watchdog.search, gave_up = start(), outcome
+                gc.collect()
+            with interruptible(watchdog):
+                if gave_up:
                     _search(watchdog, parts, reader, writer, pauses=False)
                 search = watchdog.search
                 liveness, violation = _check_liveness(watchdog, parts)
@@ -155,8 +155,6 @@ def _check_liveness(
 
 def _check_after_gst(search: Search, result: Result, options: Options, *, reduce: bool) -> Result:
     """Check the properties that must hold after GST. GST may occur in any reachable state."""
-    if options.on_progress:
-        options.on_progress(Progress("after GST"))
     state_numbers: dict[GlobalState, int] = {}
 
     def starts() -> Iterator[GlobalState]:
@@ -266,34 +264,6 @@ def _run(
     # Counterexamples cannot be reconstructed reliably while a restart is due, so discard them.
     if search.violations and search.must_restart:
         search.restart(must_stop)
-
-
-class Interruptible(Protocol):
-    """An object that polls its ``interrupted`` flag."""
-
-    interrupted: bool
-
-
-@contextmanager
-def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[None]:
-    """Make Ctrl-C stop the search after this superstep; a second Ctrl-C stops it at once.
-
-    If the caller has installed its own handler for Ctrl-C, it stays unless ``force`` is true.
-    """
-    is_main = threading.current_thread() is threading.main_thread()
-    if not is_main or not (force or signal.getsignal(signal.SIGINT) is signal.default_int_handler):
-        yield
-        return
-
-    def interrupt(number: int, frame: object) -> None:  # noqa: ARG001 - required by signal
-        target.interrupted = True
-        signal.signal(signal.SIGINT, previous)
-
-    previous = signal.signal(signal.SIGINT, interrupt)
-    try:
-        yield
-    finally:
-        signal.signal(signal.SIGINT, previous)
 
 
 def _result(

@@ -10,51 +10,72 @@ from functools import partial
 
 from paxiom.model_check.explore.clock import now
 from paxiom.model_check.explore.engine.compiling import COVERING, prepare
-from paxiom.model_check.explore.engine.limits import Watchdog
+from paxiom.model_check.explore.engine.limits import Watchdog, interruptible
 from paxiom.model_check.explore.engine.search import Search
+from paxiom.model_check.explore.engine.tables.steps import Tables
 from paxiom.model_check.explore.limits import OutOfMemory
+from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
 from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.reduction.symmetry import Symmetry
+from paxiom.model_check.explore.reference.gst import continues_after_gst, search_after_gst
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.result import Result
 
 COMPONENT_WEIGHT = 40  # building a component takes about as long as visiting this many states
 BUDGET = 8_000_000  # states, plus the weight of the components
+GST_DIVISOR = 20  # before GST the breadth-first search is unreduced, so it gets less
 PAUSED = "paused for the covering search"
 
 
 def is_large(search: Search) -> bool:
-    """Whether a breadth-first search is reduced, and has used up its budget."""
+    """Whether a breadth-first search may hand over, and has used up its budget."""
     size = search.store.count + COMPONENT_WEIGHT * sum(search.tables.native.component_counts)
+    if search.model.after_gst:
+        return size >= BUDGET // GST_DIVISOR
     return search.tables.reduction.enabled and size >= BUDGET
 
 
 def is_due(watchdog: Watchdog) -> bool:
     """Whether the search has paused, or has run out of memory, of which the other may need less."""
     search = watchdog.search
-    is_open = search.tables.reduction.enabled and not search.violations
+    is_open = (
+        bool(search.tables.reduction.enabled or search.model.after_gst) and not search.violations
+    )
     return search.stopped == PAUSED or (is_open and isinstance(search.stopped, OutOfMemory))
 
 
-def covered(watchdog: Watchdog, so_far: Result) -> Result | str:
+def covered(watchdog: Watchdog, so_far: Result, options: Options) -> Result | str:
     """Finish a check by the covering search; return its result, or why it gave up."""
-    from paxiom.model_check.explore.engine.covering import search, steps  # noqa: PLC0415 - slow
+    from paxiom.model_check.explore.engine.covering import gst, search, steps  # noqa: PLC0415
 
+    model, tables = watchdog.search.model, watchdog.search.tables
+    chosen = plan(model, options, Explorer.ENGINE, is_covering=True)
     watchdog.search.discard()
     started, report = now(), watchdog.on_progress
-    prepare(lambda: report(Progress("compiling")) if report else None, features=[COVERING])
+    with interruptible(watchdog):
+        prepare(lambda: report(Progress("compiling")) if report else None, features=[COVERING])
     watchdog.start_time += (seconds := now() - started)
     so_far = replace(
         so_far,
         compile_seconds=so_far.compile_seconds + seconds,
         states_before_covering=so_far.states,
+        plan=chosen,
     )
-    try:
-        with watchdog.search.tables.handlers.speculator.watched():
-            result = search.CoveringSearch(watchdog, so_far).run()
-    except steps.GiveUp as reason:
-        return f"the covering search gave up: {reason}"
-    if not result.violation:
+    if model.after_gst:  # the breadth-first search has used no reduction
+        group = Symmetry.of(model) if chosen.uses(Reduction.SYMMETRY) else None
+        tables = Tables(model, group if group and group.order > 1 else None, reduced=True)
+    with interruptible(watchdog):
+        try:
+            with tables.handlers.speculator.watched():
+                covering = search.CoveringSearch(watchdog, so_far, tables)
+                result = covering.run()
+        except steps.GiveUp as reason:
+            return f"the covering search gave up: {reason}"
+        if result.violation:
+            must_stop = partial(watchdog, Progress("tracing"))
+            shrunk = shrink_violation(model, result.violation, must_stop)
+            return replace(result, violation=shrunk, seconds=watchdog.seconds)
+    if not continues_after_gst(model, result):
         return result
-    must_stop = partial(watchdog, Progress("tracing"))
-    shrunk = shrink_violation(watchdog.search.model, result.violation, must_stop)
-    return replace(result, violation=shrunk, seconds=watchdog.seconds)
+    starts, reduce = gst.StatesAtGst(covering.passes), chosen.uses(Reduction.AMPLE_SETS)
+    return search_after_gst(result, model, starts, starts.trace_to, options, reduce=reduce)

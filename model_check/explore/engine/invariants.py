@@ -138,7 +138,7 @@ class InvariantChecker:
     def violated_by(self, group: int, observations: Sequence[int]) -> list[int]:
         """Return the ranks of the properties of ``groups[group]`` that observations violate."""
         properties = self._property_groups[self.groups[group, 0]]
-        return self._evaluate(properties, tuple(observations[: len(properties.groups[0])]))
+        return self._evaluate(properties, tuple(observations))
 
     def _native_groups(self, longest: int) -> NDArray[np.int64]:
         """Return a row for each group: the number of its properties, its slots, and then -1."""

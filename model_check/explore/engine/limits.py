@@ -1,7 +1,11 @@
 """Resource limits and progress reports of a search."""
 
-from collections.abc import Callable
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
+from typing import Protocol
 
 import psutil
 
@@ -83,3 +87,31 @@ class Watchdog:
             frontier=search.frontier,
             memory=self._process.memory_info().rss,
         )
+
+
+class Interruptible(Protocol):
+    """An object that polls its ``interrupted`` flag."""
+
+    interrupted: bool
+
+
+@contextmanager
+def interruptible(target: Interruptible, *, force: bool = False) -> Iterator[None]:
+    """Make Ctrl-C stop the search after this superstep; a second Ctrl-C stops it at once.
+
+    If the caller has installed its own handler for Ctrl-C, it stays unless ``force`` is true.
+    """
+    is_main = threading.current_thread() is threading.main_thread()
+    if not is_main or not (force or signal.getsignal(signal.SIGINT) is signal.default_int_handler):
+        yield
+        return
+
+    def interrupt(number: int, frame: object) -> None:  # noqa: ARG001 - required by signal
+        target.interrupted = True
+        signal.signal(signal.SIGINT, previous)
+
+    previous = signal.signal(signal.SIGINT, interrupt)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGINT, previous)

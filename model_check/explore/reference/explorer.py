@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Any
 
 from paxiom.model_check.explore.plan import Explorer, Options, Reduction, plan
-from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.reference.gst import continues_after_gst, search_after_gst
 from paxiom.model_check.explore.result import Result, verdict_of
@@ -47,8 +46,6 @@ def explore(
     result = search.result() if after is None else _continuing(model, after, search.result())
     if not continues_after_gst(model, result):
         return result
-    if options.on_progress:
-        options.on_progress(Progress("after GST"))
     gst_states: dict[GlobalState, GlobalState] = {}
     for each in search.parents:
         if allows_gst(model, each):

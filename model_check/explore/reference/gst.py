@@ -7,6 +7,8 @@ from itertools import islice
 
 from paxiom.model_check.explore.limits import OutOfStates, ResourceLimits
 from paxiom.model_check.explore.liveness.check import without_verdicts
+from paxiom.model_check.explore.plan import Options
+from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference.breadth_first import BreadthFirstSearch
 from paxiom.model_check.explore.result import INTERRUPTED, Phase, Result, verdict_of
 from paxiom.model_check.model.errors import ModelError
@@ -32,7 +34,7 @@ def search_after_gst(
     model: Model,
     gst_states: Iterable[GlobalState],
     trace_to: Callable[[GlobalState], Trace],
-    limits: ResourceLimits,
+    options: Options,
     *,
     reduce: bool,
 ) -> Result:
@@ -43,16 +45,18 @@ def search_after_gst(
     searches together. If the first search did not end, the second can only add a violation.
     """
     assert model.after_gst
+    if options.on_progress:
+        options.on_progress(Progress("after GST"))
     if not initial_budgets(model.after_gst).left <= initial_budgets(model).left:
         raise ModelError(
             f"model {model.name!r}: the budgets of faults, losses and requests continue at GST: in "
             "after_gst(), give each the limit that it has before GST, or leave it out"
         )
-    if before.stopped and limits.max_states:
-        gst_states = islice(gst_states, max(limits.max_states // STATES_PER_START, 1))
+    if before.stopped and options.max_states:
+        gst_states = islice(gst_states, max(options.max_states // STATES_PER_START, 1))
     search = BreadthFirstSearch(model.after_gst, gst_states, reduce=reduce)
     search.start_time -= before.seconds
-    search.visit_all(limits)
+    search.visit_all(options)
     if not (search.parents or search.stopped or before.stopped):
         raise ModelError(
             f"model {model.name!r}: no reachable state has an empty network, so GST never occurs; "

@@ -9,6 +9,8 @@ from dataclasses import replace
 from itertools import count
 from typing import NamedTuple
 
+import numpy as np
+
 from paxiom.model_check.explore.engine.compiling import direct
 from paxiom.model_check.explore.engine.covering.classes import MessageClasses
 from paxiom.model_check.explore.engine.covering.preorder import LocalGraph, SimulationPreorder
@@ -22,6 +24,8 @@ from paxiom.model_check.explore.engine.tables.speculation import (
     MAX_TIMEOUTS,
     SpeculationTimeoutError,
 )
+from paxiom.model_check.explore.engine.tables.steps import Tables
+from paxiom.model_check.explore.limits import OutOfStates
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.result import Result, Violation, verdict_of
 from paxiom.model_check.model.errors import ModelError
@@ -50,13 +54,12 @@ class _Found(NamedTuple):
 class CoveringSearch:
     """Checks the safety and ``@reachable`` properties that a breadth-first search has left open.
 
-    That search is the ``watchdog``'s, and ``so_far`` is its result. The caller must rule out other
-    networks, a capacity, rounds, GST, temporal properties, properties of messages and action
-    properties of all nodes.
+    That search is the ``watchdog``'s, and ``so_far`` is its result. ``shared`` are the tables to
+    start from. The plan of the search has checked the conditions that depend only on the model.
     """
 
-    def __init__(self, watchdog: Watchdog, so_far: Result) -> None:
-        self.watchdog, self._so_far, self.shared = watchdog, so_far, watchdog.search.tables
+    def __init__(self, watchdog: Watchdog, so_far: Result, shared: Tables) -> None:
+        self.watchdog, self._so_far, self.shared = watchdog, so_far, shared
         # These three come only from passes without a split.
         self.examples = dict(so_far.examples)
         self.actions, self.pruned = set(so_far.actions), set(so_far.pruned)
@@ -81,11 +84,12 @@ class CoveringSearch:
 
     def _search(self) -> None:
         """Search by the graph that the passes learn, but change to the local graph if it closes."""
-        learning = self.passes
+        learning, model = self.passes, self.shared.model
         learning.steps.learn_from_cache()
         # An adapter remembers the states that it has seen, so an unreachable one would count.
-        is_adapted = any(isinstance(each, Adapter) for each in self.shared.model.protocols)
-        graph = None if is_adapted else LocalGraph(learning.steps)
+        is_adapted = any(isinstance(each, Adapter) for each in model.protocols)
+        # At GST, a local state that can do more must not stand for one that is stuck.
+        graph = None if is_adapted or model.after_gst else LocalGraph(learning.steps)
         while True:
             try:
                 if graph and graph.grow(self.allowed_calls()):
@@ -126,6 +130,8 @@ class CoveringSearch:
         if self.passes.progress.states > self._farthest.states:
             self._farthest = self.passes.progress
         if reason := self.watchdog(self.passes.progress):
+            if isinstance(reason, OutOfStates) and self.shared.model.after_gst:
+                raise GiveUp("only a breadth-first search continues after GST if it is unfinished")
             raise _Stopped(reason)
         if self.shared.handlers.speculator.timeouts >= MAX_TIMEOUTS:
             raise GiveUp("handlers take too long on messages that may never arrive")
@@ -146,6 +152,9 @@ class CoveringSearch:
         return replace(
             self._so_far,
             covering=True,
+            reduced=True,
+            unreduced_reason="",
+            symmetry=len(passes.steps.elements),
             verdict=verdict_of(passes.violation, stopped, self.examples),
             violation=passes.violation,
             stopped=stopped,
@@ -174,8 +183,11 @@ class Passes:
         self.classes = MessageClasses(steps)
         self.tables = CoveringTables(steps, self.classes, preorder, search.require_memory)
         self.violation: Violation | None = None
+        # Each combination of the values that survive GST, with a row in whose closures it is.
+        self.at_gst = dict[tuple[int, ...], int]()
         self.progress = Progress("covering")
         self._checker: InvariantChecker | None = None  # None between two passes
+        self._slots = list[list[int]]()  # that each group of properties reads
         self._combinations = 0  # that this pass has evaluated
         self._review, self._run = float(FIRST_REVIEW), direct(kernel.search)
 
@@ -218,7 +230,14 @@ class Passes:
         self.classes.learn()
         self._checker = checker = InvariantChecker(tables)
         checker.examples |= self._search.examples
-        self.tables.begin_pass(checker.groups)
+        groups, self.at_gst = checker.groups, {}
+        if after := tables.model.after_gst:  # one more group reads the slots that survive GST
+            size = tables.history_slot + 1 if after.has_monitor else tables.history_slot
+            unused = groups[:, 0].max(initial=0) + 1
+            padding = [kernel.END] * (tables.slots - size)
+            groups = np.vstack([groups, [unused, *range(size), *padding]])
+        self.tables.begin_pass(groups)
+        self._slots = [each[: each.index(kernel.END)] for each in groups[:, 1:].tolist()]
         for starts in boot_combinations(tables.model):
             self.tables.add_start(*tables.interned_start(starts))
             self._search.check_limits()
@@ -255,9 +274,14 @@ class Passes:
         """Evaluate the properties on the combinations that the kernel has collected."""
         t, nodes = self.tables.t, range(len(self.steps.model.nodes))
         size, t.io[kernel.COMBINATIONS] = t.io[kernel.COMBINATIONS], 0
-        for row, group, *observations in t.combinations[:size].tolist():
-            if checker.violated_by(group, observations):
-                pairs = zip(t.groups[group, 1:].tolist(), observations, strict=False)
+        for row, group, *padded in t.combinations[:size].tolist():
+            observations = numbers = padded[: len(self._slots[group])]
+            if self.steps.model.after_gst:
+                observations = self.steps.objects.observation_of[numbers].tolist()
+            if group == len(checker.groups):
+                self.at_gst[tuple(numbers)] = row
+            elif checker.violated_by(group, observations):
+                pairs = zip(self._slots[group], observations, strict=True)
                 return _Found(row, {slot: each for slot, each in pairs if slot in nodes})
             self._combinations += 1
             self._search.check_limits()

@@ -254,7 +254,9 @@ class CoveringTables:
         families, masks = zip(*map(self._rank, images), strict=True)
         values = self.t.values
         values[images, kernel.INVERSE] = self._inverses[values[images, kernel.ELEMENT]]
-        values[images, kernel.OBSERVATION] = self._objects.observation_of[images]
+        # The search after GST needs whole values, so the kernel must then tell all of them apart.
+        shown = images if self._steps.model.after_gst else self._objects.observation_of[images]
+        values[images, kernel.OBSERVATION] = shown
         values[images, kernel.FAMILY], values[images, kernel.MASK] = families, masks
         self.t.hashes[orbit] = [maps.mix(np.uint64(each + 1)) >> 6 for each in families]
         return orbit

@@ -10,9 +10,10 @@ from paxiom.model_check.explore.engine.covering.steps import LocalSteps
 from paxiom.model_check.explore.engine.covering.tables import CoveringTables
 from paxiom.model_check.explore.engine.kernel import covering as kernel
 from paxiom.model_check.explore.engine.kernel.maps import I64
+from paxiom.model_check.explore.reduction.symmetry import rename_state
 from paxiom.model_check.explore.result import Violation
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.semantics.declarations import Envelope, Lose
+from paxiom.model_check.semantics.declarations import Envelope, LocalState, Lose
 from paxiom.model_check.semantics.global_state import (
     GlobalState,
     Transition,
@@ -52,14 +53,7 @@ class Witness:
         Either the nodes in ``observed`` violate an invariant with those observations, or the node
         ``stepping`` has a violating step.
         """
-        model, t, lineage = self._model, self._tables.t, list[I64]()
-        while t.rows[number, kernel.PARENT]:
-            lineage.append(row := t.rows[number])
-            number = row[kernel.PARENT]
-        starts = next(islice(boot_combinations(model), number - kernel.SUCCESSOR - 1, None))
-        self._before = self._state = initial = booted(model, starts)
-        for row in reversed(lineage):
-            self._follow(row)
+        model, initial = self._model, self._reach_row(number)
         for slot, shown in observed.items():
             self._reach_observation(slot, shown)
         if stepping is not None:
@@ -72,6 +66,41 @@ class Witness:
         if violated := violated or violated_by_state(model, self._state):
             return Violation.of(violated[0], trace)
         raise ReplayError(f"{model.name}: the path of the covering search violates no property")
+
+    def trace_to(self, number: int, element: int, goal: Sequence[LocalState]) -> Trace:
+        """Return a trace to local states in the closures of a row's image by ``element``."""
+        initial = self._reach_row(number, element)
+        for node, local in enumerate(goal):
+            self._reach_local(node, local)
+        return Trace(initial, tuple(self._taken))
+
+    def _reach_row(self, number: int, element: int | None = None) -> GlobalState:
+        """Go to a row's image by ``element``, or to any image; return the initial state."""
+        model, t, lineage = self._model, self._tables.t, list[I64]()
+        while t.rows[number, kernel.PARENT]:
+            lineage.append(row := t.rows[number])
+            number = row[kernel.PARENT]
+        if element is not None:
+            self._to_real = element
+            for row in lineage:
+                self._to_real = int(t.products[row[kernel.ELEMENT], self._to_real])
+        starts = next(islice(boot_combinations(model), number - kernel.SUCCESSOR - 1, None))
+        self._before = self._state = initial = self._image(booted(model, starts), self._to_real)
+        for row in reversed(lineage):
+            self._follow(row)
+        return initial
+
+    def _image(self, state: GlobalState, element: int) -> GlobalState:
+        if element == 0:
+            return state
+        earlier, generator = self._steps.factors[element - 1]
+        rename = self._objects.generators[generator]
+        return rename_state(self._model, rename, self._image(state, earlier))
+
+    def _reach_local(self, node: int, local: LocalState) -> None:
+        if (expected := [*_values(self._state)])[node] != local:
+            expected[node] = local
+            self._take(node, lambda _, step: _values(step.target) == expected)
 
     def _follow(self, row: I64) -> None:
         """Take the step that led to a row, and then those that only added messages."""

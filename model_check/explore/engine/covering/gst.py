@@ -1,0 +1,47 @@
+"""The states at GST, from the combinations of local states that a covering search has found."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from paxiom.model_check.explore.engine.covering.search import Passes
+from paxiom.model_check.explore.engine.covering.witness import Witness
+from paxiom.model_check.semantics.budgets import Budgets
+from paxiom.model_check.semantics.global_state import GlobalState, allows_gst
+from paxiom.model_check.semantics.outcomes import canonical
+from paxiom.model_check.semantics.trace import Trace
+
+
+class StatesAtGst:
+    """Iterates over the initial states of the search after GST, once ``passes`` has finished."""
+
+    def __init__(self, passes: Passes) -> None:
+        self._passes = passes
+        # For each state, a combination and the element that maps the combination to the state.
+        self._origins = dict[GlobalState, tuple[tuple[int, ...], int]]()
+        passes.steps.check_limits = lambda: None  # a trace is needed even after a limit is reached
+
+    def __iter__(self) -> Iterator[GlobalState]:
+        """Yield all images of each combination, since symmetry is not checked after GST."""
+        steps, model = self._passes.steps, self._passes.steps.model
+        assert model.after_gst
+        values = [(slot, canonical(model.after_gst, x)) for slot, x in steps.objects.locals]
+        budgets, seen = Budgets(frozenset()), set[frozenset[int]]()
+        for numbers in self._passes.at_gst:
+            if frozenset(numbers) in seen:  # and so are all its images
+                continue
+            images = zip(*(steps.local_images[each] for each in numbers), strict=True)
+            for image, element in {frozenset(x): at for at, x in enumerate(images)}.items():
+                seen.add(image)
+                by_slot: dict[int, Any] = dict(values[each] for each in image)
+                history = by_slot.pop(steps.objects.history_slot, None)
+                nodes = tuple(by_slot[slot] for slot in sorted(by_slot))
+                if allows_gst(model, state := GlobalState(nodes, frozenset(), history, budgets)):
+                    self._origins[state] = numbers, element
+                    yield state
+
+    def trace_to(self, state: GlobalState) -> Trace:
+        """Return a trace after which GST gives a state that has been yielded."""
+        passes, (numbers, element) = self._passes, self._origins[state]
+        witness = Witness(passes.steps.model, passes.steps, passes.classes, passes.tables)
+        with passes.steps.tables.handlers.speculator.watched():
+            return witness.trace_to(passes.at_gst[numbers], element, state.locals)
