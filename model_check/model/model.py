@@ -130,6 +130,7 @@ class Model:
 
     # Internal. _origin records how to rebuild the model: see Origin in report/trace/format.py.
     _refines: Scope | None = None  # the spec instance that refined() checks against
+    _spec_properties: tuple[Property, ...] = field(default=(), repr=False)  # those of refined()
     _unrefined: tuple[Monitor, tuple[Property, ...]] | None = None  # what refined() replaced
     _warnings: tuple[str, ...] = ()  # about the spec that the model was made from
     _off: tuple[str, ...] = field(default=(), repr=False, compare=False)  # see options_off()
@@ -351,7 +352,14 @@ class Model:
         if self._unrefined is None:
             return self
         monitor, properties = self._unrefined
-        return replace(self, monitor=monitor, properties=properties, _refines=None, _unrefined=None)
+        return replace(
+            self,
+            monitor=monitor,
+            properties=properties,
+            _refines=None,
+            _spec_properties=(),
+            _unrefined=None,
+        )
 
     @property
     def all_properties(self) -> tuple[Property, ...]:

@@ -37,16 +37,14 @@ class ProtocolModel(Parameters):
         return {}
 
 
-def default_faults(*, liveness: bool, refinement: bool) -> Faults:
-    """Allow one crash; a crash-stop in a liveness check; none in a refinement check, for speed."""
-    if refinement:
-        return Faults()
+def default_faults(*, liveness: bool) -> Faults:
+    """Allow one crash, or in a liveness check one crash-stop."""
     return Faults(crash_stops=1) if liveness else Faults(crashes=1)
 
 
-def default_network(*, liveness: bool, refinement: bool) -> Network:
-    """Set a capacity only in liveness and refinement checks, which are much slower without."""
-    return CAPACITY_ONE if liveness or refinement else DUPLICATING
+def default_network(*, liveness: bool) -> Network:
+    """Set a capacity only in liveness checks, which are much slower without."""
+    return CAPACITY_ONE if liveness else DUPLICATING
 
 
 def is_safe_quorum(field: str, other_field: str, model: Model) -> bool:

@@ -5,7 +5,7 @@ from collections.abc import Hashable, Mapping
 from paxiom.impl.names import NodeId
 from paxiom.impl.quorum import QuorumSystem
 from paxiom.model_check.protocols.quorums import members, quorums
-from paxiom.model_check.refinement.facts import Fact, Facts
+from paxiom.model_check.refinement.facts import Fact, Facts, rows_of
 from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract.view_change import Index, Node, Quorum, Value, View, ViewChange
 
@@ -38,7 +38,7 @@ def entered_view(node: NodeId, view: int) -> Facts:
 
 def joined(facts: Facts, node: NodeId, view: int) -> Facts:
     """Record that ``node`` joins ``view`` and adopts the view's initial log."""
-    inherited = (each.arguments for each in facts if each.relation == "inherited")
+    inherited = rows_of(facts, "inherited")
     log = {
         Fact("acked", (node, view, index)) for entry_view, index in inherited if entry_view == view
     }

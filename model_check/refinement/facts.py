@@ -8,7 +8,7 @@ spec. Otherwise a protocol could decide anything, as long as the monitor ignored
 # ruff: noqa: D102 - the methods are documented in Monitor
 
 from collections.abc import Hashable
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from paxiom.impl.protocol import Effect, Lead, Persist, Send
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
@@ -36,6 +36,11 @@ Facts = frozenset[Fact]
 UNKNOWN = "unknown to the spec"  # a pseudo-relation for outputs that the spec does not cover
 OUTPUT_HINT = "output a decision with Decide or Apply"
 COVERED = "outputs are covered by the spec"  # the name of the invariant that no output is UNKNOWN
+
+
+def rows_of(facts: Facts, relation: str) -> list[tuple[Any, ...]]:
+    """Return the arguments of the facts of one relation, in no particular order."""
+    return [each.arguments for each in facts if each.relation == relation]
 
 
 def unknown(effect: Effect) -> Facts:

@@ -8,7 +8,7 @@ network. The facts define a state of the spec, and explorers check two kinds of 
 
 - each step is a stuttering step of the spec or an action whose guards hold (or a sequence of
   actions, if the refinement allows it);
-- each state satisfies the invariants and safety properties proved for the spec.
+- each state satisfies the spec's safety properties. Its other invariants are left to the prover.
 
 Results are cached per spec state, so the cost depends on the number of spec states rather than
 global states.
@@ -23,10 +23,12 @@ from collections import Counter
 from collections.abc import Container, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import chain, combinations, product
+from operator import and_
 from textwrap import shorten
 from types import MappingProxyType
 from typing import Any, TypeVar
 
+from paxiom.impl.names import Label
 from paxiom.model_check.model.errors import ModelError, NoInstanceError
 from paxiom.model_check.model.events import Monitor
 from paxiom.model_check.model.model import Model
@@ -41,6 +43,7 @@ from paxiom.model_check.refinement.facts import (
 from paxiom.model_check.refinement.instance import require_enumerable
 from paxiom.model_check.semantics.global_state import booted
 from paxiom.model_check.semantics.outcomes import all_boots
+from paxiom.model_check.semantics.values import difference
 from paxiom.spec.logic.formulas import (
     LE,
     AnySymbol,
@@ -150,7 +153,8 @@ class Refinement:
         ]
         self._rows: dict[Fact, tuple[int, Row]] = {}  # fact -> (relation index, row)
         self._states: dict[Facts, State] = {}
-        self._step_cache: dict[tuple[State, State], tuple[SpecStep, ...] | None] = {}
+        self._shared_rows: dict[Rows, Rows] = {}  # most states agree on most relations
+        self._explanations: dict[Facts, list[tuple[SpecStep, ...]]] = {}  # by the changed facts
 
     def _indexed(self, symbol: str, sorts: tuple[type[Sort], ...], arguments: object) -> Row:
         """Return the index of each argument of ``symbol`` among the elements of its sort."""
@@ -204,7 +208,8 @@ class Refinement:
                 rows[index].add(row)
             for name, variable in self.scope.system.variables.items():
                 self._require_function(variable, rows[self._relations[name]])
-            cached = self._states[facts] = tuple(map(frozenset, rows))
+            shared = (self._shared_rows.setdefault(each, each) for each in map(frozenset, rows))
+            cached = self._states[facts] = tuple(shared)
         return cached
 
     def _require_function(self, variable: Function[Any], graph: set[Row]) -> None:
@@ -220,6 +225,14 @@ class Refinement:
     def _row(self, fact: Fact) -> tuple[int, Row]:
         sorts = _symbol(self.scope.system.state, fact.relation).columns
         row = self._indexed(fact.relation, sorts, fact.arguments)
+        elements = tuple(self.elements[sort][at] for sort, at in zip(sorts, row, strict=True))
+        mismatch = difference(fact.arguments, elements)
+        if mismatch and all(isinstance(each, Label) for each in mismatch):  # renamed differently
+            recorded, listed = (type(each).__name__ for each in mismatch)
+            raise ModelError(
+                f"{fact.relation}: the monitor records {mismatch[0]} as a {recorded}, but "
+                f"Refinement lists it as a {listed}: use the same class in both"
+            )
         self._rows[fact] = self._relations[fact.relation], row
         return self._rows[fact]
 
@@ -241,13 +254,13 @@ class Refinement:
             f"Every step is an action of the spec {system.name}, or a stuttering step.",
             Kind.STEP,
             Subject.HISTORY,
-            lambda before, after: self.spec_steps(before, after) is not None,
+            self._allows,
             explain=lambda before, after: Explanation(self.explain_violation(before, after)),
         )
         return (
             step_property,
             covered(system.name),
-            *(self._invariant(name, each) for name, each in system.inductive.items()),
+            *(self._invariant(name, each) for name, each in system.safety.items()),
             *map(self._reachable, must_be_non_empty(system)),
             *(self._varies(name, states) for name in _must_vary(system)),
         )
@@ -261,7 +274,7 @@ class Refinement:
                 cached[state] = holds(state)
             return cached[state]
 
-        description = f"{text(formula)} (proved of {self.scope.system.name})"
+        description = f"{text(formula)} (a safety property of {self.scope.system.name})"
         return Property(name, description, Kind.ALWAYS, Subject.HISTORY, predicate)
 
     def _reachable(self, relation: str) -> Property:
@@ -287,15 +300,28 @@ class Refinement:
 
     # Steps.
 
-    def spec_steps(self, before: Facts, after: Facts) -> tuple[SpecStep, ...] | None:
-        """Return the actions of the spec that make up a step, or None if the spec forbids the step.
+    def _allows(self, before: Facts, after: Facts) -> bool:
+        """Whether the spec allows a step. What has explained the same change is tried first."""
+        source, target = self.state(before), self.state(after)
+        known = self._explanations.setdefault(before ^ after, [])
+        if any(self._leads_to(source, steps, target) for steps in known):
+            return True
+        if (steps := self._find_steps(source, target)) is None:
+            return False
+        known.append(steps)
+        return True
 
-        A stuttering step gives an empty tuple.
-        """
-        pair = self.state(before), self.state(after)
-        if pair not in self._step_cache:
-            self._step_cache[pair] = self._find_steps(*pair)
-        return self._step_cache[pair]
+    def _leads_to(self, state: State, steps: tuple[SpecStep, ...], target: State) -> bool:
+        """Whether ``_search`` may take these actions, and reaches ``target`` with them."""
+        for step in steps:
+            action, diff = self.scope.actions[step.action], _differences(state, target)
+            if not action.enabled(state, *step.row):
+                return False
+            before, state = state, action.apply(state, step.row)
+            changes = _differences(before, state)
+            if not (any(map(and_, changes, diff)) and self._approaches_target(before, state, diff)):
+                return False
+        return state == target
 
     def _find_steps(self, before: State, after: State) -> tuple[SpecStep, ...] | None:
         return () if before == after else self._search(before, after, self.steps).get(after)
@@ -412,7 +438,7 @@ def required(system: System) -> tuple[str, ...]:
     """Return the names of the properties that must all hold for a model to refine a spec."""
     non_empty = map(non_empty_name, must_be_non_empty(system))
     varying = map(varies_name, _must_vary(system))
-    return refines(system), COVERED, *system.inductive, *non_empty, *varying
+    return refines(system), COVERED, *system.safety, *non_empty, *varying
 
 
 def must_be_non_empty(system: System) -> list[str]:
@@ -505,7 +531,8 @@ def refined(model: Model, monitor: Monitor, refinement: Refinement) -> Model:
                 f"{set(initial_facts)}"
             )
         histories.append(initial_facts)
-    return replace(refined_model, properties=refinement.properties(histories))
+    properties = refinement.properties(histories)
+    return replace(refined_model, properties=properties, _spec_properties=properties)
 
 
 def element_name(element: Hashable) -> str:

@@ -24,6 +24,7 @@ def assumptions(model: Model, timers: Mapping[str, Fairness] | None = None) -> d
     topics = {
         "timer bound": _timer_budgets(model),
         "assumed": iter({each: None for one in adapters(model) for each in one.assumptions}),
+        "not checked": _lemmas(model),
         "fairness": _fairness(model, timers),
         "deadlock": _deadlock(model),
         "reachability": _reachability(model),
@@ -34,6 +35,11 @@ def assumptions(model: Model, timers: Mapping[str, Fairness] | None = None) -> d
         "rounds": _rounds(model),
     }
     return {topic: text for topic, parts in topics.items() if (text := "; ".join(parts))}
+
+
+def _lemmas(model: Model) -> Iterator[str]:
+    if model._refines and (system := model._refines.system).invariants:
+        yield f"the invariants of {system.name} other than its safety properties; see paxiom verify"
 
 
 def _timer_budgets(model: Model) -> Iterator[str]:

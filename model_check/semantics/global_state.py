@@ -449,17 +449,28 @@ def extend_history(model: Model, history: Hashable, events: MonitorEvents) -> Ha
     for event in events:
         if isinstance(event, frozenset):
             history = _record_concurrent(model, history, event)
-            continue
-        before, record = history, model.monitor.record
-
-        def where(event: MonitorEvent = event) -> str:
-            return f"the monitor's record({event!r})"
-
-        history = call_user_code(where, call_pure, where, record, before, event)
-        if history is None and before is not None:
-            raise ModelError(f"{where()} returned None; is a return statement missing?")
-        history = intern(model._cache["history"], lambda: "the monitor's history", history)
+        else:
+            history = _record(model, history, event)
     return history
+
+
+def _record(model: Model, before: Hashable, event: MonitorEvent) -> Hashable:
+    """Record one event. Results are cached, since interrupted steps share their first events."""
+
+    def where() -> str:
+        return f"the monitor's record({event!r})"
+
+    known: dict[Hashable, Hashable] = model._cache["recorded", event]
+    if before in known:
+        return known[before]
+    record, histories = model.monitor.record, model._cache["history"]
+    if model._refines and not runs_user_code(record):  # a built-in mapping needs no checks
+        history = call_user_code(where, record, before, event)
+        return known.setdefault(before, histories.setdefault(history, history))
+    history = call_user_code(where, call_pure, where, record, before, event)
+    if history is None and before is not None:
+        raise ModelError(f"{where()} returned None; is a return statement missing?")
+    return known.setdefault(before, intern(histories, lambda: "the monitor's history", history))
 
 
 def _record_concurrent(model: Model, history: Hashable, sends: Concurrent) -> Hashable:

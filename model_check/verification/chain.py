@@ -108,8 +108,10 @@ def _refinement_link(model: Model, system: System, search: Callable[[Model], Rep
         )
     claim = (
         f"Every step of {protocol} is an action of the spec {system.name} or a stuttering step, "
-        "and every state satisfies the invariants that link 2 proves."
+        "and every state satisfies the spec's safety properties. Its other invariants are left to "
+        "link 2."
     )
+    report = report.replace(rows=tuple(row for row in report.rows if row[0] != "not checked"))
     return _link(REFINES, report, *rows, claim=claim)
 
 

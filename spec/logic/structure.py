@@ -4,11 +4,12 @@ The elements of a sort are numbered from 0, in ascending order if the sort is or
 compiled, once per scope, to Python functions of a state and of the values of parameters.
 """
 
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import compress, product
 from math import prod
+from operator import getitem
 
 from paxiom.spec.logic.compiling import Compiled, Compiler, Parameters, Row, Rows
 from paxiom.spec.logic.formulas import (
@@ -17,6 +18,7 @@ from paxiom.spec.logic.formulas import (
     Formula,
     Function,
     LogicError,
+    Ordered,
     Sort,
     Terms,
     Update,
@@ -101,6 +103,22 @@ class Scope:
     def graph(self, function: str) -> Rows:
         """Return the graph of an immutable function: its arguments, each followed by the result."""
         return frozenset((*row, result) for row, result in self.functions[function].items())
+
+    def is_automorphism(self, rename: Callable[[Hashable], Hashable]) -> bool:
+        """Whether renaming the ``names`` preserves the instance, so that no formula can notice."""
+        permutations = dict[type[Sort], list[int]]()
+        for sort, names in self.names.items():
+            images = tuple(map(rename, names))
+            if set(images) != set(names) or (issubclass(sort, Ordered) and images != tuple(names)):
+                return False
+            permutations[sort] = [*map(names.index, images)]
+        symbols: dict[str, AnySymbol] = {**self.system.rigid, **self.system.functions}
+        tables = {**self.rigid, **{name: self.graph(name) for name in self.functions}}
+        for name, rows in tables.items():
+            columns = [permutations[sort] for sort in symbols[name].columns]
+            if {tuple(map(getitem, columns, row)) for row in rows} != rows:
+                return False
+        return not self.choices
 
     def count(self, symbol: AnySymbol) -> int:
         """Return the number of values of a relation or function, or a lower bound if it is huge."""

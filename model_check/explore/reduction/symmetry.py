@@ -15,6 +15,7 @@ every permutation. The check makes no more calls than a search without symmetry 
 
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, is_dataclass
 from math import factorial, prod
 from typing import Any, NoReturn, TypeVar, get_args, get_origin
@@ -51,6 +52,7 @@ from paxiom.model_check.semantics.global_state import (
     initial_states,
 )
 from paxiom.model_check.semantics.outcomes import cached_outcomes, local_events, violated_bound
+from paxiom.spec.property import Property
 
 MAX_LABELS = 16  # the engine packs a renaming into 64 bits, four for each label
 
@@ -126,6 +128,13 @@ class Symmetry:
     def labels(self) -> tuple[Label, ...]:
         """All interchangeable labels, set by set."""
         return tuple(label for labels in self.sets for label in labels)
+
+    def symmetric_properties(self) -> tuple[Property, ...]:
+        """Return the properties of a refinement if no renaming can change their results."""
+        with suppress(ModelError):  # an element of the spec cannot be renamed
+            if (scope := self.model._refines) and all(map(scope.is_automorphism, self.generators)):
+                return self.model._spec_properties
+        return ()
 
     def reject(self, what: str, rename: Renaming, *, expected: object, got: object) -> NoReturn:
         """Raise ModelError because ``rename`` changes ``what``."""

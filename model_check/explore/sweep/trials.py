@@ -20,8 +20,7 @@ from loky import ProcessPoolExecutor, cpu_count
 
 from paxiom.model_check.explore.clock import counting_cpu, now
 from paxiom.model_check.explore.distributed.loading import pickled, pickled_with_import
-from paxiom.model_check.explore.engine.limits import interruptible
-from paxiom.model_check.explore.engine.limits import POLL_SECONDS
+from paxiom.model_check.explore.engine.limits import POLL_SECONDS, interruptible
 from paxiom.model_check.explore.limits import ResourceLimits, default_max_memory
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.rerun import Counterexample, Rerun, rerun, start_of, steps_of

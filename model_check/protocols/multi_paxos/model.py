@@ -84,7 +84,7 @@ class MultiPaxosModel(ProtocolModel):
     model. Source: Lamport, Paxos Made Simple, section 3.
 
     Unless faults are specified, one node may crash and restart. With ``liveness`` one may stop
-    instead, and with ``refinement`` none fails.
+    instead.
     """
 
     protocol: type[MultiPaxos] = MultiPaxos
@@ -126,7 +126,7 @@ class MultiPaxosModel(ProtocolModel):
 
     def build(self) -> Model:
         """Return the model."""
-        faults = self.faults or default_faults(liveness=self.liveness, refinement=self.refinement)
+        faults = self.faults or default_faults(liveness=self.liveness)
         require_counts(self.model_name, 0, self.nodes, leaders=self.leaders, learners=self.learners)
         names, commands = self.names, values(self.value_count)
         ballots, slots = self.ballots or (1 if self.liveness else 2), self.slots

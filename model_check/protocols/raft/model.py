@@ -101,7 +101,7 @@ class RaftModel(ProtocolModel):
     2014.
 
     Unless faults are specified, one node may crash and restart. With ``liveness``, one node may
-    stop instead. With ``refinement``, the default is no faults.
+    stop instead.
     """
 
     protocol: type[Raft] = Raft
@@ -116,8 +116,7 @@ class RaftModel(ProtocolModel):
     value_count: ValueCount = 1
     requests: Annotated[
         int | None,
-        "Maximum number of client requests per node (default: 1, or 0 with ``liveness`` or "
-        "``refinement``).",
+        "Maximum number of client requests per node (default: 1, or 0 with ``liveness``).",
         Limits(0),
         Vary(0, 1, 2),
     ] = None
@@ -146,7 +145,7 @@ class RaftModel(ProtocolModel):
     @property
     def requests_per_node(self) -> int:
         """``requests``, or its default."""
-        default = 0 if self.liveness or self.refinement else 1
+        default = 0 if self.liveness else 1
         return default if self.requests is None else self.requests
 
     @property
@@ -171,7 +170,7 @@ class RaftModel(ProtocolModel):
 
     def default_faults(self) -> Faults:
         """Return the faults that apply if none are specified."""
-        return default_faults(liveness=self.liveness, refinement=self.refinement)
+        return default_faults(liveness=self.liveness)
 
     def build(self) -> Model:
         """Return the safety model, with the liveness and refinement checks that were asked for."""
@@ -191,8 +190,7 @@ class RaftModel(ProtocolModel):
             name=self.model_name,
             protocol=self.server(),
             properties=(*spec.SAFETY, spec.no_node_is_retired, some_leader, some_commit),
-            network=self.network
-            or default_network(liveness=self.liveness, refinement=self.refinement),
+            network=self.network or default_network(liveness=self.liveness),
             faults=self.faults or self.default_faults(),
             requests=Requests(nodes=names, commands=commands, per_node=per_node)
             if commands

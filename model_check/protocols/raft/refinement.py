@@ -26,7 +26,7 @@ The spec uses the same terms and indexes as the implementation; its constants ``
 ``index_0`` are both 0. The spec's values are the commands, and None stands for a no-op.
 """
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.names import Value as Command
@@ -34,7 +34,7 @@ from paxiom.impl.protocol import Apply, Lead, Persist, Send
 from paxiom.impl.raft import AppendEntriesResponse, Entry, Raft, RequestVoteResponse, Stable
 from paxiom.model_check.model.events import Emitted, Monitor, MonitorEvent
 from paxiom.model_check.protocols.quorums import members, quorums
-from paxiom.model_check.refinement.facts import Fact, Facts
+from paxiom.model_check.refinement.facts import Fact, Facts, rows_of
 from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract.consensus import Value
 from paxiom.spec.abstract.raft import Raft as RaftSpec
@@ -128,12 +128,14 @@ class RaftMapping(RaftMappingBase):
             return facts
         indexes = [at for at, entry in log_of_term(facts, term).items() if entry.term == term]
         stored = (at for at in indexes if at >= index and self.is_stored(facts, term, at))
-        before = {Fact("commit_index", each) for each in commit_indexes(facts) if each[0] == term}
+        commits = rows_of(facts, "commit_index")
+        before = {Fact("commit_index", each) for each in commits if each[0] == term}
         return (facts - before) | {Fact("commit_index", (term, min(stored, default=index)))}
 
     def commit_term(self, facts: Facts, term: int, index: int) -> int | None:
         """Return the highest term up to ``term`` whose commit index is at least ``index``."""
-        terms = (at for at, up_to in commit_indexes(facts) if at <= term and up_to >= index)
+        commits = rows_of(facts, "commit_index")
+        terms = (at for at, up_to in commits if at <= term and up_to >= index)
         return max(terms, default=None)
 
     def is_stored(self, facts: Facts, term: int, index: int) -> bool:
@@ -179,7 +181,7 @@ def leader_facts(node: NodeId, term: int, log: IndexedLog) -> Facts:
 
 def leader_of(facts: Facts, term: int) -> NodeId | None:
     """Return the leader of a term, if it has one."""
-    leaders = (each.arguments for each in facts if each.relation == "leader")
+    leaders = rows_of(facts, "leader")
     nodes = (node for node, led in leaders if led == term and isinstance(node, NodeId))
     return min(nodes, default=None)
 
@@ -195,25 +197,8 @@ def log_of_term(facts: Facts, term: int) -> IndexedLog:
 
 
 def _log(facts: Facts, relation: str, owner: Hashable) -> IndexedLog:
-    log: IndexedLog = {}
-    for each in facts:
-        match each:
-            case Fact(name, (holder, int(at), int(term), command)) if name == relation:
-                if holder == owner:
-                    log[at] = Entry(term, command)
-            case _:
-                pass
-    return log
-
-
-def commit_indexes(facts: Facts) -> Iterator[tuple[int, int]]:
-    """Yield a (term, commit index) pair for each term that has one."""
-    for each in facts:
-        match each:
-            case Fact("commit_index", (int(term), int(index))):
-                yield term, index
-            case _:
-                pass
+    rows = rows_of(facts, relation)
+    return {at: Entry(term, command) for holder, at, term, command in rows if holder == owner}
 
 
 def entry_arguments(entry: Entry) -> tuple[int, Hashable]:

@@ -52,10 +52,10 @@ class VrModel(ProtocolModel):
     accepts it. Source: Liskov and Cowling, Viewstamped Replication Revisited, 2012.
 
     Unless faults are specified, one node may crash and restart. With ``liveness``, one node may
-    stop instead. With ``refinement``, the default is no faults. A replica counts as failed until it
-    has recovered, so ``liveness`` rejects a crash together with a crash-stop on three replicas.
+    stop instead. A replica counts as failed until it has recovered, so ``liveness`` rejects a crash
+    together with a crash-stop on three replicas.
 
-    The spec has no recovery, so ``refinement`` rejects crashes.
+    The spec has no recovery, so ``refinement`` rejects crashes, and lets one node stop instead.
     """
 
     protocol: type[ViewstampedReplication] = ViewstampedReplication
@@ -79,7 +79,7 @@ class VrModel(ProtocolModel):
 
     def build(self) -> Model:
         """Return the model."""
-        faults = self.faults or default_faults(liveness=self.liveness, refinement=self.refinement)
+        faults = self.faults or default_faults(liveness=self.liveness or self.refinement)
         names, views = self.names, self.views
         client_names = tuple(Client(f"c{number}") for number in range(1, self.clients + 1))
         commands = tuple(

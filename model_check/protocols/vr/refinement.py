@@ -36,7 +36,7 @@ from paxiom.model_check.protocols.view_change import (
     joined,
     started,
 )
-from paxiom.model_check.refinement.facts import Fact, Facts, unknown
+from paxiom.model_check.refinement.facts import Fact, Facts, rows_of, unknown
 from paxiom.model_check.refinement.refinement import Refinement
 
 
@@ -103,7 +103,7 @@ def is_committed(facts: Facts, view: int, index: int) -> bool:
 
 def is_committed_request(facts: Facts, request: Hashable) -> bool:
     """Return whether a request is committed at some index."""
-    entries = (each.arguments for each in facts if each.relation == "entry")
+    entries = rows_of(facts, "entry")
     return any(
         Fact("committed", (view, index)) in facts
         for view, index, value in entries

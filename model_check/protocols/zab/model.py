@@ -77,7 +77,7 @@ class ZabModel(ProtocolModel):
     may name a different leader to each node. Source: Junqueira, Reed and Serafini, Zab, DSN 2011.
 
     Unless faults are specified, one node may crash and restart. With ``liveness`` one may also
-    stop, and with ``refinement`` none fails.
+    stop.
     """
 
     protocol: type[Zab] = Zab
@@ -102,8 +102,8 @@ class ZabModel(ProtocolModel):
 
     def build(self) -> Model:
         """Return the model."""
-        faults = self.faults or default_faults(liveness=self.liveness, refinement=self.refinement)
-        if self.liveness and not (self.faults or self.refinement):
+        faults = self.faults or default_faults(liveness=self.liveness)
+        if self.liveness and not self.faults:
             # With a restart, one election per start reaches a second epoch, in far fewer states.
             faults = replace(faults, crashes=1)
         epochs, elections = self.epochs, self.elections or (1 if faults.crashes else 2)

@@ -38,6 +38,8 @@ class Evaluations:
         self._model, self._reduction = objects.model, reduction
         self._objects, self._properties = objects, objects.model.properties
         self.count = 0
+        symmetric = objects.symmetry.symmetric_properties() if objects.symmetry else ()
+        self._is_symmetric = [prop in symmetric for prop in self._properties]
         self._action_properties = [
             (rank, prop) for rank, prop in enumerate(self._properties) if prop.kind is Kind.STEP
         ]
@@ -73,6 +75,8 @@ class Evaluations:
             orbit = self._orbit(rank, numbers)
             known = cache.get(next(reversed(orbit)))
             prop = self._properties[rank]
+            if self._is_symmetric[rank]:  # one member stands for all
+                orbit = {numbers: orbit[numbers]}
             cache[numbers] = self._evaluate_orbit(prop, orbit, nodes) if known is None else known
         return cache[numbers]
 

@@ -5,6 +5,7 @@ Under symmetry, an object is interned together with its orbit, so every image ha
 
 from collections.abc import Hashable, Iterable, Iterator
 from enum import Enum
+from functools import cache
 from typing import TypeVar
 
 import numpy as np
@@ -69,6 +70,7 @@ class Interner:
         nodes = model.nodes
         self.model, self.symmetry, self._native = model, symmetry, native
         self.generators = symmetry.generators if symmetry else ()
+        self._fact_images = [cache(rename) for rename in self.generators]
         self.slot_of = {node: slot for slot, node in enumerate(nodes)}
         self.history_slot, self.budget_slot = len(nodes), len(nodes) + 1
         self.delivery = _DELIVERY[model.network.delivery]
@@ -122,6 +124,9 @@ class Interner:
 
     def _renamed_local(self, generator: int, local: tuple[int, Hashable]) -> tuple[int, Hashable]:
         slot, value = local
+        if slot == self.history_slot and self.model._refines:  # many histories share few facts
+            assert isinstance(value, frozenset)
+            return slot, frozenset(map(self._fact_images[generator], value))
         return self.slot_images[generator][slot], self.generators[generator](value)
 
     def _new_local(self, local: tuple[int, Hashable]) -> int:
@@ -152,7 +157,9 @@ class Interner:
         assert self.symmetry
         before, after = int(self.observation_of[number]), int(self.observation_of[image_number])
         images = self.observation_images[generator]
-        if before not in images:
+        if self.locals[number][0] == self.history_slot:  # a history is its own observation
+            images[before] = after
+        elif before not in images:
             image = self.generators[generator](self.observations[before])
             role = _role(self.locals[number][1])
             images[before] = self._observation_ids.get((role, image), -1)

@@ -22,7 +22,7 @@ follows.
 - ``applied``: a node applies an entry.
 """
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable
 from dataclasses import replace
 from itertools import combinations, product
 from typing import Any
@@ -35,7 +35,7 @@ from paxiom.impl.requests import ConfChange
 from paxiom.model_check.model.events import Emitted, MonitorEvent
 from paxiom.model_check.protocols.quorums import members as members_of_sets
 from paxiom.model_check.protocols.raft.refinement import RaftMappingBase, entered_term, leader_of
-from paxiom.model_check.refinement.facts import Fact, Facts
+from paxiom.model_check.refinement.facts import Fact, Facts, rows_of
 from paxiom.model_check.refinement.refinement import Refinement
 from paxiom.spec.abstract import raft_membership_protocol as spec
 from paxiom.spec.abstract.raft_membership import RaftMembership
@@ -142,7 +142,7 @@ class MembershipMapping(RaftMappingBase):
 
         Nothing changes if a committed entry from ``term`` or an earlier term already covers it.
         """
-        committed_positions = (at for (at,) in tuples(facts, "committed") if at[0] <= term)
+        committed_positions = (at for (at,) in rows_of(facts, "committed") if at[0] <= term)
         if any(Fact("contains", (each, position)) in facts for each in committed_positions):
             return facts
         after = self.commit_next(facts, term, position)
@@ -187,23 +187,18 @@ def acked(facts: Facts, node: NodeId, up_to: Position) -> Facts:
     The acknowledgement also covers the earlier entries of the same term.
     """
     term, index = up_to
-    entries = (at for at, same in tuples(facts, "contains") if at == same and at[0] == term)
+    entries = (at for at, same in rows_of(facts, "contains") if at == same and at[0] == term)
     return frozenset(Fact("acked", (node, each)) for each in entries if each[1] <= index)
 
 
 def acknowledgers(facts: Facts, position: Position) -> frozenset[NodeId]:
     """Return the nodes that have acknowledged an entry."""
-    return frozenset(node for node, each in tuples(facts, "acked") if each == position)
-
-
-def tuples(facts: Facts, relation: str) -> Iterator[tuple[Any, ...]]:
-    """Return the tuples of a relation."""
-    return (each.arguments for each in facts if each.relation == relation)
+    return frozenset(node for node, each in rows_of(facts, "acked") if each == position)
 
 
 def related(facts: Facts, relation: str, *prefix: Hashable) -> set[Any]:
     """Return the last element of each tuple of a relation that starts with ``prefix``."""
-    return {each[-1] for each in tuples(facts, relation) if each[:-1] == prefix}
+    return {each[-1] for each in rows_of(facts, relation) if each[:-1] == prefix}
 
 
 def unique(facts: Facts, relation: str, *prefix: Hashable) -> Any:

@@ -80,8 +80,8 @@ class RaftPreVoteModel(RaftExtensionModel, fixed=("value_count", "batch")):
     Checks the properties of the raft model. Also checks that no server gets more than one term
     ahead of a majority. Source: Ongaro's thesis, sections 4.2.3, 6.2 and 9.6.
 
-    Unless a network is specified, it is duplicating. With ``liveness`` or ``refinement``, the
-    default is a lossy network with a capacity of one.
+    Unless a network is specified, it is duplicating. With ``liveness``, the default is a lossy
+    network with a capacity of one.
     """
 
     protocol: type[PreVoteRaft] = PreVoteRaft

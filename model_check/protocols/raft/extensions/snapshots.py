@@ -28,6 +28,7 @@ from paxiom.model_check.protocols.raft.model import (
 from paxiom.model_check.protocols.raft.refinement import RaftMapping
 from paxiom.model_check.protocols.raft.refinement import refinement as refinement_of
 from paxiom.model_check.protocols.replicas import of_server
+from paxiom.model_check.refinement.facts import rows_of
 from paxiom.model_check.refinement.refinement import refined
 from paxiom.spec.properties import raft as spec
 from paxiom.spec.properties.services import Queue
@@ -109,7 +110,7 @@ class SnapshotMapping(Monitor):
             case Emitted(node, Persist(CompactedStable() as stable)):
                 return self.mapping.record(history, Emitted(node, Persist(uncompacted(stable))))
             case Emitted(node, Restore(machine=tuple(entries))):
-                seen = (fact.arguments for fact in history if fact.relation == "seen")
+                seen = rows_of(history, "seen")
                 term = max(term for holder, term in seen if holder == node)
                 for index, entry in enumerate(entries, start=1):
                     applied = Emitted(node, Apply(index, entry, term))

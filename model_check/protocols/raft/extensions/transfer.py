@@ -30,8 +30,8 @@ class RaftTransferModel(RaftExtensionModel, fixed=("batch",)):
     Checks the properties of the raft model, and that the transferee has the leader's log. Source:
     Ongaro's thesis, section 3.10.
 
-    Unless a network is specified, it is duplicating. With ``liveness`` or ``refinement``, the
-    default is a lossy network with a capacity of one.
+    Unless a network is specified, it is duplicating. With ``liveness``, the default is a lossy
+    network with a capacity of one.
     """
 
     protocol: type[TransferRaft] = TransferRaft
