@@ -121,7 +121,7 @@ class VotesOnlyForAppliedVoters(FullRaft):
         return not is_voter or super().is_disruptive(server, candidate, request)
 
 
-@stalls(protocols.raft, nodes=1, faults=NO_FAULTS)
+@stalls(protocols.raft, nodes=1, terms=1, faults=NO_FAULTS)
 class CountsVotesOnlyOnResponse(raft.Raft):
     """A candidate checks for a quorum only when a vote arrives (andreev-io/little-raft#17)."""
 

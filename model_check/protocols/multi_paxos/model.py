@@ -9,7 +9,7 @@ from paxiom.impl.multi_paxos import Leader, MultiPaxos, Retired, Server, Timer
 from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
 from paxiom.impl.names import NodeId, values
 from paxiom.impl.quorum import Joint, Threshold, minimal_quorums
-from paxiom.model_check.model.environment import Bound, Requests, UnboundedRounds
+from paxiom.model_check.model.environment import Bound, Faults, Requests, UnboundedRounds
 from paxiom.model_check.model.errors import ModelError, require_counts
 from paxiom.model_check.model.model import Model, after_gst
 from paxiom.model_check.model.monitors import LogMonitor
@@ -84,7 +84,7 @@ class MultiPaxosModel(ProtocolModel):
     model. Source: Lamport, Paxos Made Simple, section 3.
 
     Unless faults are specified, one node may crash and restart. With ``liveness`` one may stop
-    instead.
+    instead. With ``refinement`` none fails, because that search would take many minutes.
     """
 
     protocol: type[MultiPaxos] = MultiPaxos
@@ -127,6 +127,8 @@ class MultiPaxosModel(ProtocolModel):
     def build(self) -> Model:
         """Return the model."""
         faults = self.faults or default_faults(liveness=self.liveness)
+        if self.refinement and not self.faults:
+            faults = Faults()
         require_counts(self.model_name, 0, self.nodes, leaders=self.leaders, learners=self.learners)
         names, commands = self.names, values(self.value_count)
         ballots, slots = self.ballots or (1 if self.liveness else 2), self.slots

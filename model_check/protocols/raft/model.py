@@ -107,10 +107,7 @@ class RaftModel(ProtocolModel):
     protocol: type[Raft] = Raft
     nodes: NodeCount = 3
     terms: Annotated[
-        int | None,
-        "Maximum number of terms (default: 2, or 1 before GST with ``liveness``).",
-        Limits(1),
-        Vary(1, 2, 3, 4),
+        int | None, "Maximum number of terms (default: 2).", Limits(1), Vary(1, 2, 3, 4)
     ] = None
     max_log: Annotated[int, "Maximum number of log entries.", Limits(0), Vary(1, 2, 3)] = 1
     value_count: ValueCount = 1
@@ -140,7 +137,7 @@ class RaftModel(ProtocolModel):
     @property
     def max_term(self) -> int:
         """``terms``, or its default."""
-        return self.terms or (1 if self.liveness else 2)
+        return self.terms or 2
 
     @property
     def requests_per_node(self) -> int:
@@ -234,7 +231,11 @@ raft = model_function(RaftModel)
 class RaftExtensionModel(RaftModel):
     """The defaults and ranges that the models of Raft's extensions share."""
 
-    terms: Annotated[int | None, Vary(1, 2, 3)] = None
+    terms: Annotated[
+        int | None,
+        "Maximum number of terms (default: 2, or 1 before GST with ``liveness``).",
+        Vary(1, 2, 3),
+    ] = None
     requests: Annotated[RequestCount, Limits(0)] = 1
     noop: Annotated[
         bool,
@@ -242,6 +243,11 @@ class RaftExtensionModel(RaftModel):
         Vary(True, False),
         NOOP_FOR_LIVENESS,
     ] = True
+
+    @property
+    def max_term(self) -> int:
+        """With an extension, liveness takes too long for two terms."""
+        return self.terms or (1 if self.liveness else 2)
 
     def default_faults(self) -> Faults:
         """Only a liveness check has a fault."""

@@ -168,3 +168,13 @@ def explored_model(seed: Hashable) -> Explored:
                 assume(starts_symmetrically(found.model))
                 return found
     raise AssertionError
+
+
+def crashing_model(seed: int) -> Explored:
+    """Return a model of a seed that has few states even with unlimited crashes."""
+    for attempt in count():
+        model = explored_model((seed, attempt)).model
+        crashing = replace(model, faults=replace(model.faults, crashes="unlimited"))
+        if found := explore_all(crashing, 4 * MAX_STATES):
+            return found
+    raise AssertionError

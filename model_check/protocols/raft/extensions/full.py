@@ -73,8 +73,8 @@ class RaftFullModel(RaftMembershipModel, fixed=("noop",)):
     ``readers`` add clients with sessions, which call a register at any node and may retry. The
     model then also checks linearizability, and the rules for reads and ``leases``.
 
-    Unless a network is specified, it is duplicating. With ``writers``, ``readers``, ``liveness`` or
-    ``refinement``, the default is a lossy network with a capacity of one.
+    Unless a network is specified, it is duplicating. With ``writers``, ``readers`` or
+    ``liveness``, the default is a lossy network with a capacity of one.
     """
 
     protocol: type[Any] = FullRaft

@@ -263,7 +263,7 @@ class StartsWithoutWriting(Raft):
         return Step(self.state(node))
 
 
-@mutant(raft, "termination", liveness=True)
+@mutant(raft, "termination", liveness=True, terms=1)
 class ResetsOnAnyVoteRequest(Raft):
     """Every RequestVote resets the election timeout, even one that is refused.
 

@@ -89,7 +89,7 @@ class StopsAtOldTerms(Raft):
         return replace(server, commit=max((server.commit, *committable)))
 
 
-@mutant(raft, "termination", faults=Faults(), nodes=2, liveness=True)
+@mutant(raft, "termination", faults=Faults(), nodes=2, liveness=True, terms=1)
 class NeverResumesProbe(Raft):
     """Heartbeats carry no entries and resume nothing, so lost entries are never sent again.
 
@@ -109,7 +109,7 @@ class NeverResumesProbe(Raft):
         return Step(state, tuple(map(heartbeat, self.peers_of(state))))
 
 
-@mutant(raft, None, faults=Faults(), nodes=2, liveness=True)
+@mutant(raft, None, faults=Faults(), nodes=2, liveness=True, terms=1)
 class AnnouncesCommit(Raft):
     """A leader also announces a new commit index at once, as etcd does, which is harmless."""
 
@@ -122,7 +122,7 @@ class AnnouncesCommit(Raft):
         return Step(step.state, self.replicate(step.state))
 
 
-@mutant(raft, "termination", liveness=True)
+@mutant(raft, "termination", liveness=True, terms=1)
 class AnnouncesCommitOnce(AnnouncesCommit):
     """Heartbeats omit the commit index, so a follower that misses its announcement stays behind.
 

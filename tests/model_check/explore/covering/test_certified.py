@@ -7,11 +7,19 @@ import pytest
 
 from paxiom import Decide, Model, Step, Verdict
 from paxiom.model_check.explore.engine.covering import search
+from paxiom.model_check.explore.engine.covering.tables import CoveringTables
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.target import find
 from support.certificate.checker import certify
 from support.certificate.claim import Rejected
-from support.covering import claim_of, combinations, covering_search, is_supported, observed
+from support.covering import (
+    calls_of,
+    claim_of,
+    combinations,
+    covering_search,
+    is_supported,
+    observed,
+)
 from support.gossip import gossip
 from support.letters import DUPLICATING, A, AfterOpening, letters, sending
 from support.uncompiled import uncompiled
@@ -33,6 +41,19 @@ def assert_certified(model: Model, **options: Any) -> search.Passes:
 @pytest.mark.parametrize("name", ["generals", "raft", "vr"])
 def test_a_built_in_model_is_certified(name: str) -> None:
     assert_certified(built_in(name))
+
+
+@pytest.mark.thorough
+def test_a_continued_pass_with_unlimited_crashes_is_certified(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(search, "FIRST_REVIEW", 20)
+    with calls_of(CoveringTables, "merge_classes") as calls, pytest.MonkeyPatch.context() as patch:
+        begin = CoveringTables.begin_pass
+        patch.setattr(CoveringTables, "begin_pass", lambda *x: (calls.clear(), begin(*x)))
+        assert_certified(built_in("raft --requests 0 --crashes unlimited"), preorder=False)
+
+    assert calls, "the last pass was continued"
 
 
 @pytest.mark.thorough

@@ -1,7 +1,7 @@
 """The covering search against the reference explorer, on random protocols and environments."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from random import Random
 from typing import Any
 
@@ -28,13 +28,13 @@ from support.covering import (
     splits,
     without_violations,
 )
-from support.random.covering import Explored, explored_model
+from support.random.covering import Explored, crashing_model, explored_model
 from support.reduction import coverage
 
 CHUNK = 250
 COMMON = {
     *("subsumption", "dead messages", "classes", "closures", "preorder", "a handover"),
-    *("an abandoned pass", "faults", "symmetry", "choice", "violation", "losses"),
+    *("a continued pass", "faults", "symmetry", "choice", "violation", "losses"),
     *("a split", "the local graph"),
 }
 RARE = {
@@ -47,6 +47,7 @@ def features(full: Explored) -> Iterator[str]:
     model = full.model
     found = {
         "faults": model.faults.kinds,
+        "a monitor": model.has_monitor,
         "symmetry": model.symmetry,
         "choice": full.has_choice,
         "violation": full.violated,
@@ -71,6 +72,9 @@ def techniques(passes: Passes) -> Iterator[str]:
         "classes": replacements - {DEAD},
         "subsumption": len(stored) < t.io[kernel.ROWS] - passes.tables.starts,
         "eager steps": any(has_eager_step(passes, row) for row in t.rows[stored]),
+        "a postponed crash": any(
+            passes.steps.objects.actions[x].endswith(", crash") for x in passes.steps.idle_actions
+        ),
         "a recorded step": passes.tables.never_silent,
         "the local graph": is_by_local_graph(passes),
     }
@@ -115,12 +119,12 @@ def compare_verdicts(full: Explored, **options: Any) -> bool:
     return result.covering
 
 
-def compare(seed: int, patch: pytest.MonkeyPatch) -> set[str]:
+def compare(full: Explored, seed: int, patch: pytest.MonkeyPatch) -> set[str]:
     """Compare verdicts and combinations, and certify; return what has occurred.
 
     A search ends when a handler raises, so for such a model only the verdict is compared.
     """
-    full, random = explored_model(seed), Random(seed)  # noqa: S311
+    random = Random(seed)  # noqa: S311
     patch.setattr(search, "FIRST_REVIEW", random.choice([0, 3, 5, 8, 2_000]))
     patch.setattr(search, "MAX_CALLS", 1_500)
     patch.setattr(tables, "INITIAL_SIZE", random.choice([2, 256]))
@@ -132,7 +136,7 @@ def compare(seed: int, patch: pytest.MonkeyPatch) -> set[str]:
         used.add("verdicts")
     if RAISED in full.violated:
         return {"a raising handler"}
-    with splits() as split, calls_of(tables.CoveringTables, "begin_pass") as begun:
+    with splits() as split, calls_of(tables.CoveringTables, "merge_classes") as merged:
         whole, passes = assert_same_combinations(full, budget=budget, preorder=False)
     certify(safe, claim_of(passes))
     fewer, simulating = assert_same_combinations(full, budget=budget, preorder=True)
@@ -140,7 +144,7 @@ def compare(seed: int, patch: pytest.MonkeyPatch) -> set[str]:
     found = {
         "closures": len(whole) > len(passes.steps.elements) * passes.tables.t.io[kernel.ROWS],
         "a split": split,
-        "an abandoned pass": len(begun) > len(split) + 1 + len(passes.tables.never_silent),
+        "a continued pass": merged,
         "preorder": fewer < whole,
     }
     return {
@@ -152,12 +156,14 @@ def compare(seed: int, patch: pytest.MonkeyPatch) -> set[str]:
     }
 
 
-def compare_many(models: int, first_seed: int) -> Counter[str]:
+def compare_many(
+    models: int, first_seed: int, draw: Callable[[int], Explored] = explored_model
+) -> Counter[str]:
     counts, seed = Counter[str](), first_seed
     while counts["models"] < models:
         try:
             with pytest.MonkeyPatch.context() as patch:
-                counts.update(compare(seed, patch))
+                counts.update(compare(draw(seed), seed, patch))
         except Exception as error:
             error.add_note(f"with the seed {seed}")
             raise
@@ -170,6 +176,15 @@ def test_two_dozen_random_models() -> None:
     counts = compare_many(24, first_seed=60)  # these have eager steps
 
     assert all(counts[each] for each in {*COMMON, "eager steps", "verdicts"}), counts
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("models", [16, pytest.param(200, marks=pytest.mark.slow)])
+def test_random_models_with_unlimited_crashes(models: int) -> None:
+    counts = compare_many(models, 0, crashing_model)
+
+    needed = "verdicts", "violation", "a monitor", "a postponed crash", "a continued pass"
+    assert all(counts[each] for each in needed), counts
 
 
 @pytest.mark.slow

@@ -1,0 +1,172 @@
+"""The covering search supplies the same states at GST as the reference explorer."""
+
+import signal
+from collections import Counter
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from paxiom import Faults, Model, Step, Subject, Verdict, after_gst, check
+from paxiom.model_check.explore.engine import handover
+from paxiom.model_check.explore.engine.covering import search
+from paxiom.model_check.explore.engine.covering.gst import StatesAtGst
+from paxiom.model_check.explore.plan import Reduction
+from paxiom.model_check.explore.progress import Progress
+from paxiom.model_check.explore.reference import explorer as reference
+from paxiom.model_check.explore.result import INTERRUPTED
+from paxiom.model_check.model.model import RAISED
+from paxiom.model_check.semantics.global_state import initial_states, state_at_gst, successors
+from paxiom.protocols import raft
+from paxiom.spec.property import Kind
+from support.agreement import obstacle
+from support.covering import check_covering_first, covering_search, without_violations
+from support.letters import letters, prop, sending
+from support.random.covering import Explored, crashing_model, explored_model
+
+FINE = prop(Kind.ALWAYS, Subject.NODE, lambda _: True)
+DONE = prop(Kind.EVENTUALLY, Subject.NODES, lambda nodes: nodes[0] == "done")
+
+
+def assert_same_states(full: Explored) -> None:
+    """Compare the states, and follow the trace to each with the reference semantics."""
+    subject = Subject.HISTORY if full.model.has_monitor else Subject.NODE
+    reader = replace(FINE, name="after GST", subject=subject)
+    model = after_gst(without_violations(full.model), reader, empty_at_gst=True, requests=None)
+    starts = StatesAtGst(covering_search(model, preorder=True)[1])
+
+    assert Counter(starts) == Counter({state_at_gst(model, each) for each in full.states})
+    for start in starts:
+        trace = starts.trace_to(start)
+        assert (state := trace.initial) in initial_states(model)
+        for step in trace.steps:
+            assert step.target
+            assert step in successors(model, state)
+            state = step.target
+        assert state_at_gst(model, state) == start
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("models", [40, pytest.param(500, marks=pytest.mark.slow)])
+def test_random_models(models: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(handover, "continues_after_gst", lambda *_: False)  # it may never end
+    monkeypatch.setattr(search, "FIRST_REVIEW", 5)
+    compared = list[Model]()
+    for seed in range(models):
+        full = explored_model(seed) if seed % 8 else crashing_model(seed)
+        if not (RAISED in full.violated or full.model.skew or full.model.faults.byzantine):
+            assert_same_states(full)
+            compared.append(full.model)
+
+    assert any(each.symmetry and each.has_monitor for each in compared)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("node", range(3))
+def test_a_property_after_gst_may_single_out_a_node(node: int) -> None:
+    def is_up(nodes: Any) -> bool:
+        return nodes[node] is not None or nodes[node - 1].term <= nodes[node - 2].term
+
+    symmetric = raft(terms=1, max_log=0, requests=0, noop=False, faults=Faults(crash_stops=1))
+    model = after_gst(symmetric, prop(Kind.ALWAYS, Subject.NODES, is_up), empty_at_gst=True)
+
+    result, _ = covering_search(model)
+
+    assert result.symmetry == 6
+    assert result.violation
+    assert result.violation.trace.gst == len(result.violation.trace)
+
+
+@pytest.mark.thorough
+def test_raft_has_as_many_states_after_gst_as_without_reduction() -> None:
+    model = raft(liveness=True, terms=1)
+    covered, whole = covering_search(model)[0], check_covering_first(model, shortest=True)
+
+    assert (covered.verdict, covered.states_after_gst) == (Verdict.HOLDS, whole.states_after_gst)
+    assert covered.states < whole.states / 10
+
+
+# The first node is stuck if its message is lost at GST. The other steps are noise.
+STALLS = {
+    ("a0", "t"): sending("a1", "X"),
+    ("b0", "t"): Step("b1"),
+    ("b1", "X"): sending("b2", "Y", to=letters({}).nodes[0]),
+    ("a1", "Y"): Step("done"),
+}
+
+
+def stalling(**parts: Any) -> Model:
+    return after_gst(letters(STALLS, **parts), DONE, empty_at_gst=True)
+
+
+def test_a_local_state_that_can_do_more_does_not_hide_a_stall() -> None:
+    rules = {
+        ("a0", "first"): sending("able", "X"),
+        ("a0", "second"): sending("stuck", "X"),
+        ("able", "t"): Step("done"),
+        ("b0", "X"): Step("b1"),
+    }
+    before = letters(rules, observe=lambda state: state == "done")
+    careful = letters({key: step for key, step in rules.items() if key != ("a0", "second")})
+    model = after_gst(before, DONE, empty_at_gst=True, protocol=careful.protocol, observe=str)
+
+    assert covering_search(model, preorder=True)[0].verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(
+    ("model", "reason"),
+    [
+        (after_gst(letters(STALLS), DONE), "messages in flight survive GST"),
+        (stalling(skew=1), "clocks continue after GST"),
+        (
+            after_gst(
+                letters(STALLS, faults=Faults(crashes=1)),
+                DONE,
+                empty_at_gst=True,
+                faults=Faults(crashes=1),
+            ),
+            "a budget continues after GST",
+        ),
+    ],
+    ids=["messages", "clocks", "budgets"],
+)
+def test_nothing_else_may_survive_gst(model: Model, reason: str) -> None:
+    result, expected = check_covering_first(model), reference.explore(model, reduce=True)
+
+    assert result.states_after_gst == expected.states_after_gst
+    assert obstacle(result, Reduction.COVERING) == reason
+
+
+def test_the_steps_before_gst_are_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(handover, "BUDGET", 0)
+    covered, shortest = check(stalling()), check(stalling(), shortest=True)
+
+    assert covered.counts
+    assert covered.counts.covering
+    assert covered.trace
+    assert shortest.trace
+    assert len(covered.trace.steps) == len(shortest.trace.steps)
+
+
+def test_ctrl_c_stops_the_search_after_gst() -> None:
+    phases = list[Progress]()
+
+    def interrupts(_: str) -> bool:
+        signal.raise_signal(signal.SIGINT)
+        return True
+
+    interrupting = replace(FINE, name="interrupts", predicate=interrupts)
+    model = after_gst(letters(STALLS), interrupting, empty_at_gst=True)
+
+    assert covering_search(model, on_progress=phases.append)[0].stopped == INTERRUPTED
+    assert phases[-1].phase == "after GST"
+
+
+@pytest.mark.parametrize("limit", [1, 2, 3, 5, 8])
+def test_a_limit_on_states_gives_the_verdict_of_the_breadth_first_search(limit: int) -> None:
+    covered = check_covering_first(stalling(), max_states=limit)
+    whole = check_covering_first(stalling(), max_states=limit, shortest=True)
+
+    assert covered.covering or covered.verdict is whole.verdict
+    assert covered.verdict is not Verdict.HOLDS
+    assert limit > 1 or "continues after GST if it is unfinished" in covered.unreduced_reason
