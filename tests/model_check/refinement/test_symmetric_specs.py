@@ -48,6 +48,7 @@ from paxiom.logic import (
     when,
 )
 from paxiom.model_check.explore import engine
+from paxiom.model_check.refinement.refinement import SpecStep
 from paxiom.protocols import raft
 
 pytestmark = pytest.mark.usefixtures("compiled")
@@ -202,6 +203,67 @@ def test_a_sort_that_lacks_a_node_is_not_symmetric() -> None:
 
     assert scope.is_automorphism(lambda node: node)
     assert not scope.is_automorphism(lambda node: "n4" if node == "n1" else node)
+
+
+def test_restricted_choices_are_not_symmetric() -> None:
+    scope = Instance("relation").model()._refines
+    assert scope
+
+    assert not replace(scope, choices={"finish": ((),)}).is_automorphism(lambda node: node)
+
+
+class Job(Sort):
+    """A job."""
+
+
+class Jobs(Spec):
+    """A job is busy until it is done."""
+
+    started: Relation[Job]
+    busy: Relation[Job]
+    done: Relation[Job]
+
+    @action
+    def start(self, j: Job) -> Action:
+        return when(~self.started(j)).then(self.started.add(j), self.busy.add(j))
+
+    @action
+    def resume(self, j: Job) -> Action:
+        return when(~self.busy(j)).then(self.busy.add(j))
+
+    @action
+    def finish(self, j: Job) -> Action:
+        return when(self.busy(j)).then(self.done.add(j), self.busy.remove(j))
+
+    @safety
+    def trivial(self, j: Job) -> Formula:
+        return implies(self.done(j), self.done(j))
+
+
+def job(*relations: str) -> frozenset[Fact]:
+    return frozenset(Fact(each, (0,)) for each in relations)
+
+
+def test_an_earlier_explanation_must_reach_the_target() -> None:
+    allows = Refinement(Jobs().system, {Job: (0,)}, non_monotonic={"busy"}).properties([])[0]
+
+    assert allows(job("busy"), job("busy", "started"))
+    assert not allows(job(), job("started"))
+
+
+@pytest.mark.parametrize(
+    ("first", "after", "exempt"),
+    [("start", job("started", "done"), ()), ("resume", job("done"), ("busy",))],
+    ids=["undone", "no progress"],
+)
+def test_an_earlier_explanation_obeys_the_rules_of_the_search(
+    first: str, after: frozenset[Fact], exempt: tuple[str, ...]
+) -> None:
+    mapping = Refinement(Jobs().system, {Job: (0,)}, steps=2, non_monotonic=exempt)
+    steps = SpecStep(first, (0,)), SpecStep("finish", (0,))
+
+    assert not mapping.properties([])[0](job(), after)
+    assert not mapping._leads_to(mapping.state(job()), steps, mapping.state(after))  # noqa: SLF001
 
 
 @pytest.mark.parametrize("pair", [*permutations(NODES, 2)], ids=" ".join)

@@ -5,6 +5,7 @@ The argument that needs them is in docs/explanation/reduction.md.
 
 from collections.abc import Iterable
 from dataclasses import replace
+from itertools import pairwise
 
 import pytest
 
@@ -21,8 +22,10 @@ from paxiom import (
     Step,
     Subject,
     Verdict,
+    after_gst,
 )
 from paxiom.model_check.explore.engine.covering import search, tables
+from paxiom.model_check.explore.engine.covering.gst import StatesAtGst
 from paxiom.model_check.explore.engine.kernel import covering as kernel
 from paxiom.model_check.explore.engine.limits import Watchdog
 from paxiom.model_check.explore.plan import Reduction
@@ -116,6 +119,35 @@ def test_a_class_that_splits_invents_nothing(asked: Property, order: str) -> Non
 
     assert not any(state.locals[1].state == "bad" for state in full.states)
     assert_exact_despite_a_split(full)
+
+
+@each_order
+def test_a_pass_does_not_continue_after_a_split(
+    order: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """B has more to do, so the split is found at a review, and not at the end of the pass."""
+    states = ["b2", *(f"c{at}" for at in range(30))]
+    more = {(old, "t"): sending(new, "W", to=A) for old, new in pairwise(states)}
+    full = explored({**hidden_state("Y", order), **more}, SOMETIMES_BAD)
+    monkeypatch.setattr(search, "REVIEW_FACTOR", 1.1)
+    monkeypatch.setattr(search, "STAGES", 1)
+    for rows in REVIEWS:
+        monkeypatch.setattr(search, "FIRST_REVIEW", rows)
+        assert_exact(full)
+
+
+@each_order
+def test_a_class_that_splits_invents_no_state_at_gst(
+    order: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    fine = prop(Kind.ALWAYS, Subject.NODES, lambda _: True)
+    model = after_gst(letters(hidden_state("X", order), fine), NEVER_BAD, empty_at_gst=True)
+    monkeypatch.setattr(search, "REVIEW_FACTOR", 1_000)
+    for rows in REVIEWS:
+        monkeypatch.setattr(search, "FIRST_REVIEW", rows)
+        starts = StatesAtGst(covering_search(model)[1])
+
+        assert not any(each.locals[1].state == "bad" for each in starts)
 
 
 @each_order

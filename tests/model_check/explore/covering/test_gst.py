@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from paxiom import Faults, Model, Step, Subject, Verdict, after_gst, check
+from paxiom import Decide, Faults, Model, Step, Subject, Verdict, after_gst, check
 from paxiom.model_check.explore.engine import handover
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.covering.gst import StatesAtGst
@@ -15,13 +15,14 @@ from paxiom.model_check.explore.plan import Reduction
 from paxiom.model_check.explore.progress import Progress
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.result import INTERRUPTED
+from paxiom.model_check.model.environment import Status
 from paxiom.model_check.model.model import RAISED
 from paxiom.model_check.semantics.global_state import initial_states, state_at_gst, successors
 from paxiom.protocols import raft
 from paxiom.spec.property import Kind
 from support.agreement import obstacle
 from support.covering import check_covering_first, covering_search, without_violations
-from support.letters import letters, prop, sending
+from support.letters import AfterOpening, explored, letters, prop, sending
 from support.random.covering import Explored, crashing_model, explored_model
 
 FINE = prop(Kind.ALWAYS, Subject.NODE, lambda _: True)
@@ -84,6 +85,23 @@ def test_raft_has_as_many_states_after_gst_as_without_reduction() -> None:
 
     assert (covered.verdict, covered.states_after_gst) == (Verdict.HOLDS, whole.states_after_gst)
     assert covered.states < whole.states / 10
+
+
+def test_the_history_survives_gst() -> None:
+    rules = {("a0", "t"): Step("a1", (Decide("open"),)), ("a0", "u"): Step("a1")}
+    reader = replace(FINE, subject=Subject.HISTORY)
+
+    assert_same_states(explored(rules, reader, monitor=AfterOpening()))
+
+
+def test_gst_waits_for_restarts_if_rounds_are_renumbered() -> None:
+    model = raft(liveness=True, nodes=2, terms=1, faults=Faults(crashes=1))
+    assert model.restarts_before_gst
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(handover, "continues_after_gst", lambda *_: False)
+        starts = StatesAtGst(covering_search(model)[1])
+
+    assert {local.status for each in starts for local in each.locals} == {Status.UP}
 
 
 # The first node is stuck if its message is lost at GST. The other steps are noise.

@@ -137,6 +137,34 @@ def test_a_crash_between_steps_is_not_covered_by_a_step_without_effects() -> Non
     assert assert_exact(crashing(rules)).violated
 
 
+def test_a_crash_is_not_covered_by_an_alternative_that_is_pruned() -> None:
+    rules = {
+        ("a0", "t"): Step("a1", (Persist("a2"), X)),
+        ("a2", "t"): Step("a3", (Persist(None), Persist("a3"))),
+        ("b0", "X"): Step("b1"),
+    }
+    model = crashing(
+        rules,
+        prop(Kind.ALWAYS, Subject.NODES, lambda nodes: nodes != ("a9", "b1")),
+        protocol=Restarting(rules, alternative=Step("far")),
+        bounds=(Bound("near", lambda state: state != "far"),),
+    )
+
+    assert assert_exact(model).violated
+
+
+def test_a_timer_that_is_named_like_a_crash_is_kept() -> None:
+    rules = {("a0", "t"): Step("a1"), ("a0", "t, crash"): Step("bad")}
+
+    assert assert_exact(crashing(rules)).violated
+
+
+def test_a_crash_that_is_left_out_counts_for_coverage() -> None:
+    model = crashing({("a0", "s"): Step("a1"), ("a1", "t"): Step("a2", (X, Y))})
+
+    assert "fire t, crash" in covering_search(model, preorder=False)[0].actions
+
+
 # --- bounds ------------------------------------------------------------------------------------
 
 
