@@ -465,7 +465,7 @@ def _setting_of(record: Any, options: Sequence[Option]) -> Setting:
 def _checked(option: Option, value: object) -> object:
     """Return ``value`` if the command line can give it to ``option``; raise UserError otherwise."""
     kinds = (int, float) if option.kind is float else (option.kind,)
-    if type(value) not in kinds and not (value is None and option.nullable):
+    if type(value) not in kinds and not option.accepts(value):
         name = option.field or option.parameter
         raise UserError(
             f"the range of {name} contains {value!r}: "

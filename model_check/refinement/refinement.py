@@ -28,7 +28,6 @@ from textwrap import shorten
 from types import MappingProxyType
 from typing import Any, TypeVar
 
-from paxiom.impl.names import Label
 from paxiom.model_check.model.errors import ModelError, NoInstanceError
 from paxiom.model_check.model.events import Monitor
 from paxiom.model_check.model.model import Model
@@ -226,11 +225,10 @@ class Refinement:
         sorts = _symbol(self.scope.system.state, fact.relation).columns
         row = self._indexed(fact.relation, sorts, fact.arguments)
         elements = tuple(self.elements[sort][at] for sort, at in zip(sorts, row, strict=True))
-        mismatch = difference(fact.arguments, elements)
-        if mismatch and all(isinstance(each, Label) for each in mismatch):  # renamed differently
+        if mismatch := difference(fact.arguments, elements):  # symmetry would rename only one
             recorded, listed = (type(each).__name__ for each in mismatch)
             raise ModelError(
-                f"{fact.relation}: the monitor records {mismatch[0]} as a {recorded}, but "
+                f"{fact.relation}: the monitor records {mismatch[0]!r} as a {recorded}, but "
                 f"Refinement lists it as a {listed}: use the same class in both"
             )
         self._rows[fact] = self._relations[fact.relation], row

@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
+from enum import StrEnum
 from itertools import permutations
 from random import Random
 from typing import Any
@@ -180,20 +181,21 @@ def test_random_instances_get_the_right_verdict_or_an_error(rule: str) -> None:
 
 
 def test_a_symmetric_spec_is_evaluated_once_for_each_orbit() -> None:
-    """Plain strings cannot be renamed, so a spec that lists them is evaluated on every image."""
-    labelled, plain = (
-        engine.explore(Instance("relation", order=order).model())
-        for order in (NODES, tuple(map(str, NODES)))
-    )
+    model = Instance("relation").model()
+    once, every = engine.explore(model), engine.explore(replace(model, _spec_properties=()))
 
-    assert labelled.verdict is plain.verdict is Verdict.HOLDS
-    assert labelled.evaluations < plain.evaluations * 2 / 3
+    assert once.verdict is every.verdict is Verdict.HOLDS
+    assert once.evaluations < every.evaluations * 2 / 3
 
 
-def test_elements_of_another_class_of_label_are_rejected() -> None:
-    model = Instance("order", order=tuple(map(Value, NODES))).model()
+Name = StrEnum("Name", "n1 n2 n3")
 
-    with pytest.raises(ModelError, match="as a NodeId, but Refinement lists it as a Value"):
+
+@pytest.mark.parametrize("kind", [Value, Name, str])
+def test_elements_that_only_equal_the_recorded_ones_are_rejected(kind: type) -> None:
+    model = Instance("order", order=tuple(kind(str(each)) for each in NODES)).model()
+
+    with pytest.raises(ModelError, match=f"NodeId, but Refinement lists it as a {kind.__name__}"):
         check(model)
 
 

@@ -21,7 +21,6 @@ from paxiom.model_check.explore.engine.tables.outcomes import (
     LOCAL_EVENTS,
     LOST,
     NO_STATE,
-    VIOLATION,
     records_in,
 )
 from paxiom.model_check.explore.engine.tables.steps import Tables
@@ -188,7 +187,7 @@ class LocalSteps:
 
     def _may_crash_later(self, whole: Record, cut: Record) -> bool:
         """Whether a complete step and then a crash cover a step that a crash has interrupted."""
-        if (whole.flags | cut.flags) & (NO_STATE | VIOLATION):
+        if (whole.flags | cut.flags) & NO_STATE:
             return False
         actions, crashed = self.objects.actions, self.state(cut.target)
         (rest, sent), (cut_rest, fewer) = self.parts[whole.operations], self.parts[cut.operations]

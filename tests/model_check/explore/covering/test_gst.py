@@ -21,7 +21,7 @@ from paxiom.model_check.semantics.global_state import initial_states, state_at_g
 from paxiom.protocols import raft
 from paxiom.spec.property import Kind
 from support.agreement import obstacle
-from support.covering import check_covering_first, covering_search, without_violations
+from support.covering import calls_of, check_covering_first, covering_search, without_violations
 from support.letters import AfterOpening, explored, letters, prop, sending
 from support.random.covering import Explored, crashing_model, explored_model
 
@@ -164,6 +164,14 @@ def test_the_steps_before_gst_are_shrunk(monkeypatch: pytest.MonkeyPatch) -> Non
     assert covered.trace
     assert shortest.trace
     assert len(covered.trace.steps) == len(shortest.trace.steps)
+
+
+def test_a_trace_can_be_built_after_an_interrupt() -> None:
+    with calls_of(search.CoveringSearch, "run") as calls:
+        passes = covering_search(stalling())[1]
+    calls[0][0].watchdog.interrupted = True
+
+    passes.steps.check_limits()  # a trace may need new classes of messages, which call this
 
 
 def test_ctrl_c_stops_the_search_after_gst() -> None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Annotated, Any
 
 import pytest
 
@@ -19,6 +19,7 @@ from paxiom import (
     Send,
     Step,
     Subject,
+    Vary,
     Verdict,
     after_gst,
     check,
@@ -29,6 +30,7 @@ from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.result import Walks
 from paxiom.model_check.explore.walks.weighted import weighted_walks
 from paxiom.spec.property import Kind
+from support.command import Run, refused
 from support.covering import (
     assert_same_combinations,
     assert_same_verdict,
@@ -102,6 +104,24 @@ def test_the_verdict_says_unlimited() -> None:
     report = check(crashing({}, faults=Faults(crashes="unlimited", crash_stops=1)))
 
     assert "unlimited crashes and up to 1 crash-stop" in str(report)
+
+
+@pytest.mark.thorough
+def test_a_range_may_include_unlimited() -> None:
+    def model(faults: Annotated[Faults, Vary(crashes=(0, 1, "unlimited"))] = Faults()) -> Model:
+        return crashing(THREE_RESTARTS, faults=faults)
+
+    assert "--crashes unlimited" in str(check(model, sweep=True, workers=1))
+
+
+@pytest.mark.thorough
+def test_a_trace_replays_and_becomes_a_test(paxiom: Run) -> None:
+    command = "check", "raft", "--mutant", "ForgetsVote", "--crashes"
+
+    assert "an integer or 'unlimited'" in refused(paxiom(*command, "none"))
+    assert paxiom(*command, "unlimited", "--trace", "bug.json").code == 1
+    assert "unlimited crashes" in paxiom("replay", "bug.json").out
+    assert "--crashes unlimited" in paxiom("show", "bug.json", "--format", "test").out
 
 
 # --- a crash within a step is left out only if a later crash covers it -------------------------
