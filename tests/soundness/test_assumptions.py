@@ -159,7 +159,7 @@ class TwoNodes(FlexiblePaxos):
 
 def guarded():
     model = paxos(nodes=2, ballots=1, faults=Faults())
-    elements = refinement(model.protocol, ("a", "b"), 1).elements
+    elements = refinement(model.protocol, model.commands, 1).elements
     member = {(node, quorum) for quorum in elements[Phase1] for node in quorum}
     rigid, functions = {"promises": member, "votes": member}, {"none": {(): 0}}
     mine = Refinement(TwoNodes().system, elements, rigid=rigid, functions=functions)

@@ -84,7 +84,7 @@ class MultiPaxosModel(ProtocolModel):
     model. Source: Lamport, Paxos Made Simple, section 3.
 
     Unless faults are specified, one node may crash and restart. With ``liveness`` one may stop
-    instead. With ``refinement`` none fails, because that search would take many minutes.
+    instead. With ``refinement`` none fails, because a crash makes that search far larger.
     """
 
     protocol: type[MultiPaxos] = MultiPaxos

@@ -47,7 +47,7 @@ class EagerPaxos(FlexiblePaxos):
 
 def of(spec):
     model = paxos(nodes=2, ballots=1, faults=Faults())
-    plain = read(model.protocol, ("a", "b"), 1)
+    plain = read(model.protocol, model.commands, 1)
     member = {(node, quorum) for quorum in plain.elements[Phase1] for node in quorum}
     rigid = {"promises": member, "votes": member}
     mine = Refinement(spec.system, plain.elements, rigid=rigid, functions={"none": {(): 0}})
@@ -126,7 +126,7 @@ def test_json_has_every_link(paxiom: Run) -> None:
     assert (document["verdict"], refinement["verdict"]) == ("HOLDS", "HOLDS")
     assert refinement["counts"]["states"] >= 10
     asked = {each["name"] for each in refinement["parts"]}
-    assert {"refines FlexiblePaxos", *FlexiblePaxos().system.inductive} <= asked
+    assert {"refines FlexiblePaxos", *FlexiblePaxos().system.safety} <= asked
     assert spec["summary"].endswith("by Z3 and cvc5")
     meet = next(each for each in axioms["parts"] if each["name"] == "quorums intersect")
     assert dict(meet["details"])["because"].startswith("flexible quorums intersect: ")

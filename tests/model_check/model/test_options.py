@@ -187,8 +187,8 @@ def test_two_dashes_separate_them(paxiom: Run, rest: tuple[str, ...], nodes: lis
 @pytest.mark.parametrize(
     ("command", "faults"),
     [
-        ("check paxos --nodes 1 --ballots 1 --refinement --crashes 1", "up to 1 crash,"),
-        ("check paxos --nodes 1 --ballots 1 --refinement", "none"),
+        ("check paxos --nodes 1 --ballots 1 --refinement", "up to 1 crash,"),
+        ("check paxos --nodes 1 --ballots 1 --refinement --crashes 0", "none"),
         ("check m.py:frail --sweep", "up to 1 crash-stop,"),
     ],
 )

@@ -57,7 +57,6 @@ def test_a_core_model_has_a_crash_and_a_request_by_default(name: str) -> None:
     [
         ("--crashes=0", Faults()),
         ("--disk-losses=1", Faults(crashes=1, disk_losses=1)),
-        ("--refinement", Faults()),
     ],
 )
 def test_which_options_remove_the_default_crash(name: str, option: str, faults: Faults) -> None:
@@ -69,6 +68,14 @@ def test_a_node_may_stop_in_a_default_check_of_liveness(name: str) -> None:
     model = find(name).model("--liveness")
 
     assert (len(model.nodes), model.faults.crash_stops) == (3, 1)
+
+
+@pytest.mark.parametrize("name", ["paxos", "raft", "zab", "raft-pre-vote", "raft-full"])
+def test_refinement_has_the_environment_of_the_safety_check(name: str) -> None:
+    safety, refinement = find(name).model(), find(name).model("--refinement")
+
+    for field in "faults", "network", "requests", "bound_names":
+        assert getattr(refinement, field) == getattr(safety, field)
 
 
 # These models exist to show a violation.
@@ -93,11 +100,9 @@ def test_a_model_passes_strict_at_its_defaults(paxiom: Run, name: str) -> None:
     ("name", "option"),
     [
         ("raft-pre-vote", "--liveness"),
-        ("raft-pre-vote", "--refinement"),
         ("raft-transfer", "--liveness"),
         ("raft-reads", "--liveness"),
         ("raft-full", "--liveness"),
-        ("raft-full", "--refinement"),
     ],
 )
 def test_which_options_add_a_capacity(name: str, option: str) -> None:

@@ -120,7 +120,7 @@ def test_a_trace_replays_and_becomes_a_test(paxiom: Run) -> None:
 
     assert "an integer or 'unlimited'" in refused(paxiom(*command, "none"))
     assert paxiom(*command, "unlimited", "--trace", "bug.json").code == 1
-    assert "unlimited crashes" in paxiom("replay", "bug.json").out
+    assert paxiom("replay", "bug.json").code == 1
     assert "--crashes unlimited" in paxiom("show", "bug.json", "--format", "test").out
 
 

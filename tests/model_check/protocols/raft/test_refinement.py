@@ -46,7 +46,7 @@ def test_raft_refines_its_spec(bounds: dict[str, Any]) -> None:
 
 @pytest.mark.thorough
 def test_both_explorers_agree() -> None:
-    model = raft(nodes=2, terms=1, max_log=1, faults=Faults(crashes=1), refinement=True)
+    model = raft(nodes=2, terms=1, max_log=1, requests=0, faults=Faults(crashes=1), refinement=True)
     one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)
 
     assert one.verdict is other.verdict

@@ -63,7 +63,7 @@ def test_models_beyond_the_spec_are_rejected(bounds: dict[str, Any], why: str) -
 def refining(mutant: KnownMutant) -> Model:
     """Return the mutant at its bounds with refinement checking, and without crashes."""
     shown = {name: value for name, value in mutant.arguments.items() if name != "faults"}
-    return mutant.model(protocol=mutant.protocol, refinement=True, **shown)
+    return mutant.model(protocol=mutant.protocol, refinement=True, faults=Faults(), **shown)
 
 
 # By mutant: the closest action of the spec, and text from the guard that fails.
