@@ -253,6 +253,10 @@ def describe_value(value: object) -> str:
 
 def import_file(path: Path) -> ModuleType:
     """Import a file as part of its package, or else afresh under a name that shadows no module."""
+    package = Path(__file__).parents[1]
+    if path.is_relative_to(package) and path.is_file():  # in a checkout, resolving would leave it
+        parts = path.relative_to(package.parent).with_suffix("").parts
+        return importlib.import_module(".".join(parts).removesuffix(".__init__"))
     try:
         source = path.read_bytes()
     except (OSError, ValueError) as error:
