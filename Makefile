@@ -4,6 +4,7 @@
 PYTHON ?= python3
 TESTS  ?=
 ARGS   ?=
+MODELS :=
 JOBS   ?= 2
 UV     ?= uv
 
@@ -35,7 +36,7 @@ pip = $(1) -m pip install -qq --constraint .ci/constraints.txt $(2)
 install = $(pip) || { echo 'once more:'; $(pip); }
 
 .DELETE_ON_ERROR:
-.PHONY: help dev check check-deep test test-thorough test-slow lint types layers docs wheel tools constraints \
+.PHONY: help dev check check-all test test-thorough test-slow lint types layers docs wheel tools constraints \
         lowest newest dist sdist mutants libraries pysyncobj oxidedb clean
 
 help:  ## this list
@@ -43,38 +44,29 @@ help:  ## this list
 
 dev: $(INSTALLED)  ## .venv with paxiom (editable) and every tool; other targets install what they need
 
-check: $(RUNNABLE)  ## model-check Paxos: 3 nodes, 2 ballots
-	$(BIN)/paxiom check paxos --nodes 3 --ballots 2
+check: $(RUNNABLE)  ## model-check agreement, validity and integrity of Paxos, and log matching of Raft
+	$(BIN)/paxiom check paxos --ballots 3 --crashes 0
+	$(BIN)/paxiom check paxos --learners 2 --crashes 0
+	$(BIN)/paxiom check raft --terms 3 --max-log 2 --requests 0 --crashes 0 --network fifo --lossy --capacity 1
 
-# A search that reaches its limits reports INCOMPLETE, and the next one starts.
-DEEP := --network duplicating --lossy --max-memory 10GB --max-seconds 1200
-check-deep: $(RUNNABLE)  ## model-check Raft at larger bounds: minutes
-	$(call deep,--terms 3 --max-log 2)
-	$(call deep,--terms 2 --max-log 2 --crashes 3)
-	$(call deep,--nodes 5 --terms 1 --max-log 2)
-	$(call deep,--terms 3 --max-log 2 --capacity 1 --crashes 2)
-	$(call deep,--terms 4 --max-log 2 --capacity 1)
-	$(call deep,--nodes 5 --terms 2 --max-log 1 --capacity 1)
-deep = $(BIN)/paxiom check raft --requests 0 --crashes 0 $(1) $(DEEP) || test $$? -eq 3
+check-all: $(RUNNABLE)  ## model-check every row of tests/suite/suite.toml, or those of MODELS: minutes
+	@cd tests && ../$(BIN)/python -m suite.run --jobs $(JOBS) $(MODELS)
 
 PARALLEL = -n $(JOBS) --dist worksteal
 # Lists the slowest cases over a budget in seconds. Time never fails a test.
 budget = --durations=10 --durations-min=$(1)
 
 QUICK := not (thorough or browser or slow)
-# These need only pytest, and no compiled kernel.
-CORE_TESTS := tests/stateful tests/test_protocols.py tests/spec $(wildcard tests/impl/test_*.py) \
-              tests/impl/scenarios tests/proofs/test_prove.py
 
 test: $(TESTABLE)  ## the specs, each protocol checked and tested, and proofs: under a minute
-	$(BIN)/pytest $(PARALLEL) -m '$(QUICK)' $(ARGS) $(or $(TESTS),$(CORE_TESTS))
+	$(BIN)/pytest $(PARALLEL) -m '$(QUICK)' $(ARGS) $(TESTS)
 
 test-thorough: export HYPOTHESIS_PROFILE ?= thorough
 test-thorough: $(INSTALLED)  ## every test that is not slow, and Hypothesis with more examples
-	$(BIN)/pytest $(PARALLEL) $(call budget,2) -m 'not slow' $(ARGS) $(TESTS)
+	$(BIN)/pytest $(PARALLEL) $(call budget,2) -m 'not slow' $(ARGS) $(or $(TESTS),tests)
 
-test-slow: $(INSTALLED)  ## the slow tests alone: hours
-	$(BIN)/pytest -m slow $(ARGS) $(TESTS)
+test-slow: $(INSTALLED)  ## the slow tests alone
+	$(BIN)/pytest $(PARALLEL) -m slow $(ARGS) $(or $(TESTS),tests)
 
 lint: $(INSTALLED)  ## ruff: rules and format
 	$(BIN)/ruff check; rules=$$?; $(BIN)/ruff format --check && exit $$rules
@@ -125,7 +117,7 @@ define test_unpinned
 $(UV) venv --quiet --clear --python $(WHEEL_PYTHON) build/$@/venv
 $(UV) pip install --python build/$@/venv $(RESOLUTION) --requirements pyproject.toml --extra test-thorough
 $(UV) pip install --quiet --python build/$@/venv --no-deps dist/*.whl
-$(call test_installed,-m '$(QUICK)' $(TESTS))
+$(call test_installed,-m '$(QUICK)' $(or $(TESTS),tests))
 endef
 
 # The copy contains no package folder, so the tests can import only the wheel.
@@ -163,16 +155,10 @@ constraints:  ## pin new dependencies in .ci/constraints.txt; ARGS=--upgrade upd
 	$(UV) pip compile pyproject.toml --quiet --all-extras --universal --python-version 3.11 --no-annotate \
 	    --custom-compile-command 'make constraints' --output-file .ci/constraints.txt $(ARGS)
 
-# In a copy: mutants are written over the source.
-mutants: $(INSTALLED)  ## list mutants of impl/raft that the tests miss: half an hour
+FILES ?= raft:impl/raft/core.py
+mutants: $(RUNNABLE)  ## which of 30 random changes to FILES, each MODEL:FILE, the model's rows miss
 	@$(call install,$(BIN)/python,'cosmic-ray>=8.4')
-	rm -rf build/mutants && mkdir -p build/mutants/paxiom
-	cp -r impl spec model_check proofs build/mutants/paxiom
-	cp -r tests pyproject.toml build/mutants
-	cd build/mutants && export PYTHONPATH=$$PWD PATH=$(CURDIR)/$(BIN):$$PATH && \
-	    cosmic-ray init tests/cosmic-ray.toml session.sqlite && \
-	    cosmic-ray exec tests/cosmic-ray.toml session.sqlite && \
-	    cr-report --show-diff --surviving-only session.sqlite
+	@cd tests && ../$(BIN)/python -m suite.mechanical --jobs $(JOBS) $(ARGS) $(FILES)
 
 clean:  ## remove everything that make created
 	rm -rf .venv build dist *.egg-info

@@ -18,7 +18,11 @@ EXAMPLES = (
     (COMMAND, 1, dedent(SHOWN).strip()),
     ("pytest test_vote.py::test_election", 1, "VIOLATED"),
     ("pytest test_vote.py -k TestElection", 1, "violates one leader"),
-    ("paxiom check paxos --nodes 3 --ballots 2", 0, "HOLDS"),  # make check, which needs the engine
+    (
+        "paxiom check paxos --ballots 3 --crashes 0",
+        0,
+        "HOLDS",
+    ),  # make check, which needs the engine
     ("paxiom prove paxos", 0, "PROVED"),
 )
 

@@ -57,6 +57,12 @@ providers.is_local_module_file = lambda _: False  # type: ignore[assignment,attr
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    """Without paths or markers, run what ``make test`` runs."""
+    if config.args_source is config.ArgsSource.TESTPATHS and not config.option.markexpr:
+        config.option.markexpr = "not (thorough or browser or slow)"
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Generator[None, object, object]:
     """Keep the garbage collector from scanning modules and test items, which live until exit."""

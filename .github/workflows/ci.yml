@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [newcomer, static, thorough, wheel]
+        stage: [newcomer, static, suite, thorough, wheel]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5

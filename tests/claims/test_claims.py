@@ -2,47 +2,56 @@
 
 import re
 from collections import Counter
-from collections.abc import Mapping
-from inspect import signature
+from functools import cache
 from pathlib import Path
 
 import pytest
 
 from claims import page
 from claims.loader import Claim, ClaimError, read, topics
-from paxiom.model_check.model.options import arguments, options_of, parse_options
+from paxiom import UserError, Verdict
+from paxiom.model_check.model.options import defaults, parse_options
+from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.report.layout import count
+from paxiom.model_check.target import find
+from suite.rows import rows_of
 from support.checkout import SOURCE
 from support.command import Run, script
-from support.mutants import KnownMutant, mutant_named
+from support.mutants import LEFT_OUT
+from support.zoo_runs import known_violation
 
 CLAIMS = [claim for topic in topics() for claim in topic.claims]
 
 OUTPUTS: dict[str, str] = {}  # many claims share a command: each runs once
 
 
-def searched(claim: Claim) -> dict[str, str]:
-    """Return the outputs that the mutants' tests already check: a mutant's, and its control's."""
-    found = {}
-    commands = [command for command in (claim.run, claim.control) if command.startswith("check ")]
-    for command in commands:
-        if match := re.fullmatch(r"check (\S+) --mutant (\w+)(?: --shortest)?", command):
-            mutant = mutant_named(f"{match[1]}.{match[2]}")
-            steps = count(mutant.length, "step")  # which the headline of a lasso does not say
-            found[command] = f"{match[2]} ({match[1]}): {mutant.violates}, after {steps}"
-            for other in commands:
-                _, target, *args = other.split()
-                if target == match[1] and "--mutant" not in args and is_original(mutant, args):
-                    found[other] = f"HOLDS {target}"
-    return found
+@cache
+def configuration(command: str) -> tuple[object, ...] | None:
+    """Return the model and options that ``check`` is given, or None if there is anything else."""
+    name, *args = command.split()
+    if name not in MODELS:
+        return None
+    target = find(name)
+    try:
+        given = parse_options(name, target.options(), args)
+    except UserError:
+        return None
+    return name, defaults(target.function(), given) | given
 
 
-def is_original(mutant: KnownMutant, args: list[str]) -> bool:
-    """Whether ``args`` select the correct protocol at the bounds of a mutant."""
-    options = options_of(mutant.model)
-    given = arguments(parse_options(mutant.name, options, args))
-    defaults = {name: each.default for name, each in signature(mutant.model).parameters.items()}
-    return defaults | given == defaults | mutant.correct_arguments
+def known_output(command: str) -> str:
+    """Return the headline of a row of the suite, or of a replayed counterexample; or ""."""
+    if match := re.fullmatch(r"check (\S+) --mutant (\w+)( --shortest)?( --without \S+)?", command):
+        name = f"{match[1]}.{match[2]}"
+        assert bool(match[4]) == (name in LEFT_OUT)
+        violation = known_violation(name)
+        steps = count(len(violation.trace), "step")  # which the headline of a lasso does not say
+        return f"{match[2]} ({match[1]}): {violation.name}, after {steps}"
+    if wanted := configuration(command.removeprefix("check ")):
+        for row in rows_of(command.split()[1]):
+            if row.verdict is Verdict.HOLDS and configuration(row.check) == wanted:
+                return f"HOLDS {row.model_name}"
+    return ""
 
 
 def output_of(paxiom: Run, command: str) -> str:
@@ -57,30 +66,30 @@ def output_of(paxiom: Run, command: str) -> str:
     return OUTPUTS[command]
 
 
-def assert_shown(paxiom: Run, claim: Claim, known: Mapping[str, str]) -> None:
-    """Check the expected output of the evidence, and that the control differs."""
-    shown = known.get(claim.run) or output_of(paxiom, claim.run)
-    control = known.get(claim.control) or output_of(paxiom, claim.control) if claim.control else ""
+@pytest.mark.thorough
+@pytest.mark.parametrize("claim", CLAIMS, ids=lambda claim: str(claim.number))
+def test_the_evidence_shows_the_verdict_and_could_have_shown_the_opposite(
+    paxiom: Run, claim: Claim
+) -> None:
+    shown = known_output(claim.run) or output_of(paxiom, claim.run)
+    control = claim.control and (known_output(claim.control) or output_of(paxiom, claim.control))
 
     assert claim.shows in shown
     assert claim.shows not in control
     assert claim.control_output in (control or shown)
 
 
-@pytest.mark.thorough
-@pytest.mark.parametrize("claim", CLAIMS, ids=lambda claim: str(claim.number))
-def test_the_evidence_shows_the_verdict_and_could_have_shown_the_opposite(
-    paxiom: Run, claim: Claim
-) -> None:
-    """Searches covered by the mutants' tests are not repeated."""
-    assert_shown(paxiom, claim, searched(claim))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("claim", CLAIMS, ids=lambda claim: str(claim.number))
-def test_the_command_itself_shows_it(paxiom: Run, claim: Claim) -> None:
-    """Including the searches that the mutants' tests cover."""
-    assert_shown(paxiom, claim, {})
+@pytest.mark.parametrize(
+    ("command", "output"),
+    [
+        ("check paxos --ballots 2 --crashes 1", "HOLDS paxos"),
+        ("check paxos --ballots 9", ""),
+        ("check paxos --property agreement", ""),
+        ("check paxos-dueling", ""),
+    ],
+)
+def test_only_a_row_of_the_suite_replaces_a_search(command: str, output: str) -> None:
+    assert known_output(command) == output
 
 
 @pytest.mark.parametrize("protocol", ["paxos", "raft", "zab", "pbft", "zyzzyva"])

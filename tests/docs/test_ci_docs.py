@@ -147,3 +147,14 @@ def test_the_example_of_a_difference_is_real(paxiom: Run, tmp_path: Path) -> Non
 )
 def test_every_option_of_the_plugin_is_on_the_page(option: str) -> None:
     assert option in PAGE
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("ballots", "code"), [(3, 0), (2, 1)])
+def test_the_mutant_shows_whether_the_bounds_are_adequate(
+    tmp_path: Path, ballots: int, code: int
+) -> None:
+    example = blocks("python")[1].replace('"ballots": 3', f'"ballots": {ballots}')
+    (tmp_path / "test_bounds.py").write_text(example)
+
+    assert exit_codes(["pytest"], tmp_path) == [code]

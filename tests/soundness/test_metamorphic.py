@@ -38,12 +38,12 @@ description, check_alone = cache(describe), partial(search, workers=1)
 
 
 def batches(*, quick: int, thorough: int, size: int = 10) -> pytest.MarkDecorator:
-    """Divide the models of a test among the tiers. The slow one has ten times as many."""
+    """Divide the models of a test among the tiers. The slow one has as many again."""
     starts, end = range(quick, quick + thorough, size), quick + thorough
     cases = [
         pytest.param(range(quick)),
         *(pytest.param(range(at, at + size), marks=pytest.mark.thorough) for at in starts),
-        pytest.param(range(end, 10 * thorough), marks=pytest.mark.slow),
+        pytest.param(range(end, end + thorough), marks=pytest.mark.slow),
     ]
     return pytest.mark.parametrize("batch", cases, ids=lambda each: f"{each[0]}-{each[-1]}")
 

@@ -15,7 +15,7 @@ from paxiom.model_check.protocols.vr.model import vr
 from paxiom.spec.properties import multi_paxos as multi_paxos_spec
 from paxiom.spec.properties import raft as raft_spec
 from paxiom.spec.properties import vr as vr_spec
-from paxiom.spec.property import Kind, Property
+from paxiom.spec.property import Property
 from support.mutants import KILLED, KnownMutant
 
 MAX_STATES = 1_000_000  # a property not violated within this limit is inconclusive
@@ -24,10 +24,9 @@ UNKNOWN = "?"
 Kills = dict[str, str]  # the cells of one mutant's row, by property
 
 
-def without(model: Model, violated: Iterable[str]) -> Model:
-    """Drop the ``violated`` properties and all reachability properties."""
-    kept = [p for p in model.properties if p.kind is not Kind.REACHABLE and p.name not in violated]
-    return replace(model, properties=tuple(kept))
+def only(model: Model, names: set[str]) -> Model:
+    """Drop all other properties."""
+    return replace(model, properties=tuple(x for x in model.properties if x.name in names))
 
 
 def parsed(text: str) -> dict[str, Kills]:
@@ -66,7 +65,11 @@ class Table:
         found: Kills = {}
         while True:
             limit = MAX_STATES if found else None  # the first search is known to find a violation
-            result = explore(without(mutant.mutant_model(), found), max_states=limit, shortest=True)
+            result = explore(
+                only(mutant.mutant_model(), {*self.names} - {*found}),
+                max_states=limit,
+                shortest=True,
+            )
             if result.violation is None:
                 break
             found[result.violation.name] = str(len(result.violation.trace))

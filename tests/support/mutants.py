@@ -39,6 +39,8 @@ MISCONFIGURED = {
     "pbft.SmallQuorums": "quorum",
     "hotstuff.TooFewSignatures": "quorum",
 }
+# A property that would end a counterexample before the harm that its mutant is meant to show.
+LEFT_OUT = {"raft.CommitsOldTerms": "commits in own term"}
 
 
 @dataclass(frozen=True)
@@ -82,8 +84,10 @@ class KnownMutant(Mutant):
     def mutant_model(self, **changes: Any) -> Model:
         """Build the model as ``--mutant`` does, or with ``changes`` to its arguments."""
         if changes:
-            return self.model(protocol=self.protocol, **{**self.arguments, **changes})
-        return find(self.model_name).given(["--mutant", self.protocol.__name__]).model()
+            model = self.model(protocol=self.protocol, **{**self.arguments, **changes})
+        else:
+            model = find(self.model_name).given(["--mutant", self.protocol.__name__]).model()
+        return model.without({LEFT_OUT[self.name]}) if self.name in LEFT_OUT else model
 
     def correct_model(self) -> Model:
         """Build the correct protocol at the same bounds."""

@@ -25,9 +25,10 @@ from paxiom.model_check.report.trace.recording import summary_of
 from paxiom.model_check.semantics.declarations import Envelope
 from paxiom.model_check.target import find
 from paxiom.spec.property import Kind
+from suite.rows import rows_of
 from support import kill_table
 from support.checkout import SOURCE
-from support.mutants import MISCONFIGURED, PINNED, KnownMutant, killed, rules
+from support.mutants import MISCONFIGURED, KnownMutant, killed, rules
 
 PAGES = (*sorted((SOURCE / "docs/algorithms").glob("*.md")), SOURCE / "docs/reference/zoo.md")
 # The first marker names a function of SECTIONS, and the models to give it.
@@ -38,6 +39,10 @@ CITATION = re.compile(r" \(([^()]*(?:\d|[A-Z]{2})[^()]*)\)")
 NETWORKS = {Delivery.ONCE: "unordered", Delivery.DUPLICATING: "duplicating", Delivery.FIFO: "FIFO"}
 LEGEND = (
     "A run of the code. A message is drawn when it arrives; most that change nothing are left out."
+)
+SUITE = (
+    "CI runs each of these searches to its end, with `make check-all`. The last column counts the "
+    "mutants that [the suite](../../tests/suite/suite.toml) lists as exposed by the same bounds."
 )
 VERBS = {"Persist": "persists", "Lead": "leads", "Decide": "decides", "Apply": "applies"}
 
@@ -219,19 +224,22 @@ def bounds(model: Model) -> str:
 
 
 def checks(*names: str) -> str:
-    """Tabulate the default bounds and the pinned result of each model, and list its properties."""
+    """Tabulate the rows of the suite for each model, and list its defaults and properties."""
     rows, items = [], []
     first: list[str] = []
     for name in names:
         model = default_model(name)
-        verdict, states, _ = PINNED["models"][name]
-        rows.append((f"`paxiom check {name}`", bounds(model), verdict, f"{states:,}"))
+        for row in rows_of(name):
+            mutants = str(len({each for listed in row.exposes.values() for each in listed}) or "")
+            command = f"`paxiom check {row.check}`"
+            rows.append((command, row.verdict.value, f"{row.counts[0]:,}", mutants))
         checked = [prop.name for prop in model.properties if prop.kind is not Kind.REACHABLE]
         if first and set(first) <= set(checked):
             checked = [f"the properties of `{names[0]}`", *(p for p in checked if p not in first)]
         first = first or checked
-        items.append(f"- `{name}` checks {', '.join(checked)}.\n")
-    return table(("command", "bounds", "verdict", "states"), rows) + "\n" + "".join(items)
+        items.append(f"- `{name}` checks {', '.join(checked)}. Its defaults: {bounds(model)}.\n")
+    heading = "command", "verdict", "states", "mutants"
+    return f"{SUITE}\n\n{table(heading, rows)}\n{''.join(items)}"
 
 
 SECTIONS: dict[str, Callable[..., str]] = {

@@ -46,14 +46,20 @@ def schedules() -> dict[str, list[ScheduledStep]]:
 
 
 @cache
-def _written(name: str) -> bytes:
+def known_violation(name: str) -> Violation:
+    """Replay a mutant's recorded schedule, or search if it has none."""
     mutant = mutant_named(name)
     if schedule := schedules().get(name):
         violation = rerun(mutant.mutant_model(), schedule, mutant.violates, exactly=True).violation
     else:
         violation = counterexample(name)
     assert violation is not None
-    return dumps(trace_document(mutant.mutant_model(), violation)).encode()
+    return violation
+
+
+@cache
+def _written(name: str) -> bytes:
+    return dumps(trace_document(mutant_named(name).mutant_model(), known_violation(name))).encode()
 
 
 def zoo_run(name: str) -> dict[str, Any]:

@@ -24,7 +24,7 @@ from paxiom.impl.multi_paxos import (
 )
 from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
 from paxiom.impl.names import NodeId
-from paxiom.impl.protocol import Persist, Step
+from paxiom.impl.protocol import Effect, Persist, Step
 from paxiom.impl.quorum import minimal_quorums
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.multi_paxos.model import multi_paxos
@@ -386,3 +386,13 @@ class IgnoresBallotOfHeartbeat(CatchUpPaxos):
 
     def promise_after_progress(self, acceptor: Acceptor, ballot: Ballot) -> Ballot:
         return acceptor.promised or ballot
+
+
+@mutant(multi_paxos, "applied without gaps", nodes=2, ballots=1, requests=2, faults=Faults())
+class KeepsOnlyLastDecision(MultiPaxos):
+    """A node discards a decision once it has applied a later one, but takes no snapshot."""
+
+    def apply_decided(self, server: Server) -> tuple[Server, tuple[Effect, ...]]:
+        after, effects = super().apply_decided(server)
+        kept = frozenset(each for each in after.decided if each.slot >= after.applied)
+        return replace(after, decided=kept), effects

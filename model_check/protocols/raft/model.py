@@ -186,7 +186,13 @@ class RaftModel(ProtocolModel):
         return Model(
             name=self.model_name,
             protocol=self.server(),
-            properties=(*spec.SAFETY, spec.no_node_is_retired, some_leader, some_commit),
+            properties=(
+                *spec.SAFETY,
+                spec.no_node_is_retired,
+                spec.commits_in_own_term,
+                some_leader,
+                some_commit,
+            ),
             network=self.network or default_network(liveness=self.liveness),
             faults=self.faults or self.default_faults(),
             requests=Requests(nodes=names, commands=commands, per_node=per_node)

@@ -22,6 +22,7 @@ from paxiom.impl.zab import (
     Report,
     Server,
     Stable,
+    Transaction,
     Zab,
     Zxid,
 )
@@ -350,3 +351,20 @@ class CommitsNothingOnJoining(Zab):
 
     def commit_on_joining(self, server: Server, acked: Zxid) -> Zxid:
         return ZERO_ZXID
+
+
+@mutant(zab, "monotone promise", elections=2, faults=Faults())
+class PromisesLowerEpochs(Zab):
+    """A follower promises any epoch other than the one that it has promised last."""
+
+    def may_promise(self, server: Server, epoch: int) -> bool:
+        return epoch != server.stable.promised
+
+
+@mutant(zab, "sound commit index", nodes=2, elections=2, requests=2, faults=Faults())
+class OrdersByCounter(Zab):
+    """A history is sorted by the counters of its zxids, regardless of their epochs."""
+
+    def append(self, server: Server, transaction: Transaction) -> Server:
+        history = sorted((*server.history, transaction), key=lambda each: each.zxid.counter)
+        return replace(server, stable=replace(server.stable, history=tuple(history)))

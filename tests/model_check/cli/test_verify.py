@@ -203,7 +203,7 @@ def test_the_chain_of_pbft_holds(paxiom: Run) -> None:
     assert "PROVED link 4, the spec refines ReplicatedLog" in out
 
 
-@pytest.mark.slow  # its spec has six times the obligations
+@pytest.mark.thorough
 def test_the_chain_of_raft_holds(paxiom: Run) -> None:
     ran = paxiom(
         "verify", "raft", "--terms", "2", "--max-log", "1", "--requests=0", "--crashes=0", "-v"

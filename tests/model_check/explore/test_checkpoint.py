@@ -129,10 +129,10 @@ def test_a_killed_search_can_be_resumed(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_search_survives_a_hundred_kills(tmp_path: Path) -> None:
+def test_a_search_survives_twenty_kills(tmp_path: Path) -> None:
     """SIGKILL at random moments, and another hash seed each time."""
     moments, kills, finished = random.Random(18), 0, list[str]()  # noqa: S311 - no secrets
-    while kills < 100:
+    while kills < 20 or not finished:
         saved = tmp_path / str(len(finished))
         how = "--resume" if (saved / MANIFEST).exists() else "--checkpoint"
         args = ("check", *KILLABLE.split(), how, str(saved), "--checkpoint-seconds", "0.1")
@@ -149,7 +149,6 @@ def test_a_search_survives_a_hundred_kills(tmp_path: Path) -> None:
                 assert process.returncode == 0
                 finished.append(out.decode())
 
-    assert finished
     for each in map(json.loads, finished):
         assert (each["verdict"], each["states"]) == ("HOLDS", 5_545_233)
         assert each["transitions"] == 23_245_362

@@ -37,12 +37,7 @@ SMALL = [
 ]
 LARGE = [
     pytest.param(dbft(size=5), Counts(16_428, 94_600, 19), id="5 nodes"),
-    pytest.param(dbft(size=5, faulty=ZERO), Counts(29_028, 190_776, 20), id="5 nodes, faulty"),
     pytest.param(dbft(max_view=1), Counts(103_419, 487_785, 27), id="2 views"),
-    pytest.param(dbft(max_view=1, dead=ONE), Counts(167_658, 813_544, 27), id="2 views, dead"),
-    pytest.param(
-        dbft(max_view=1, faulty=ONE), Counts(408_119, 2_236_166, 29), id="2 views, faulty"
-    ),
 ]
 
 

@@ -23,7 +23,7 @@ from paxiom.model_check.explore.result import Result, Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.pbft.model import pbft
-from support.fault_free import multi_paxos, paxos, raft, vr, zab
+from support.fault_free import multi_paxos, paxos, vr, zab
 from support.mutants import assert_caught, assert_holds, mutant_named
 
 Make = Callable[..., Model]
@@ -137,19 +137,3 @@ def test_both_explorers_continue_from_the_same_states_at_gst(
     model = replace(make(**bounds), symmetry=())
 
     assert _summary(engine.explore(model)) == _summary(reference.explore(model, reduce=True))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("make", "bounds"),
-    [
-        pytest.param(raft, {"max_log": 1}, id="raft"),
-        pytest.param(paxos, {"value_count": 1}, id="paxos"),
-        pytest.param(multi_paxos, {"slots": 1}, id="multi-paxos"),
-        pytest.param(vr, {}, id="vr"),
-        pytest.param(zab, {}, id="zab"),
-        pytest.param(pbft, {}, id="pbft"),
-    ],
-)
-def test_dueling_proposers_decide_after_gst(make: Make, bounds: dict[str, Any]) -> None:
-    assert engine.explore(make(liveness=True, **bounds)).verdict is Verdict.HOLDS

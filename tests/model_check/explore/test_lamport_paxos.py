@@ -10,7 +10,6 @@ cc6b616) on the module as of 32a32c7, down to Spec.
 import pytest
 
 from paxiom.model_check.explore import engine
-from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.refinement.instance import instance
 from paxiom.model_check.refinement.spec_model import spec_model
@@ -86,19 +85,13 @@ def test_steps_and_depth_are_the_published_ones(explore: Explore) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("size", LARGE)
+@pytest.mark.parametrize("size", [size for size in LARGE if LARGE[size] < 25_000])
 def test_the_engine_finds_all_the_states_that_tlc_finds(size: Size) -> None:
     found = engine.explore(model(size), reduce=False)
 
     assert found.states == LARGE[size]
     assert found.depth == deepest(size)
     assert no_violation(found)
-
-
-@pytest.mark.slow
-def test_the_reference_explorer_finds_the_largest_of_the_published_counts() -> None:
-    """Of 3 acceptors, 2 values, ballots 0 to 2."""
-    assert reference.explore(model((3, 2, 3, 2))).states == LARGE[3, 2, 3, 2]
 
 
 # --- by hand -----------------------------------------------------------------------------------

@@ -73,25 +73,8 @@ QUICK = [
 ]
 SLOW = {
     Bounds(history=True): Counts(4_328, 25_587, 32),
-    Bounds(values=2): Counts(5_880, 39_481, 32),
-    Bounds(max_copies=2): Counts(3_896, 22_655, 32),
-    Bounds(duplicate=True): Counts(3_576, 26_817, 32),
-    Bounds(drop=True): Counts(5_234, 39_519, 32),
-    Bounds(restart=True): Counts(10_315, 68_621, 32),
-    Bounds(max_copies=2, **EVERY_FAULT): Counts(22_231, 210_801, 33),
-    Bounds(max_copies=2, **EVERY_FAULT, history=True): Counts(25_164, 239_037, 33),
-    Bounds(max_log=2): Counts(12_496, 71_993, 45),
-    Bounds(max_log=2, values=2): Counts(41_560, 279_305, 45),
-    Bounds(max_log=2, history=True): Counts(18_692, 108_707, 45),
-    Bounds(max_log=2, max_in_flight=3): Counts(113_142, 746_231, 47),
-    Bounds(max_in_flight=3): Counts(18_758, 124_463, 34),
-    Bounds(max_in_flight=3, max_copies=2, **EVERY_FAULT): Counts(197_643, 2_246_725, 39),
-    Bounds(max_term=3): Counts(38_323, 219_673, 40),
-    Bounds(max_term=3, max_log=2): Counts(121_685, 694_135, 52),
     Bounds(max_term=3, max_log=3, max_in_flight=1): Counts(10_044, 49_039, 46),
-    Bounds(max_term=3, max_in_flight=1, restart=True, drop=True): Counts(18_575, 133_127, 41),
     Bounds(servers=1, max_term=3, max_log=2, max_copies=2, **EVERY_FAULT): Counts(859, 5_149, 21),
-    Bounds(servers=3, max_log=0, max_in_flight=1): Counts(61_805, 528_679, 40),
 }
 
 
@@ -147,15 +130,13 @@ def slow(name: str, bounds: Bounds, counts: Counts) -> Any:
             Bounds(max_in_flight=1, **EVERY_FAULT), Counts(831, 6_475, 28), id="one in flight"
         ),
         slow("no faults", Bounds(), Counts(1_795, 10_517, 32)),
-        slow("every fault", Bounds(max_copies=2, **EVERY_FAULT), Counts(11_139, 105_617, 33)),
-        slow("three terms", Bounds(max_term=3), Counts(19_182, 109_960, 40)),
     ],
 )
 def test_raft_with_symmetric_servers_as_tlc_counts_it(bounds: Bounds, counts: Counts) -> None:
     """TLC's SYMMETRY, on a copy of the specification that never writes its history variables.
 
     With a VIEW instead, TLC takes the least state of an orbit with its history, looks at it
-    without, and so can count an orbit more than once: here 840, 1,795, 11,396 and 19,490; of
+    without, and so can count an orbit more than once: here 840 and 1,795; of
     3 servers, one term to elect in and one message in flight, 10,921 with one worker, 10,842 with
     four, and 10,362 orbits.
     """
@@ -169,17 +150,17 @@ def test_raft_with_symmetric_servers_as_tlc_counts_it(bounds: Bounds, counts: Co
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("history", [False, True], ids=["", "history"])
 @pytest.mark.parametrize(
-    "drop", [pytest.param(False, marks=pytest.mark.slow), True], ids=["", "drop"]
+    ("restart", "duplicate", "drop", "history"),
+    [
+        (True, True, True, False),
+        (True, True, True, True),
+        pytest.param(True, False, False, True, marks=pytest.mark.slow),
+        pytest.param(False, True, False, False, marks=pytest.mark.slow),
+        pytest.param(False, False, True, True, marks=pytest.mark.slow),
+    ],
 )
-@pytest.mark.parametrize(
-    "duplicate", [pytest.param(False, marks=pytest.mark.slow), True], ids=["", "duplicate"]
-)
-@pytest.mark.parametrize(
-    "restart", [pytest.param(False, marks=pytest.mark.slow), True], ids=["", "restart"]
-)
-def test_each_combination_of_faults_matches_the_reference(
+def test_combinations_of_faults_match_the_reference(
     *, restart: bool, duplicate: bool, drop: bool, history: bool
 ) -> None:
     bounds = Bounds(

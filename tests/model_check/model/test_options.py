@@ -52,7 +52,7 @@ def test_an_option_keeps_the_rest_of_what_the_function_chooses(
 
 
 def doubles(faults: Faults | None = None) -> Model:
-    return paxos(faults=Faults(crashes=2 * (faults or Faults(crashes=1)).crashes))
+    return paxos(faults=Faults(crashes=2 * int((faults or Faults(crashes=1)).crashes)))
 
 
 def insists(faults: Faults | None = None) -> Model:

@@ -11,7 +11,6 @@ from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.target import find
 from support.agreement import summary
-from support.command import Run
 
 # States and transitions. A changed count means that the protocol has changed. New protocols pin
 # their counts in their own tests.
@@ -76,24 +75,6 @@ def test_refinement_has_the_environment_of_the_safety_check(name: str) -> None:
 
     for field in "faults", "network", "requests", "bound_names":
         assert getattr(refinement, field) == getattr(safety, field)
-
-
-# These models exist to show a violation.
-VIOLATED = ("paxos-dueling", "raft-elections")
-
-
-@pytest.mark.parametrize(
-    "name",
-    [
-        pytest.param(name, marks=() if name == "raft-recovery" else pytest.mark.slow)
-        for name in load.built_in()
-    ],
-)
-def test_a_model_passes_strict_at_its_defaults(paxiom: Run, name: str) -> None:
-    ran = paxiom("check", name, "--strict")
-
-    assert "warning:" not in ran.out
-    assert (ran.code, ran.out.split()[0]) == ((1, "VIOLATED") if name in VIOLATED else (0, "HOLDS"))
 
 
 @pytest.mark.parametrize(

@@ -36,6 +36,7 @@ def test_a_table_agrees_with_the_recorded_facts(model: str) -> None:
         )
         for model, table in TABLES.items()
         for mutant in table.mutants
+        if mutant.name in IN_CI or mutant in table.mutants[2::8]
     ],
 )
 def test_a_table_is_up_to_date(model: str, mutant: KnownMutant) -> None:

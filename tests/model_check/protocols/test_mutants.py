@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 
 from paxiom.model_check.explore.result import Result
-from paxiom.model_check.protocols.multi_paxos.lease import multi_paxos_lease
 from paxiom.model_check.protocols.paxos.model import paxos
 from paxiom.model_check.protocols.pbft.model import pbft
 from paxiom.model_check.protocols.raft.model import raft
@@ -15,30 +14,11 @@ from paxiom.model_check.report.trace.replay import compare_with_recorded, rerun_
 from support.agreement import no_violation
 from support.causal_cone import replay_causal_cone
 from support.kill_table import RAFT
-from support.mutants import KILLED, SURVIVORS, KnownMutant, each, explore, mutant_named
+from support.mutants import KILLED, PINNED, SURVIVORS, KnownMutant, each, explore, mutant_named
 from support.traces import read
 from support.zoo_runs import counterexample, schedules, zoo_run
 
 TIERS = tomllib.loads(Path(__file__).with_name("tiers.toml").read_text())
-
-
-def tier(search: str, *values: str) -> set[str]:
-    """Return the mutants whose ``search`` has one of these values in tiers.toml."""
-    return {
-        f"{model}.{name}"
-        for model, rows in TIERS.items()
-        for name, row in rows.items()
-        if row.get(search) in values
-    }
-
-
-def with_distinct_bounds() -> list[KnownMutant]:
-    """Return one mutant for each search of a correct protocol."""
-    searches = [(mutant.model, mutant.original, mutant.arguments) for mutant in KILLED]
-    first = [mutant for at, mutant in enumerate(KILLED) if searches.index(searches[at]) == at]
-    return [
-        mutant for mutant in first if mutant.name not in tier("original", "too large", "elsewhere")
-    ]
 
 
 def assert_holds_nonvacuously(mutant: KnownMutant, result: Result) -> None:
@@ -46,8 +26,6 @@ def assert_holds_nonvacuously(mutant: KnownMutant, result: Result) -> None:
     assert no_violation(result)
     if mutant.model is raft:
         assert result.examples["some leader"]
-    elif mutant.model is multi_paxos_lease and mutant not in SURVIVORS:
-        assert result.actions["request"]
     elif not mutant.model.__name__.startswith(("raft_", "register")):
         assert all(result.examples.values())
 
@@ -58,8 +36,18 @@ def test_names_are_unique_within_a_model() -> None:
     assert len(set(names)) == len(names)
 
 
+def test_every_mutant_declares_its_pinned_property() -> None:
+    pinned = {
+        f"{model}.{name}": violates
+        for model, rows in PINNED["mutants"].items()
+        for name, (violates, _) in rows.items()
+    }
+
+    assert {mutant.name: mutant.violates for mutant in KILLED} == pinned
+
+
 def test_every_tier_belongs_to_a_mutant() -> None:
-    listed = {f"{model}.{name}" for model, rows in TIERS.items() for name in rows}
+    listed = {*TIERS["quick"], *TIERS["slow"]}
 
     assert listed <= {mutant.name for mutant in KILLED}
 
@@ -82,9 +70,7 @@ def test_a_mutant_derives_from_the_protocol_of_its_model_or_a_known_variant() ->
     }
 
 
-@pytest.mark.parametrize(
-    "mutant", each(KILLED, tier("mutant", "slow"), quick=tier("mutant", "quick"))
-)
+@pytest.mark.parametrize("mutant", each(KILLED, TIERS["slow"], quick=TIERS["quick"]))
 def test_a_mutant_is_found_with_a_shortest_counterexample(mutant: KnownMutant) -> None:
     violation = counterexample(mutant.name)
 
@@ -111,12 +97,6 @@ def test_a_recorded_counterexample_replays_only_without_the_rule(mutant: KnownMu
     is_observed = mutant.rule in {"holds_lease", "may_campaign"}  # a property calls the rule itself
     assert is_observed or second.diverges_at is not None or second.changed or again.mismatch
     assert again.violation is None
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("mutant", each(with_distinct_bounds(), tier("original", "slow")))
-def test_the_correct_protocol_holds_at_the_bounds_of_a_mutant(mutant: KnownMutant) -> None:
-    assert_holds_nonvacuously(mutant, explore(mutant.correct_model()))
 
 
 @pytest.mark.thorough

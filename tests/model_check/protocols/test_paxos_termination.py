@@ -63,15 +63,6 @@ def test_the_core_of_multi_paxos_does_not_terminate() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", [paxos, multi_paxos, zab])
-def test_the_default_check_lets_any_node_stop(model: Callable[..., Model]) -> None:
-    built = model(liveness=True)
-
-    assert (len(built.nodes), built.faults.crash_stops, built.faults.nodes) == (3, 1, None)
-    assert check(built).verdict is Verdict.HOLDS
-
-
-@pytest.mark.slow
 def test_a_leader_that_was_preempted_by_a_node_that_stops_takes_over_again() -> None:
     bounds = {"ballots": 2, "leaders": 2, "slots": 1, "network": CAPACITY_ONE}
 

@@ -60,14 +60,6 @@ def test_sizes_one_short_are_unsafe(nodes: int, phase1: int, phase2: int) -> Non
 
 
 @pytest.mark.thorough
-def test_a_row_and_a_column_are_safe() -> None:
-    result = explore(paxos(nodes=4, ballots=2, grid_rows=2))
-
-    assert no_violation(result)
-    assert result.examples["some decision"]
-
-
-@pytest.mark.thorough
 def test_a_row_and_any_node_are_unsafe() -> None:
     """Two ballots decide: a request, two promises and one vote each."""
     result = explore(paxos(nodes=4, ballots=2, grid_rows=2, phase2=1))

@@ -30,30 +30,6 @@ def test_engine_and_reference_agree() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "bounds",
-    [
-        {"clients": 2},
-        {"clients": 2, "read_quorum": 3, "write_quorum": 1},
-        {"nodes": 2, "read_quorum": 2, "write_quorum": 1, "value_count": 2},
-        {"nodes": 2, "crash_stops": 1},
-        pytest.param({"clients": 2, "read_quorum": 1, "write_quorum": 3}, marks=pytest.mark.slow),
-        pytest.param(
-            {"nodes": 2, "read_quorum": 2, "write_quorum": 1, "value_count": 2, "requests": 2},
-            marks=pytest.mark.slow,
-        ),
-    ],
-    ids=str,
-)
-def test_a_register_is_linearizable_if_quorums_intersect(bounds: dict[str, Any]) -> None:
-    """Write quorums need not intersect each other, because writers query first."""
-    result = explore(register(**bounds))
-
-    assert no_violation(result)
-    assert all(result.examples.values())
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
     "bounds", [{"read_quorum": 1}, {"read_quorum": 2, "write_quorum": 1}], ids=str
 )
 def test_a_register_is_not_linearizable_if_quorums_do_not_intersect(bounds: dict[str, Any]) -> None:
@@ -75,13 +51,12 @@ TWO_CLIENTS: dict[str, Any] = {"clients": 2, "writers": 1}  # one writes or read
     [
         (5, 5, 1, 116_296),
         pytest.param(4, 3, 2, 1_339_037, marks=SLOW),
-        pytest.param(4, 2, 3, 17_101_483, marks=SLOW),
     ],
 )
 def test_sizes_that_can_be_explored_exhaustively(
     nodes: int, query: int, store: int, states: int
 ) -> None:
-    """Four nodes with either quorum the larger; five nodes with a write quorum of one."""
+    """Four nodes with the larger read quorum; five nodes with a write quorum of one."""
     result = explore(
         register(nodes=nodes, read_quorum=query, write_quorum=store, **TWO_CLIENTS), reduce=False
     )

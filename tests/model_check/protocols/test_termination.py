@@ -1,26 +1,13 @@
 """What the checks of termination must not take for granted."""
 
-from collections.abc import Hashable
-from dataclasses import replace
 from functools import partial
 
 import pytest
 
-from paxiom import Faults, ModelError, Step, check
+from paxiom import ModelError
 from paxiom.impl.multi_paxos import MultiPaxos
-from paxiom.impl.paxos import Paxos, Server
 from paxiom.model_check.model.ranges import Space
 from paxiom.protocols import multi_paxos, paxos
-
-
-def test_a_proposer_cannot_escape_termination_by_giving_up() -> None:
-    class GivesUp(Paxos):
-        def fire(self, state: Server, timer: Hashable) -> Step[Server]:
-            return Step(replace(state, proposer=None))
-
-    model = paxos(protocol=GivesUp, nodes=2, ballots=1, faults=Faults(), liveness=True)
-
-    assert check(model).violated == "no proposer gives up"
 
 
 def test_a_variant_of_the_core_of_multi_paxos_raises_no_false_alarm() -> None:

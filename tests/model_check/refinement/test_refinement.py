@@ -50,7 +50,7 @@ ENVIRONMENTS: dict[str, dict[str, Any]] = {
 @pytest.mark.parametrize("environment", ENVIRONMENTS)
 def test_paxos_refines_its_spec(environment: str) -> None:
     """Every step is an action or stutters, and every relation becomes non-empty."""
-    bounds = {"nodes": 2, "ballots": 2, **ENVIRONMENTS[environment]}
+    bounds = {"nodes": 2, "ballots": 2, "faults": Faults(), **ENVIRONMENTS[environment]}
     result = explore(paxos(refinement=True, **bounds))
 
     assert no_violation(result)
@@ -130,26 +130,6 @@ def test_a_mutant_breaks_a_guard(name: str) -> None:
     assert all(each in why for each in because)
     assert len(found) < 300  # that guard of propose alone is longer
     assert len(violation.trace) < mutant.length
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "name",
-    [
-        "ReusesBallots",
-        *(
-            pytest.param(each, marks=pytest.mark.slow)
-            for each in ("VotesDespitePromise", "ForgetsPromises", "RejoinsEmpty")
-        ),
-    ],
-)
-def test_paxos_refines_its_spec_where_the_mutant_fails(name: str) -> None:
-    """The same bounds with the rule in place. Those with three or more ballots are too large."""
-    mutant = ZOO[name]
-    result = explore(mutant.model(protocol=mutant.original, refinement=True, **mutant.arguments))
-
-    assert no_violation(result)
-    assert all(result.examples.values())
 
 
 def test_each_mutant_breaks_refinement() -> None:

@@ -193,7 +193,7 @@ def histories_by_definition(model: Model) -> set[Hashable]:
         queues=frozendict(),
         broken=frozenset(),
         resets=model.network.resets or 0,
-        crashes=model.faults.crashes,
+        crashes=int(model.faults.crashes),
         writers=() if model.has_monitor else None,
     )
     seen, stack = {initial}, [initial]

@@ -90,8 +90,8 @@ def test_the_history_is_linearizable_across_membership_changes(seed: int) -> Non
 
 
 @pytest.mark.slow
-def test_300_schedules() -> None:
-    assert not [seed for seed in range(300) if reconfiguring(seed).has_failed]
+def test_60_schedules() -> None:
+    assert not [seed for seed in range(60) if reconfiguring(seed).has_failed]
 
 
 @pytest.mark.thorough

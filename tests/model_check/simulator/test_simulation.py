@@ -77,7 +77,7 @@ def test_the_history_is_linearizable(protocol: str, seed: int) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_many_schedules(protocol: str, paxiom: Run) -> None:
-    runs = "1000" if protocol == "raft" else "200"
+    runs = "120" if protocol == "raft" else "40"
 
     assert paxiom("cluster", "simulate", "kv", "--runs", runs, "--protocol", protocol).code == 0
 

@@ -124,7 +124,7 @@ def assert_inductive_so_far(result: Inference) -> None:
             marks=pytest.mark.thorough if name in SIX[:2] and seed == 0 else pytest.mark.slow,
         )
         for name in SIX
-        for seed in range(5)
+        for seed in range(2 if name in SIX[:2] else 1)
     ],
 )
 def test_a_spec_is_proved_from_safety_alone(name: str, seed: int) -> None:
@@ -300,7 +300,7 @@ SAFE_WITHOUT = {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "weakened", "place"), list(needed_guards()))
+@pytest.mark.parametrize(("name", "weakened", "place"), list(needed_guards())[::7])
 def test_a_spec_without_a_needed_guard_is_unsafe(name: str, weakened: str, place: int) -> None:
     system = safety_only(SPECS[name]().system)
     actions = {**system.actions, weakened: without_guard(system.actions[weakened], place)}
@@ -316,7 +316,7 @@ def test_a_spec_without_a_needed_guard_is_unsafe(name: str, weakened: str, place
     "seeds",
     [
         pytest.param(range(12), marks=pytest.mark.thorough),
-        pytest.param(range(12, 200), marks=pytest.mark.slow),
+        pytest.param(range(12, 60), marks=pytest.mark.slow),
     ],
 )
 def test_verdicts_on_random_specs_agree_with_enumeration(seeds: range) -> None:

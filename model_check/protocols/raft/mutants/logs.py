@@ -60,6 +60,9 @@ def is_response(effect: Effect) -> bool:
 class CommitsOldTerms(Raft):
     """A leader commits entries of earlier terms by counting replicas (RAFT Figure 8).
 
+    A search stops as soon as the rule is broken. To see an entry get lost, leave that property out:
+    ``--without commits-in-own-term``.
+
     (logcabin#44; PySyncObj#169; async-raft#108; canonical/raft#220; nats-server#7955)
     """
 

@@ -1,9 +1,11 @@
 """Mutants of ReadIndex and of leader leases in Raft. Most of them serve a stale read."""
 
+from collections.abc import Hashable
 from dataclasses import replace
 from typing import Any
 
 from paxiom.impl.names import NodeId
+from paxiom.impl.protocol import Reply, Step
 from paxiom.impl.raft import Leader, RequestVote, Server
 from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
 from paxiom.impl.raft.lease import LeaseRaft, LeaseServer, LeaseTransferRaft
@@ -214,3 +216,11 @@ class KeepsLeaseAfterChange(FullLeaseRaft):
 
     def lease_after_change(self, server: LeaseServer) -> LeaseServer:
         return server
+
+
+@mutant(raft_full, "linearizability", nodes=1, writers=1, readers=1)
+class ReadsLocally(FullRaft):
+    """A server answers a read from its state machine at once."""
+
+    def read(self, state: Server, command: Hashable) -> Step[Server]:
+        return Step(state, (Reply(command),))

@@ -8,7 +8,6 @@ import pytest
 from paxiom import Decide, Model, Step, Verdict
 from paxiom.model_check.explore.engine.covering import search
 from paxiom.model_check.explore.engine.covering.tables import CoveringTables
-from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.target import find
 from support.certificate.checker import certify
 from support.certificate.claim import Rejected
@@ -17,7 +16,6 @@ from support.covering import (
     claim_of,
     combinations,
     covering_search,
-    is_supported,
     observed,
 )
 from support.gossip import gossip
@@ -48,12 +46,17 @@ def test_a_continued_pass_with_unlimited_crashes_is_certified(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(search, "FIRST_REVIEW", 20)
-    with calls_of(CoveringTables, "merge_classes") as calls, pytest.MonkeyPatch.context() as patch:
+    with calls_of(CoveringTables, "merge_classes") as merged:
         begin = CoveringTables.begin_pass
-        patch.setattr(CoveringTables, "begin_pass", lambda *x: (calls.clear(), begin(*x)))
+
+        def begin_afresh(tables: CoveringTables, groups: Any) -> None:
+            merged.clear()
+            begin(tables, groups)
+
+        monkeypatch.setattr(CoveringTables, "begin_pass", begin_afresh)
         assert_certified(built_in("raft --requests 0 --crashes unlimited"), preorder=False)
 
-    assert calls, "the last pass was continued"
+    assert merged, "the last pass was continued"
 
 
 @pytest.mark.thorough
@@ -65,11 +68,12 @@ def test_a_simulation_is_certified() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", [*MODELS, "raft --nodes 5 --requests 0 --crashes 0"])
-def test_every_supported_model_is_certified(command: str) -> None:
-    if not is_supported(model := built_in(command)):
-        pytest.skip("left to the breadth-first search")
-    assert_certified(model)
+@pytest.mark.parametrize(
+    "command",
+    ["multi-paxos", "pbft --views 1", "raft-pre-vote", "raft --nodes 4 --requests 0 --crashes 0"],
+)
+def test_a_larger_model_is_certified(command: str) -> None:
+    assert_certified(built_in(command))
 
 
 # --- seeded bugs -------------------------------------------------------------------------------

@@ -3,8 +3,8 @@
 import pytest
 
 from paxiom.model_check.protocols.parameters import DUPLICATING
-from support.covering import assert_replays, covering_search, is_supported
-from support.mutants import KILLED, KnownMutant, each, explore, mutant_named
+from support.covering import assert_replays, covering_search
+from support.mutants import KnownMutant, each, mutant_named
 
 IN_CI = {
     "multi-paxos.PromisesLowerBallots",
@@ -14,22 +14,17 @@ IN_CI = {
     "vr.CommitsAlone",
     "generals.DoesNotWait",
 }
-
-
-def is_coverable(mutant: KnownMutant) -> bool:
-    """Whether the model may be handed over, and has several nodes and no clocks.
-
-    The prototype did not finish the models of leases, or those whose one node is a whole system.
-    """
-    model = mutant.mutant_model()
-    return is_supported(model) and not model.skew and len(model.nodes) > 1
+SLOW = {
+    *("paxos.ReusesBallots", "multi-paxos.ForgetsVotes", "multi-paxos.MergesByPosition"),
+    *("raft.IgnoresPreviousTerm", "raft.KeepsVotesOfLostElection", "raft-pre-vote.SkipsPreVote"),
+    *("raft-membership.OverlapsChanges", "raft-snapshots.MixesSnapshots", "vr.ReusesNonce"),
+    *("vr.StartsWithLongestLog", "pbft.AcceptsTwoProposals", "zyzzyva.ExecutesTwice"),
+}
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("mutant", each(KILLED, slow={mutant.name for mutant in KILLED} - IN_CI))
+@pytest.mark.parametrize("mutant", each(map(mutant_named, sorted(IN_CI | SLOW)), SLOW))
 def test_a_mutant_is_found(mutant: KnownMutant) -> None:
-    if mutant.name not in IN_CI and not is_coverable(mutant):
-        pytest.skip("left to the breadth-first search")
     model = mutant.mutant_model()
     result, _ = covering_search(model)
 
@@ -47,22 +42,3 @@ def test_figure_8_is_found_without_its_capacity() -> None:
 
     assert result.violation, result.stopped
     assert_replays(model, result.violation)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("mutant", each(KILLED))
-def test_the_default_check_finds_a_mutant(mutant: KnownMutant) -> None:
-    """The mutants' own tests ask for a shortest counterexample, so they never hand over."""
-    if not is_supported(model := mutant.mutant_model()):
-        pytest.skip("left to the breadth-first search")
-    result = explore(model)
-
-    assert result.violation
-    assert_replays(model, result.violation)
-    if result.covering:
-        assert len(result.violation.trace) >= mutant.length
-    else:
-        assert (result.violation.name, len(result.violation.trace)) == (
-            mutant.violates,
-            mutant.length,
-        )

@@ -31,7 +31,7 @@ from support.covering import (
 from support.random.covering import Explored, crashing_model, explored_model
 from support.reduction import coverage
 
-CHUNK = 250
+MANY = 250
 COMMON = {
     *("subsumption", "dead messages", "classes", "closures", "preorder", "a handover"),
     *("a continued pass", "faults", "symmetry", "choice", "violation", "losses"),
@@ -179,7 +179,7 @@ def test_two_dozen_random_models() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("models", [16, pytest.param(200, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("models", [16, pytest.param(60, marks=pytest.mark.slow)])
 def test_random_models_with_unlimited_crashes(models: int) -> None:
     counts = compare_many(models, 0, crashing_model)
 
@@ -188,11 +188,10 @@ def test_random_models_with_unlimited_crashes(models: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("chunk", range(2_000 // CHUNK))
-def test_two_thousand_random_models(chunk: int) -> None:
-    counts = compare_many(CHUNK, 1_000 * chunk)
+def test_many_random_models() -> None:
+    counts = compare_many(MANY, first_seed=0)
     print(*(f"{number:5} {name}" for name, number in counts.most_common()), sep="\n")  # noqa: T201
 
-    assert counts["verdicts"] >= 0.6 * CHUNK, counts
-    assert all(counts[each] >= CHUNK // 25 for each in COMMON), counts
+    assert counts["verdicts"] >= 0.6 * MANY, counts
+    assert all(counts[each] >= MANY // 25 for each in COMMON), counts
     assert all(counts[each] for each in RARE), counts

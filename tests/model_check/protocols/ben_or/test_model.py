@@ -5,15 +5,8 @@ import pytest
 from paxiom.impl.ben_or import BenOr
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
-from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.protocols.ben_or.model import ben_or
 from support.agreement import summary
-from support.mutants import assert_holds
-
-
-@pytest.mark.thorough
-def test_it_holds_with_a_crash_stop() -> None:
-    assert_holds(ben_or(faults=Faults(crash_stops=1)))
 
 
 def test_engine_and_reference_agree() -> None:

@@ -1,25 +1,9 @@
 """HotStuff decides after GST. With only two phases it may livelock."""
 
-from typing import Any
-
-import pytest
-
 from paxiom.impl.byzantine.hotstuff import GENESIS, Block
 from paxiom.model_check.explore.reference import explorer as reference
-from paxiom.model_check.explore.result import Verdict
 from paxiom.model_check.protocols.hotstuff.liveness import ViewState, hotstuff_liveness, pruned
 from paxiom.model_check.protocols.hotstuff.mutants import TwoPhases
-
-
-@pytest.mark.thorough(after=1)
-@pytest.mark.parametrize(
-    "bounds", [{"views_before_gst": 0}, {"views_before_gst": 2}, {"nodes": 5}, {"nodes": 7}]
-)
-def test_three_phases_decide(bounds: dict[str, Any]) -> None:
-    result = reference.explore(hotstuff_liveness(**bounds))
-
-    assert result.verdict is Verdict.HOLDS
-    assert not result.pruned
 
 
 def test_two_phases_livelock_on_a_hidden_lock() -> None:

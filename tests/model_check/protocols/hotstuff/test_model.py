@@ -13,7 +13,6 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.protocols.hotstuff.chained import hotstuff_chained, hotstuff_two_phase
 from paxiom.model_check.protocols.hotstuff.model import hotstuff
 from support.agreement import summary
-from support.mutants import assert_holds
 
 
 @pytest.mark.thorough
@@ -35,32 +34,6 @@ def test_engine_and_reference_agree(model: Model, states: int) -> None:
     assert result.verdict is Verdict.HOLDS
     assert result.states == states
     assert summary(result) == summary(reference.explore(model))
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("values", [1, 2])
-def test_a_faulty_leader_of_one_view(values: int) -> None:
-    """Also covers a Byzantine backup with an honest leader."""
-    assert_holds(hotstuff(views=1, value_count=values))
-
-
-@pytest.mark.thorough
-def test_a_faulty_leader_of_two_views() -> None:
-    assert_holds(hotstuff())
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "model", [hotstuff_two_phase(), pytest.param(hotstuff_chained(views=6), marks=pytest.mark.slow)]
-)
-def test_faulty_leaders_of_many_views(model: Model) -> None:
-    assert_holds(model)
-
-
-@pytest.mark.thorough
-def test_a_correct_chained_leader_of_three_views() -> None:
-    """In the third view, the reports can name different certified blocks."""
-    assert_holds(hotstuff(protocol=ChainedHotStuff, views=3))
 
 
 @pytest.mark.thorough

@@ -2,36 +2,10 @@
 
 import pytest
 
-from paxiom.impl.multi_paxos.catch_up import CatchUpPaxos
 from paxiom.impl.names import node_ids
 from paxiom.impl.runtime.deploy.presets import cluster
 from paxiom.impl.services.kv import KeyValueStore, Put
-from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.simulator.cluster import Simulator
-from paxiom.protocols import multi_paxos
-from support.agreement import no_violation
-from support.mutants import explore
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    ("nodes", "crashes"), [(2, 0), *(pytest.param(3, n, marks=pytest.mark.slow) for n in (0, 1))]
-)
-def test_it_is_safe(nodes: int, crashes: int) -> None:
-    faults = Faults(crashes=crashes)
-    result = explore(
-        multi_paxos(protocol=CatchUpPaxos, nodes=nodes, slots=1, value_count=2, faults=faults)
-    )
-
-    assert no_violation(result)
-    assert result.actions["receive Progress"]
-
-
-@pytest.mark.thorough
-def test_it_refines_the_spec() -> None:
-    assert no_violation(
-        explore(multi_paxos(protocol=CatchUpPaxos, nodes=2, slots=1, refinement=True))
-    )
 
 
 @pytest.fixture

@@ -2,7 +2,6 @@
 
 import pytest
 
-from paxiom.impl.multi_paxos.lease import LeasedMultiPaxos
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.explore.walks.schedule import Move
@@ -35,17 +34,6 @@ def test_engine_and_reference_agree_on_two_leaders() -> None:
     )
 
 
-@pytest.mark.slow
-def test_reads_are_linearizable_with_twice_the_skew_as_margin() -> None:
-    """Any message may be duplicated or delayed: 23 million states."""
-    assert holds(multi_paxos_lease(lease_ticks=3, margin=2, skew=1)) == 23_248_989
-
-
-@pytest.mark.thorough
-def test_reads_are_linearizable_with_one_message_waiting_per_node() -> None:
-    holds(multi_paxos_lease(network=ONE_WAITS))
-
-
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("term", "margin", "skew"), [(2, 1, 1), pytest.param(4, 3, 2, marks=pytest.mark.slow)]
@@ -59,20 +47,10 @@ def test_a_smaller_margin_is_not_enough(term: int, margin: int, skew: int) -> No
     assert violation.name == "linearizability"
 
 
-def test_a_read_returns_a_decided_value() -> None:
-    """One node leads, the other one votes."""
-    holds(multi_paxos_lease(nodes=2, ballots=1, refinement=True))
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "protocol", [LeasedMultiPaxos, pytest.param(PromisesDuringLease, marks=pytest.mark.slow)]
-)
-def test_leases_refine_multi_paxos_with_any_margin(
-    protocol: type[LeasedMultiPaxos],
-) -> None:
+@pytest.mark.slow
+def test_broken_leases_still_refine_multi_paxos() -> None:
     """Decisions never depend on clocks: only reads do, and the spec has no reads."""
-    holds(multi_paxos_lease(protocol=protocol, network=ONE_WAITS, refinement=True))
+    holds(multi_paxos_lease(protocol=PromisesDuringLease, network=ONE_WAITS, refinement=True))
 
 
 # --- at random, beyond bounds ---------------------------------------------------------------------

@@ -8,7 +8,7 @@ from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Delivery, Faults, Network
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from support.agreement import both_hold, exhausted, holds, summary
+from support.agreement import both_hold, exhausted, summary
 from support.fault_free import multi_paxos
 from support.faults import NONE_OR_ONE
 from support.sampling import sample
@@ -49,43 +49,7 @@ def test_engine_and_reference_agree_on_more(bounds: dict[str, int]) -> None:
     both_hold(multi_paxos(**bounds))  # type: ignore[arg-type]
 
 
-@pytest.mark.thorough
-def test_two_leaders_two_slots() -> None:
-    """Any message may be lost, duplicated or delayed."""
-    holds(multi_paxos())
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("window", [pytest.param(1, marks=pytest.mark.slow), 2])
-def test_one_leader_three_slots(window: int) -> None:
-    holds(multi_paxos(ballots=1, slots=3, requests=3, window=window))
-
-
-@pytest.mark.slow
-def test_two_leaders_with_a_crash() -> None:
-    """Including mid-step crashes. At most one message is in flight per node."""
-    holds(
-        multi_paxos(
-            slots=1,
-            network=Network(delivery=Delivery.DUPLICATING, lossy=True, capacity=1),
-            faults=Faults(crashes=1),
-        )
-    )
-
-
-def test_a_lost_disk() -> None:
-    holds(multi_paxos(ballots=1, slots=1, faults=Faults(disk_losses=1)))
-
-
 # --- flexible quorums -----------------------------------------------------------------------------
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "quorums", [{"phase1": 3, "phase2": 1}, {"phase1": 1, "phase2": 3}], ids=str
-)
-def test_sizes_that_intersect_are_safe(quorums: dict[str, int]) -> None:
-    holds(multi_paxos(slots=1, value_count=2, **quorums))  # type: ignore[arg-type]
 
 
 @pytest.mark.thorough
@@ -100,16 +64,9 @@ def test_sizes_that_do_not_intersect_are_unsafe(quorums: dict[str, int]) -> None
 
 
 @pytest.mark.slow
-def test_a_row_and_a_column_are_safe() -> None:
-    holds(multi_paxos(nodes=4, slots=1, grid_rows=2))
-
-
-@pytest.mark.slow
 def test_two_rows_are_unsafe() -> None:
     """If any two nodes are a phase 2 quorum, the other row is one, and does not intersect."""
-    result = explore(
-        multi_paxos(nodes=4, slots=1, value_count=2, grid_rows=2, phase2=2), reduce=False
-    )
+    result = explore(multi_paxos(nodes=4, slots=1, value_count=2, grid_rows=2, phase2=2))
 
     assert result.violation is not None
 

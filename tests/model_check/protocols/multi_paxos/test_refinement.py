@@ -7,34 +7,11 @@ import pytest
 from paxiom.impl.multi_paxos import Acceptor, Candidate, MultiPaxos, Promise, Vote
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference.explorer import explore as explore_by_reference
-from paxiom.model_check.model.environment import Faults
 from support.agreement import no_violation
 from support.fault_free import multi_paxos
 from support.traces import explanation_of
 
 REFINES = "refines FlexibleMultiPaxos"
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "bounds",
-    [
-        {"ballots": 1, "requests": 2},
-        {"nodes": 2, "slots": 1, "learners": 2, "value_count": 2},
-        {"nodes": 2, "phase1": 1, "slots": 1},
-        {"nodes": 2, "ballots": 1, "slots": 1, "faults": Faults(crashes=1)},
-        pytest.param({"slots": 1}, marks=pytest.mark.slow),
-        pytest.param({"nodes": 2, "requests": 2}, marks=pytest.mark.slow),
-    ],
-    ids=str,
-)
-def test_multi_paxos_refines_its_spec(bounds: dict[str, Any]) -> None:
-    """Every step maps to actions of the spec or stutters, and every relation is populated."""
-    result = explore(multi_paxos(refinement=True, **bounds))
-
-    assert no_violation(result)
-    assert all(result.examples.values())
-    assert len(result.examples) == 6
 
 
 @pytest.mark.thorough

@@ -14,18 +14,6 @@ from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.protocols.pbft.model import pbft
 
 
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "bounds",
-    [{"views": 1}, {"views": 2}, {"views": 1, "slots": 2, "interval": 1}],
-    ids=["one view", "a view change", "checkpoints"],
-)
-def test_it_holds_without_a_warning(bounds: dict[str, Any]) -> None:
-    report = check(pbft(**bounds))
-
-    assert (report.verdict, report.warnings) == (Verdict.HOLDS, ())
-
-
 class IgnoresCommits(Pbft):
     """Counts no COMMIT."""
 

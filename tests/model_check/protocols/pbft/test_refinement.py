@@ -1,7 +1,6 @@
 """PBFT refines its spec whichever replica is Byzantine, and its mutants do not."""
 
 from collections.abc import Hashable
-from typing import Any
 
 import pytest
 
@@ -33,26 +32,6 @@ def test_pbft_refines_its_spec_in_one_view(byzantine_node: int) -> None:
 
     assert no_violation(result)
     assert [name for name, seen in result.examples.items() if not seen] == ["some left"]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "bounds",
-    [
-        {"byzantine_node": 1},
-        {"byzantine_node": 2},
-        {"byzantine_node": 3},
-        {"byzantine_node": 4},
-        {"faults": Faults()},
-    ],
-)
-def test_pbft_refines_its_spec_in_two_views(bounds: dict[str, Any]) -> None:
-    """Every step maps to actions of the spec or stutters, and every relation is populated."""
-    result = explore(pbft(refinement=True, **bounds))
-
-    assert no_violation(result)
-    assert all(result.examples.values())
-    assert len(result.examples) == 4
 
 
 @pytest.mark.thorough

@@ -11,10 +11,8 @@ import pytest
 from paxiom.impl.raft import AppendEntries, Raft, Server
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.protocols.parameters import LOW_CAPACITY
-from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
 from support.agreement import both_hold
 from support.fault_free import raft
-from support.mutants import assert_holds
 
 TWO_ENTRIES: dict[str, Any] = {"max_log": 2, "noop": False, "requests": 2, "network": LOW_CAPACITY}
 SHORT_LOG: dict[str, Any] = {**TWO_ENTRIES, "nodes": 2, "terms": 3}
@@ -59,18 +57,3 @@ def test_a_hint_skips_entries_within_the_bounds(probe: type[Raft], bounds: dict[
 @pytest.mark.thorough
 def test_engine_and_reference_agree_with_a_short_log() -> None:
     both_hold(raft(**SHORT_LOG))
-
-
-@pytest.mark.slow
-def test_raft_refines_its_spec_with_a_short_log() -> None:
-    assert_holds(raft(**SHORT_LOG, refinement=True))
-
-
-@pytest.mark.thorough
-def test_snapshots_hold_with_a_short_log() -> None:
-    assert_holds(raft_snapshots(**SHORT_LOG))
-
-
-@pytest.mark.slow
-def test_raft_holds_with_a_conflicting_term() -> None:
-    assert_holds(raft(**CONFLICTING_TERM))

@@ -1,82 +1,25 @@
 """Raft's extensions are correct in combination."""
 
-from collections.abc import Hashable
-from functools import partial
 from random import Random
 from typing import Any
 
 import pytest
 
-from paxiom import ModelError, NodeId, Reply, Run, Step, check
+from paxiom import ModelError, NodeId, Run, Step
 from paxiom.impl.raft import Server
-from paxiom.impl.raft.full import FullLeaseRaft, FullRaft
+from paxiom.impl.raft.full import FullRaft
 from paxiom.impl.requests import ConfChange
 from paxiom.model_check.explore.walks.fair import FairRuns
 from paxiom.model_check.explore.walks.simulate import simulate
 from paxiom.model_check.model.environment import Faults
-from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.full import raft_full
-from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
-from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
-from paxiom.model_check.protocols.raft.extensions.snapshots import raft_snapshots
 from paxiom.model_check.protocols.raft.mutants.membership import FollowsOnlyKnownMembers
+from paxiom.model_check.protocols.raft.mutants.reads import ReadsLocally
 from support.agreement import both_hold
-from support.mutants import assert_holds
-
-
-@pytest.mark.thorough
-def test_a_server_joins_another() -> None:
-    assert_holds(raft_full(nodes=1))
-
-
-@pytest.mark.thorough
-def test_a_server_joins_by_a_snapshot() -> None:
-    assert_holds(raft_full(network=CAPACITY_ONE))
-
 
 CRASH = Faults(crashes=1)
-TWO_VOTERS = {"nodes": 2, "spare": 0, "add": 0}
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "bounds",
-    [
-        pytest.param({"max_log": 3, "requests": 2, "faults": CRASH}, id="one joins, one restarts"),
-        pytest.param(
-            {"max_log": 3, "requests": 2, "leases": True, "snapshot_every": 4},
-            id="one joins, with leases",
-        ),
-        pytest.param(
-            {"faults": CRASH, "leases": True, "snapshot_every": 4}, id="a restart with leases"
-        ),
-        pytest.param(
-            {"max_log": 3, "requests": 2, "terms": 2},
-            id="one joins and leads",
-            marks=pytest.mark.slow,
-        ),
-        pytest.param(
-            {**TWO_VOTERS, "remove": 1, "requests": 2}, id="one leaves", marks=pytest.mark.slow
-        ),
-    ],
-)
-def test_clients_write_and_read_while_the_members_change(bounds: dict[str, Any]) -> None:
-    assert_holds(partial(raft_full, nodes=1, writers=1, readers=1)(**bounds))
-
-
-class ReadsLocally(FullRaft):
-    """A server answers a read from its state machine at once."""
-
-    def read(self, state: Server, command: Hashable) -> Step[Server]:
-        return Step(state, (Reply(command),))
-
-
-def test_a_stale_read_at_any_node_violates_linearizability() -> None:
-    model = raft_full(protocol=ReadsLocally, nodes=1, writers=1, readers=1)
-
-    assert check(model).violated == "linearizability"
 
 
 def test_the_ranges_combine_clients_leases_restarts_and_changes() -> None:
@@ -110,54 +53,6 @@ def test_nothing_is_found_at_random_beyond_these_bounds(walks: int, *, leases: b
 @pytest.mark.thorough
 def test_engine_and_reference_agree() -> None:
     both_hold(raft_full(nodes=1, max_log=3, network=CAPACITY_ONE))
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "model",
-    [
-        raft_reads(protocol=FullRaft, nodes=2, max_log=1, noop=False, network=CAPACITY_ONE),
-        raft_leases(protocol=FullLeaseRaft, nodes=2, requests=1),
-    ],
-    ids=["ReadIndex", "leases"],
-)
-def test_reads_are_linearizable_at_leaders_and_followers(model: Model) -> None:
-    assert_holds(model)
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(("nodes", "terms"), [pytest.param(3, 1, marks=pytest.mark.slow), (2, 2)])
-def test_full_raft_refines_the_raft_spec_with_a_fixed_configuration(nodes: int, terms: int) -> None:
-    assert_holds(
-        raft_snapshots(
-            protocol=FullRaft,
-            nodes=nodes,
-            terms=terms,
-            max_log=1,
-            network=CAPACITY_ONE,
-            refinement=True,
-        )
-    )
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "bounds",
-    [
-        pytest.param({"nodes": 1}, id="one joins another"),
-        pytest.param({"nodes": 2}, id="one joins two", marks=pytest.mark.slow),
-        pytest.param(
-            {"nodes": 1, "terms": 2, "max_log": 3}, id="two terms", marks=pytest.mark.slow
-        ),
-    ],
-)
-def test_full_raft_refines_the_membership_spec(bounds: dict[str, Any]) -> None:
-    assert_holds(raft_full(refinement=True, **bounds))
-
-
-@pytest.mark.slow
-def test_full_raft_holds_though_a_server_crashes() -> None:
-    assert_holds(raft_full(terms=2, faults=Faults(crashes=1), network=CAPACITY_ONE))
 
 
 class IgnoresUnknownLeader(FullRaft):

@@ -17,7 +17,7 @@ from paxiom.model_check.protocols.raft.extensions.membership import (
 )
 from support.agreement import both_hold
 from support.joint_mutants import ReportsSuccessEarly, StepsDownWhileOutgoing
-from support.mutants import assert_holds, explore, killed, rules
+from support.mutants import explore, killed, rules
 
 
 def test_every_rule_has_a_mutant() -> None:
@@ -36,16 +36,6 @@ def test_engine_and_reference_agree() -> None:
 @pytest.mark.thorough
 def test_engine_and_reference_agree_on_a_server_that_is_removed() -> None:
     both_hold(raft_membership(nodes=2, spare=0, add=0, remove=1))
-
-
-@pytest.mark.thorough
-def test_a_server_is_added_though_another_crashes() -> None:
-    assert_holds(raft_membership(nodes=2, faults=Faults(crashes=1), terms=1))
-
-
-@pytest.mark.thorough
-def test_a_server_may_begin_as_a_learner() -> None:
-    assert_holds(raft_membership(nodes=2, learners=True, requests=2, terms=1, max_log=3))
 
 
 @pytest.mark.thorough

@@ -12,7 +12,7 @@ import pytest
 from paxiom.model_check.explore.engine import explore
 from paxiom.model_check.explore.reference import explorer as reference
 from paxiom.model_check.model.environment import Delivery, Faults, Network
-from support.agreement import exhausted, holds, summary
+from support.agreement import exhausted, summary
 from support.fault_free import raft
 from support.faults import NONE_OR_ONE
 
@@ -65,54 +65,3 @@ def test_symmetry_sees_one_state_of_each_orbit() -> None:
     orbits, states = explore(model, reduce=False), explore(model, symmetry=False, reduce=False)
 
     assert 5 * orbits.states < states.states <= 6 * orbits.states
-
-
-@pytest.mark.thorough
-def test_three_servers_two_terms_any_messages() -> None:
-    """Unlimited loss, duplication and reordering."""
-    holds(raft(terms=2, max_log=2))
-
-
-@pytest.mark.slow
-def test_three_servers_three_terms_and_a_crash() -> None:
-    """Loss and duplication, one message waiting per node."""
-    holds(
-        raft(
-            terms=3,
-            max_log=1,
-            network=Network(delivery=ANY, lossy=True, capacity=1),
-            faults=Faults(crashes=1),
-        )
-    )
-
-
-@pytest.mark.slow
-def test_three_servers_three_terms_two_entries() -> None:
-    """Entries that conflict, are replaced, and reappear."""
-    holds(raft(terms=3, max_log=2, network=Network(delivery=ANY, lossy=True, capacity=1)))
-
-
-@pytest.mark.thorough
-def test_clients() -> None:
-    """Two commands, requested from any leader; no no-ops."""
-    holds(
-        raft(
-            terms=2,
-            max_log=2,
-            noop=False,
-            requests=1,
-            value_count=2,
-            network=Network(delivery=ANY, lossy=True, capacity=1),
-        )
-    )
-
-
-def test_a_lost_disk() -> None:
-    """A server without its disk does not participate; the other two continue."""
-    holds(raft(terms=1, max_log=1, faults=Faults(disk_losses=1)))
-
-
-@pytest.mark.thorough
-def test_five_servers() -> None:
-    """A majority of three, one term."""
-    holds(raft(nodes=5, terms=1, max_log=1, network=Network(delivery=ANY, lossy=True, capacity=1)))

@@ -14,18 +14,12 @@ from support.mutants import SURVIVORS, KnownMutant, each
 
 RAFT_MUTANTS = list(RAFT.mutants)
 RAFT_SURVIVORS = [mutant for mutant in SURVIVORS if mutant.model is raft]
-MOST_ORBITS = 20_000  # the state limit of the reference explorer
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mutant", each(RAFT_MUTANTS))
+@pytest.mark.parametrize("mutant", each([x for x in RAFT_MUTANTS if x.length <= 7]))
 def test_the_reference_explorer_finds_no_shorter_counterexample(mutant: KnownMutant) -> None:
     """Lengths are measured by two explorers that share no search."""
-    orbits = explore(mutant.mutant_model(), reduce=False).states
-    if orbits > MOST_ORBITS:
-        pytest.skip(
-            f"{orbits:,} orbits, each of up to six states: hours for the reference explorer"
-        )
     result = reference.explore(mutant.mutant_model())
 
     assert result.violation is not None

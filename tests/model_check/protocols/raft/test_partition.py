@@ -12,13 +12,7 @@ from paxiom.model_check.report.viewer.find import nearest
 from paxiom.model_check.semantics.global_state import GlobalState, state_at_gst
 from paxiom.spec.properties.raft_partition import cut_off_write, majority_side_commits, one_history
 from support.agreement import both_hold
-from support.mutants import assert_holds, explore
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(("nodes", "witnesses"), [(5, 0), (5, 1), (3, 1)])
-def test_the_majority_side_makes_progress(nodes: int, witnesses: int) -> None:
-    assert_holds(raft_partition(nodes=nodes, partition_size=nodes // 2, witnesses=witnesses))
+from support.mutants import explore
 
 
 @pytest.mark.parametrize("nodes", [2, 4])
@@ -27,11 +21,6 @@ def test_an_even_split_makes_no_progress(nodes: int) -> None:
 
     assert result.verdict is Verdict.VACUOUS
     assert [name for name, reached in result.examples.items() if reached] == ["a write is stuck"]
-
-
-@pytest.mark.thorough
-def test_committed_entries_survive_the_healing_of_the_partition() -> None:
-    assert_holds(raft_partition(liveness=True))
 
 
 @pytest.mark.thorough

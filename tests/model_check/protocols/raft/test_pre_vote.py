@@ -4,14 +4,12 @@ import pytest
 
 from paxiom.impl.raft import Raft
 from paxiom.impl.raft.pre_vote import PreVoteRaft
-from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.protocols.parameters import CAPACITY_ONE
 from paxiom.model_check.protocols.raft.extensions.pre_vote import raft_pre_vote
 from support.agreement import both_hold
 from support.mutants import (
     KnownMutant,
-    assert_holds,
     each,
     killed,
     rules,
@@ -33,24 +31,8 @@ def test_every_rule_has_a_mutant() -> None:
 
 
 @pytest.mark.thorough
-def test_a_server_that_is_isolated_after_gst_disrupts_nothing_and_need_not_catch_up() -> None:
-    assert_holds(raft_pre_vote(liveness=True, faults=Faults(), broken_links="n1-n2,n1-n3"))
-
-
-@pytest.mark.thorough
 def test_engine_and_reference_agree() -> None:
     both_hold(raft_pre_vote(nodes=2, max_log=0, noop=False, network=CAPACITY_ONE))
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
-def test_raft_with_pre_votes_holds_over_two_terms(nodes: int) -> None:
-    assert_holds(raft_pre_vote(nodes=nodes))
-
-
-@pytest.mark.thorough
-def test_raft_with_pre_votes_refines_the_spec_of_raft() -> None:
-    assert_holds(raft_pre_vote(terms=1, refinement=True))
 
 
 def test_a_broken_link_without_liveness_is_rejected() -> None:

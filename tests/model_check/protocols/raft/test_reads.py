@@ -16,13 +16,7 @@ from paxiom.model_check.protocols.raft.extensions.leases import raft_leases
 from paxiom.model_check.protocols.raft.extensions.reads import raft_reads
 from paxiom.model_check.protocols.raft.mutants.reads import FOLLOWER_READS
 from support.agreement import both_hold
-from support.mutants import assert_holds, killed, rules
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
-def test_local_reads_under_leases_are_linearizable(nodes: int) -> None:
-    assert_holds(raft_leases(nodes=nodes, requests=2))
+from support.mutants import killed, rules
 
 
 class KeepsLeaseForever(LeaseRaft):
@@ -91,9 +85,3 @@ def test_every_rule_has_a_mutant() -> None:
 def test_engine_and_reference_agree() -> None:
     both_hold(raft_reads(nodes=2, max_log=1, noop=False, network=CAPACITY_ONE))
     both_hold(raft_leases(nodes=2, terms=1, requests=1))
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
-def test_reads_are_linearizable_with_no_op_entries(nodes: int) -> None:
-    assert_holds(raft_reads(nodes=nodes))

@@ -1,7 +1,5 @@
 """Raft refines its spec, and each mutant violates the guard for its removed rule."""
 
-from typing import Any
-
 import pytest
 
 from paxiom.model_check.explore.engine import explore
@@ -15,33 +13,6 @@ from support.mutants import KnownMutant, killed
 from support.traces import explanation_of
 
 ZOO = {mutant.protocol.__name__: mutant for mutant in killed("raft")}
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "bounds",
-    [
-        pytest.param({"nodes": 1, "terms": 1, "max_log": 2, "requests": 1}, id="alone"),
-        pytest.param({"nodes": 2, "terms": 3, "max_log": 2}, id="three terms"),
-        pytest.param(
-            {"nodes": 3, "terms": 1, "max_log": 2, "faults": Faults(crashes=1)}, id="a crash"
-        ),
-        pytest.param(
-            {"nodes": 2, "terms": 2, "max_log": 2, "requests": 1, "faults": Faults(crashes=1)},
-            id="an unwritten entry",
-        ),
-        pytest.param(
-            {"nodes": 3, "terms": 2, "max_log": 1}, id="three servers", marks=pytest.mark.slow
-        ),
-    ],
-)
-def test_raft_refines_its_spec(bounds: dict[str, Any]) -> None:
-    """Every step maps to actions of the spec or stutters, and every relation is populated."""
-    result = explore(raft(refinement=True, **bounds))
-
-    assert no_violation(result)
-    assert all(result.examples.values())
-    assert len(result.examples) == 11
 
 
 @pytest.mark.thorough

@@ -5,7 +5,7 @@ import pytest
 from paxiom.impl.service import Sessions
 from paxiom.model_check.protocols.raft.sessions import raft_sessions
 from support.agreement import both_hold
-from support.mutants import assert_holds, killed, rules
+from support.mutants import killed, rules
 
 
 def test_every_rule_has_a_mutant() -> None:
@@ -17,10 +17,3 @@ def test_every_rule_has_a_mutant() -> None:
 @pytest.mark.thorough
 def test_engine_and_reference_agree() -> None:
     both_hold(raft_sessions(nodes=2, terms=1, requests=2, session_expiries=1))
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=pytest.mark.slow)])
-def test_a_request_takes_effect_once_though_leaders_change(nodes: int) -> None:
-    """Two leaders, two clients."""
-    assert_holds(raft_sessions(nodes=nodes, clients=2))

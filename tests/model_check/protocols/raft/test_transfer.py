@@ -10,7 +10,6 @@ from paxiom.model_check.protocols.raft.extensions.transfer import raft_transfer
 from support.agreement import both_hold
 from support.mutants import (
     KnownMutant,
-    assert_holds,
     each,
     killed,
     rules,
@@ -32,11 +31,6 @@ def test_every_rule_has_a_mutant() -> None:
 @pytest.mark.thorough
 def test_engine_and_reference_agree() -> None:
     both_hold(raft_transfer(nodes=2, terms=1, max_log=0, noop=False, network=CAPACITY_ONE))
-
-
-@pytest.mark.thorough
-def test_raft_with_transfers_refines_the_spec_of_raft() -> None:
-    assert_holds(raft_transfer(nodes=2, refinement=True))
 
 
 def test_liveness_with_refinement_is_rejected() -> None:

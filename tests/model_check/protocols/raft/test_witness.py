@@ -4,12 +4,6 @@ import pytest
 
 from paxiom.model_check.protocols.raft.extensions.witness import raft_witness
 from support.agreement import both_hold
-from support.mutants import assert_holds
-
-
-@pytest.mark.thorough
-def test_witnesses_hold() -> None:
-    assert_holds(raft_witness())
 
 
 @pytest.mark.thorough

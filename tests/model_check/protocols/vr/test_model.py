@@ -19,7 +19,7 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.ranges import Space
 from paxiom.model_check.target import find
 from paxiom.protocols import vr as default_vr
-from support.agreement import both_hold, exhausted, holds, summary
+from support.agreement import both_hold, exhausted, summary
 from support.fault_free import vr
 from support.faults import NONE_OR_ONE
 from support.sampling import sample
@@ -60,57 +60,7 @@ def test_engine_and_reference_agree_on_more(bounds: dict[str, Any]) -> None:
     both_hold(vr(**bounds))
 
 
-@pytest.mark.thorough
-def test_two_views() -> None:
-    """Messages are lost, duplicated or delayed, and the view changes any time."""
-    holds(vr())
-
-
-@pytest.mark.thorough
-def test_three_views_of_two_nodes() -> None:
-    """The first primary leads again."""
-    holds(vr(nodes=2, views=3, operations=2, requests=2))
-
-
-@pytest.mark.thorough
-def test_one_client_and_another() -> None:
-    """Each sends its request twice."""
-    holds(vr(views=1, clients=2, requests=2))
-
-
-@pytest.mark.thorough
-def test_a_replica_recovers_twice() -> None:
-    """Each time with a new nonce, and from any replica that has the log."""
-    holds(vr(views=1, faults=Faults(crashes=2)))
-
-
-@pytest.mark.slow
-def test_recovery_and_two_requests() -> None:
-    holds(vr(views=1, operations=2, requests=2, faults=Faults(crashes=1)))
-
-
-@pytest.mark.slow
-def test_recovery_and_a_view_change() -> None:
-    """A crash, possibly mid-step, during a view change."""
-    holds(vr(faults=Faults(crashes=1)))
-
-
-@pytest.mark.slow
-def test_a_lost_disk() -> None:
-    """The remaining replicas are a quorum, and make progress."""
-    holds(vr(faults=Faults(disk_losses=1)))
-
-
 # --- liveness -------------------------------------------------------------------------------------
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("faults", [Faults(crashes=1), Faults(crash_stops=1)], ids=str)
-def test_it_terminates_although_a_replica_fails(faults: Faults) -> None:
-    report = check(vr(liveness=True, views=1, faults=faults))
-
-    assert report
-    assert not report.warnings
 
 
 @pytest.mark.parametrize(("nodes", "crashes"), [(3, 1), (4, 1), (5, 2)])
@@ -156,7 +106,9 @@ def test_the_ranges_count_a_recovering_replica_as_failed(fixed: dict[str, Any]) 
 
     models = filter(None, map(space.model, product(*indexes)))
 
-    sizes = {(len(each.nodes), each.faults.crashes + each.faults.crash_stops) for each in models}
+    sizes = {
+        (len(each.nodes), int(each.faults.crashes) + each.faults.crash_stops) for each in models
+    }
     assert {(3, 1), (5, 1)} <= sizes
     assert all(nodes > 2 * failed for nodes, failed in sizes)
 

@@ -22,26 +22,6 @@ ZOO = {mutant.protocol.__name__: mutant for mutant in killed("vr")}
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(
-    "bounds",
-    [
-        pytest.param({}, id="three nodes"),
-        pytest.param({"nodes": 2, "views": 3}, id="three views"),
-        pytest.param({"nodes": 2, "operations": 2, "requests": 2}, id="two requests"),
-        pytest.param({"faults": Faults(crash_stops=1)}, id="a stop", marks=pytest.mark.slow),
-        pytest.param({"faults": Faults(disk_losses=1)}, id="a lost disk", marks=pytest.mark.slow),
-    ],
-)
-def test_viewstamped_replication_refines_its_spec(bounds: dict[str, Any]) -> None:
-    """Every step maps to actions of the spec or stutters, and every relation is populated."""
-    result = explore(vr(refinement=True, **bounds))
-
-    assert no_violation(result)
-    assert all(result.examples.values())
-    assert len(result.examples) == 9
-
-
-@pytest.mark.thorough
 def test_both_explorers_agree() -> None:
     model = vr(nodes=2, refinement=True)
     one, other = explore(model, symmetry=False, reduce=False), explore_by_reference(model)

@@ -11,10 +11,9 @@ from paxiom.model_check.explore.walks.schedule import Move
 from paxiom.model_check.model.environment import Faults
 from paxiom.model_check.model.errors import ModelError
 from paxiom.model_check.model.model import Model
-from paxiom.model_check.protocols.zab.model import TCP
 from paxiom.model_check.protocols.zab.mutants import DeliversUncommitted
 from paxiom.model_check.run import Violated
-from support.agreement import both_hold, exhausted, holds, summary
+from support.agreement import both_hold, exhausted, summary
 from support.fault_free import zab
 from support.faults import NONE_OR_ONE
 from support.sampling import sample
@@ -45,42 +44,6 @@ def test_engine_and_reference_agree(nodes: int, faults: Faults) -> None:
 def test_engine_and_reference_agree_on_more(bounds: dict[str, Any]) -> None:
     """Two possible leaders; two epochs."""
     both_hold(zab(**bounds))
-
-
-@pytest.mark.thorough
-def test_two_epochs() -> None:
-    """The default bounds: two possible leaders, each node follows the oracle twice."""
-    assert holds(zab()) == 391_691
-
-
-@pytest.mark.slow
-def test_two_epochs_where_all_may_lead() -> None:
-    assert holds(zab(leaders=3)) == 436_167
-
-
-@pytest.mark.thorough
-def test_two_epochs_under_one_leader() -> None:
-    assert holds(zab(leaders=1, requests=2)) == 380_233
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "faults",
-    [
-        pytest.param(Faults(crashes=1), marks=pytest.mark.slow),
-        Faults(crash_stops=1),
-        Faults(disk_losses=1),
-    ],
-    ids=str,
-)
-def test_two_epochs_with_a_fault(faults: Faults) -> None:
-    """The fault may occur at any time, also mid-step."""
-    holds(zab(leaders=1, faults=faults))
-
-
-@pytest.mark.thorough
-def test_a_connection_may_break_in_any_phase_of_two_epochs() -> None:
-    holds(zab(nodes=2, requests=2, network=TCP))
 
 
 # --- at random, beyond bounds ---------------------------------------------------------------------

@@ -1,7 +1,5 @@
 """Zab refines its spec, and without one of its rules it does not."""
 
-from typing import Any
-
 import pytest
 
 from paxiom.model_check.explore.engine import explore
@@ -13,29 +11,6 @@ from support.mutants import KnownMutant, killed, mutant_named, survivors
 from support.traces import explanation_of
 
 CRASH = Faults(crashes=1)
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize(
-    "bounds",
-    [
-        {"leaders": 1, "elections": 1, "faults": CRASH},
-        {"elections": 1, "faults": CRASH},
-        {"leaders": 1},
-        pytest.param({}, marks=pytest.mark.slow),
-        pytest.param({"leaders": 1, "requests": 2}, marks=pytest.mark.slow),
-        pytest.param({"epochs": 3}, marks=pytest.mark.slow),
-        pytest.param({"elections": 1, "faults": Faults(crashes=2)}, marks=pytest.mark.slow),
-    ],
-    ids=str,
-)
-def test_zab_refines_its_spec(bounds: dict[str, Any]) -> None:
-    """Every step maps to actions of the spec or stutters, and every relation is populated."""
-    result = explore(zab(refinement=True, **bounds))
-
-    assert no_violation(result)
-    assert all(result.examples.values())
-    assert len(result.examples) == 9
 
 
 @pytest.mark.thorough
@@ -73,6 +48,8 @@ FALLS = {
     "ForgetsHistory": "No action of ViewChange changes these tuples: entry(",
     "RejoinsEmpty": "No action of ViewChange changes these tuples: normal(",
     "ReorderingChannels": "append(",
+    "PromisesLowerEpochs": "No action of ViewChange changes these tuples: seen(",
+    "OrdersByCounter": "append(",
     "FollowsAcrossReset": "append(",
     "IgnoresCurrentEpoch": "start_view(",
     "CreditsLaterProposals": "commit(",

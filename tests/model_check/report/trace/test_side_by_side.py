@@ -6,20 +6,14 @@ from paxiom.model_check.report.trace.divergence import divergence
 from paxiom.model_check.report.trace.replay import (
     compare_replay,
 )
-from support.mutants import KILLED, KnownMutant, mutant_named
+from support.mutants import KnownMutant, each, mutant_named
 from support.traces import read
 from support.zoo_runs import SAMPLE, zoo_run
 
 pytestmark = pytest.mark.thorough
 
-SHORT = [
-    pytest.param(mutant, marks=[] if mutant.name in SAMPLE else pytest.mark.slow, id=mutant.name)
-    for mutant in KILLED
-    if mutant.length <= 10 or mutant.name in SAMPLE
-]
 
-
-@pytest.mark.parametrize("mutant", SHORT)
+@pytest.mark.parametrize("mutant", each(map(mutant_named, SAMPLE)))
 def test_the_rule_prevents_the_violation(mutant: KnownMutant) -> None:
     """The traces agree until they diverge, and the rest of the replay violates no property.
 

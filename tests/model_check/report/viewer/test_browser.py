@@ -16,12 +16,12 @@ from support.automata import Automata, to
 from support.browser import Reader, now, press, rows
 from support.journal import counterexample, journal
 from support.lassos import FOR_EVER
-from support.mutants import KILLED, mutant_named
+from support.mutants import mutant_named
 from support.raises import raises
 from support.random.systems import random_system
 from support.scripted import N1, N2, N3, NODES, Scripted, invariant, model_of
 from support.traces import as_json, read
-from support.zoo_runs import zoo_run
+from support.zoo_runs import SAMPLE, zoo_run
 
 pytestmark = pytest.mark.browser
 
@@ -271,8 +271,8 @@ def test_a_users_own_log_is_shown_as_changes_and_not_as_an_empty_table(reader: R
 
 
 @pytest.mark.slow
-def test_every_mutant_of_the_zoo_is_shown(reader: Reader) -> None:
-    for mutant in KILLED:
+def test_a_mutant_of_each_model_is_shown(reader: Reader) -> None:
+    for mutant in map(mutant_named, SAMPLE):
         document = zoo_run(mutant.name)
         tab = reader.show(document)
         steps = len(document["steps"])

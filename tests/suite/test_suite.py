@@ -1,0 +1,169 @@
+"""The rows of suite.toml expose their mutants, and leave out no model, mutant or property."""
+
+import sys
+from collections.abc import Iterator
+from dataclasses import replace
+
+import pytest
+from msgspec import structs
+
+from paxiom import Model, Verdict, check
+from paxiom.model_check.explore.rerun import Counterexample
+from paxiom.model_check.model.source import layers
+from paxiom.model_check.protocols import MODELS
+from paxiom.model_check.protocols.mutant import Mutant
+from paxiom.model_check.target import find
+from paxiom.spec.property import Kind
+from suite.rows import ROWS, Row, rows_of
+from suite.run import outcome
+from support.checkout import SOURCE
+from support.command import spawn
+from support.mutants import KILLED, MISCONFIGURED, SURVIVORS, KnownMutant, mutant_named
+from support.zoo_runs import known_violation
+
+# The mutants that no row exposes, and what they need, which takes too long to exhaust in CI.
+IN_NO_ROW = {
+    "vr.ComparesLastLogWithOwn": "five replicas and a view change",
+    "pbft.AcceptsOldReports": "the refinement in three views with a Byzantine replica",
+    "pbft.TrustsOneCheckpoint": "checkpoints in two views with a Byzantine replica",
+    "zyzzyva.PrefersCertificates": "three views",
+    "zyzzyva.PrefersLongHistories": "three views",
+}
+
+
+def exposures() -> Iterator[tuple[Row, str, KnownMutant]]:
+    """Yield each row with a property, and a mutant that violates the property there."""
+    for row in ROWS:
+        for violated, names in row.exposes.items():
+            for name in names:
+                yield row, violated, mutant_named(f"{row.model_name}.{name}")
+
+
+def mutated(row: Row, mutant: KnownMutant) -> Model:
+    """Return the model of a row with the mutant's class or faulty argument, but not its bounds."""
+    faulty = {k: v for k, v in mutant.arguments.items() if k == MISCONFIGURED.get(mutant.name)}
+    return replace(row.target, mutant=Mutant(mutant.protocol, mutant.model, None, faulty)).model()
+
+
+def replays(model: Model, mutant: KnownMutant, violated: str) -> bool:
+    """Whether the mutant's own counterexample violates a property within a model's bounds."""
+    known = Counterexample.of(mutant.mutant_model(), known_violation(mutant.name))
+    return known._replace(name=violated).reproduced(model) is not None
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("row", "violated", "mutant"),
+    [pytest.param(*each, id=f"{each[2].name}: {each[1]}") for each in exposures()],
+)
+def test_a_row_exposes_a_mutant(row: Row, violated: str, mutant: KnownMutant) -> None:
+    model, correct = mutated(row, mutant), row.target.model()
+    harmless = {each.protocol for each in SURVIVORS}
+    original = next(each for each in mutant.original.__mro__ if each not in harmless)
+
+    assert row.verdict in (Verdict.HOLDS, Verdict.VACUOUS)
+    assert any(isinstance(each, original) for each in layers(correct.protocol))
+    if not replays(model, mutant, violated):
+        assert check(model, properties=[violated], workers=1).violated == violated
+
+
+@pytest.mark.thorough
+def test_a_counterexample_does_not_replay_beyond_the_bounds() -> None:
+    mutant = mutant_named("paxos.AdoptsLowestVote")
+    two, three = (Row(check=f"paxos --ballots {n}", verdict=Verdict.HOLDS) for n in (2, 3))
+
+    assert replays(mutated(three, mutant), mutant, "agreement")
+    assert not replays(mutated(two, mutant), mutant, "agreement")
+
+
+def test_every_mutant_is_in_a_row() -> None:
+    exposed = {mutant.name for _, _, mutant in exposures()}
+
+    assert {mutant.name for mutant in KILLED} - exposed == IN_NO_ROW.keys()
+
+
+@pytest.mark.parametrize("name", MODELS)
+def test_every_model_has_a_row_for_its_defaults_and_each_kind_of_check(name: str) -> None:
+    commands = [row.check for row in rows_of(name)]
+    kinds = {"--liveness", "--refinement"} & {*map(str, find(name).options())}
+
+    assert name in commands
+    assert kinds <= {word for each in commands for word in each.split()}
+    assert len(set(commands)) == len(commands)
+
+
+def safety_properties(row: Row) -> dict[str, tuple[str, str]]:
+    """Identify the model's own safety properties, by name. Models share some, and reuse names."""
+    properties = row.target.model().unrefined().all_properties
+    return {
+        each.name: (each.name, each.predicate.__module__)
+        for each in properties
+        if each.kind in (Kind.ALWAYS, Kind.STEP)
+    }
+
+
+@pytest.mark.thorough
+def test_every_safety_property_is_violated_by_a_mutant() -> None:
+    checked, violated = set[tuple[str, str]](), set[tuple[str, str]]()
+    for row in ROWS:
+        properties = safety_properties(row)
+        checked.update(properties.values())
+        violated.update(each for name, each in properties.items() if row.exposes.get(name))
+
+    assert sorted(checked - violated) == []
+
+
+@pytest.mark.parametrize(
+    ("command", "bounds"),
+    [
+        ("paxos", {"ballots <= 2"}),
+        ("multi-paxos", {"ballots <= 2", "slots <= 2"}),
+        ("raft --max-log 2 --batch 1 --crashes unlimited", {"terms <= 2", "log <= 2"}),
+        ("zab --requests 2", {"epochs <= 2"}),
+        ("vr --operations 2", {"views <= 2"}),  # each of the two primaries accepts a request
+    ],
+)
+def test_a_core_protocol_has_a_row_with_a_new_leader_a_fault_and_two_entries(
+    command: str, bounds: set[str]
+) -> None:
+    (model,) = (row.target.model() for row in ROWS if row.check == command)
+
+    assert (len(model.nodes), model.network.capacity) == (3, None)
+    assert model.faults.crashes
+    assert bounds <= set(model.bound_names)
+
+
+def test_the_bounds_of_make_check_expose_a_mutant_of_each_of_four_invariants() -> None:
+    recipe = (SOURCE / "Makefile").read_text().partition("\ncheck:")[2].partition("\n\n")[0]
+    commands = [line.partition("paxiom check ")[2] for line in recipe.splitlines()]
+    exposed = {(name, x.protocol.__name__) for row, name, x in exposures() if row.check in commands}
+
+    assert {"agreement", "validity", "integrity", "log matching"} <= {name for name, _ in exposed}
+    assert {("agreement", "AdoptsLowestVote"), ("log matching", "IgnoresPreviousTerm")} <= exposed
+
+
+@pytest.mark.thorough
+def test_a_row_fails_unless_it_has_its_verdict_and_counts() -> None:
+    (row,) = rows_of("generals")
+
+    def problem(**changes: object) -> str:
+        return outcome(structs.replace(row, **changes))[1]
+
+    assert not problem()
+    assert "INCOMPLETE" in outcome(row, max_states=10)[1]
+    assert "VIOLATED" in problem(check="generals --nodes 3")
+    assert "the counts have changed" in problem(counts=(1, 1))
+    assert "has no option" in problem(check="generals --typo")
+
+
+@pytest.mark.thorough
+def test_a_bare_pytest_collects_what_make_test_does() -> None:
+    def collected(*options: str) -> list[str]:
+        command = sys.executable, "-P", "-m", "pytest"
+        ran = spawn("--collect-only", "-q", *options, cwd=SOURCE, command=command)
+        assert ran.code == 0, ran.out
+        return [line for line in ran.out.splitlines() if "::" in line]
+
+    quick = (SOURCE / "Makefile").read_text().partition("QUICK := ")[2].partition("\n")[0]
+
+    assert collected() == collected("-m", quick)
