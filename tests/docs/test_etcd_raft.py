@@ -42,7 +42,7 @@ def test_without_go_the_error_has_a_remedy(paxiom: Run, monkeypatch: pytest.Monk
     [
         pytest.param("--terms 1", "1,121", marks=pytest.mark.thorough),
         pytest.param("", "19,668", marks=pytest.mark.slow),
-        pytest.param("--crashes 1", "383,592", marks=pytest.mark.slow),
+        pytest.param("--crashes 1", "317,973", marks=pytest.mark.slow),
         pytest.param(
             "--requests 1 --heartbeats none --network duplicating",
             "14,089,056",
@@ -51,7 +51,10 @@ def test_without_go_the_error_has_a_remedy(paxiom: Run, monkeypatch: pytest.Monk
     ],
 )
 def test_the_library_holds(paxiom: Run, model: str, options: str, states: str) -> None:
-    """The counts come from an earlier prototype, with another adapter and wire protocol."""
+    """The counts come from an earlier prototype, with another adapter and wire protocol.
+
+    The count with a crash is only pinned: the prototype let a node crash within a pruned step.
+    """
     ran = paxiom("check", model, *options.split(), "--shortest")
 
     assert ran.out.startswith("PASSED"), ran.err

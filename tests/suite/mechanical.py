@@ -94,7 +94,7 @@ def fate_of(mutation: Mutation) -> str:
                 env=os.environ | {"PYTHONPATH": os.pathsep.join([directory, *sys.path])},
                 capture_output=True,
                 text=True,
-                timeout=2 * sum(map(time_limit, rows_of(mutation.model))),
+                timeout=sum(map(time_limit, rows_of(mutation.model))),  # a handler may not end
                 check=False,
             )
         except subprocess.TimeoutExpired:

@@ -150,8 +150,8 @@ def test_a_search_survives_twenty_kills(tmp_path: Path) -> None:
                 finished.append(out.decode())
 
     for each in map(json.loads, finished):
-        assert (each["verdict"], each["states"]) == ("HOLDS", 5_545_233)
-        assert each["transitions"] == 23_245_362
+        assert (each["verdict"], each["counts"]["states"]) == ("HOLDS", 5_545_233)
+        assert each["counts"]["transitions"] == 23_245_362
 
 
 @pytest.mark.thorough
