@@ -57,7 +57,7 @@ SCRIPTS = re.compile(rf"^ {{4}}\$ python (.*)\n{OUTPUT}", re.MULTILINE)
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 FILE_NAME = re.compile(r"# (\w+\.py)(, continued)?\n")
 COUNTED = re.compile(r"^\| .* \| ([\d,]+) \| `(examples/.*)` \|$", re.MULTILINE)
-CORE_LINES = re.compile(r"^\| .* \| \[(\d+)\]\((impl/.*)\) \|", re.MULTILINE)
+CORE_LINES = re.compile(r"^\| .* \| \[(\d+)\]\((impl/.*?)\) \|", re.MULTILINE)
 LINK = re.compile(r"\]\((?!https?:)([^)#]+)[^)]*\)")
 # The solver may choose any of several symmetric counterexamples to induction.
 SOLVER_CHOICE = re.compile(r"^.*\b(node|candidate)\d\b.*$", re.MULTILINE)
