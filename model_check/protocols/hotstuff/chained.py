@@ -113,7 +113,8 @@ class ChainedViews(Protocol[ChainedState, Never]):
             return
         yield Skip()
         in_this_view = [index for index, each in enumerate(state.states) if each.view == state.view]
-        for command, parent in product((None, UNREQUESTED), (None, *state.certified)):
+        certified = sorted(state.certified, key=lambda block: block.view)  # one for each view
+        for command, parent in product((None, UNREQUESTED), (None, *certified)):
             block = Block(state.view, command, parent)
             steps = {
                 index: on_proposal(self.protocol, state.states[index], block)
