@@ -129,7 +129,7 @@ class Instance:
             @action
             def finish(self, n: Node) -> Action:
                 is_first = ~exists(Node, lambda m: self.done(m))  # noqa: PLW0108
-                is_last = forall(Node, lambda m: self.done(m) | (m == n))
+                is_last = forall(Node, lambda m: self.done(m) | (m == n))  # type: ignore[operator]
                 is_turn = (is_first, ~is_first & ~is_last, is_last)[turn]
                 return when(~(is_turn & self.is_singled_out(n))).then(self.done.add(n))
 
