@@ -306,6 +306,7 @@ def test_the_command_checks_the_model_that_is_written_out(batch: range, paxiom: 
 SEEDS = range(63)  # those that every test of a style has in CI
 UNVARIED = {
     "_refines": "set only by refined(), which needs a spec that the protocol implements",
+    "_spec_properties": "set only by refined()",
     "_unrefined": "set only by refined()",
     "_warnings": "set only by spec_model(), and changes no search",
     "_origin": "only records how the command built the model",
