@@ -65,8 +65,9 @@ test-thorough: export HYPOTHESIS_PROFILE ?= thorough
 test-thorough: $(INSTALLED)  ## every test that is not slow, and Hypothesis with more examples
 	$(BIN)/pytest $(PARALLEL) $(call budget,2) -m 'not slow' $(ARGS) $(or $(TESTS),tests)
 
+# In one process, since some of these tests need an idle machine.
 test-slow: $(INSTALLED)  ## the slow tests alone
-	$(BIN)/pytest $(PARALLEL) -m slow $(ARGS) $(or $(TESTS),tests)
+	$(BIN)/pytest -m slow $(ARGS) $(or $(TESTS),tests)
 
 lint: $(INSTALLED)  ## ruff: rules and format
 	$(BIN)/ruff check; rules=$$?; $(BIN)/ruff format --check && exit $$rules
