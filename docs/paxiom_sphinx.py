@@ -38,6 +38,7 @@ DOCS = Path(__file__).resolve().parent
 ROOT = DOCS.parent
 LINK = re.compile(r"\]\((\.\./[^)#]*)[^)]*\)")
 ALIASES = {
+    "MonitorEvent": "Any event that a :class:`~paxiom.Monitor` may receive.",
     "Round": "An ``int`` that is a ballot, term or view. :class:`~paxiom.UnboundedRounds` "
     "renumbers the fields that have this annotation. 0 means no round yet.",
 }

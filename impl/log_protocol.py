@@ -1,7 +1,7 @@
 """The interface of replicated logs, which the runtime and replicated services require."""
 
 from collections.abc import Hashable
-from typing import ClassVar
+from typing import Any, ClassVar, cast
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Message, Protocol, State, Step, at_most_one
@@ -18,37 +18,37 @@ class LogProtocol(Protocol[State, Message]):
 
     is_own_service: ClassVar[bool] = False  # whether it executes the commands itself
 
-    def read(self, state: State, command: Hashable) -> Step[State] | None:
+    def read(self, state: State, command: Any, /) -> Step[State] | None:
         """Handle a read-only ``command``. By default, it is treated like any other request.
 
         Emit ``Reply(command)`` once the local state machine may serve the command.
         """
         return at_most_one(self.request(state, command))
 
-    def command(self, entry: Hashable) -> Hashable:
+    def command(self, entry: Any, /) -> Hashable:
         """Return the client command in a log ``entry``, or None if it has none."""
-        return entry
+        return cast("Hashable", entry)
 
-    def compact(self, state: State, machine: Hashable) -> Step[State]:
+    def compact(self, state: State, machine: Any, /) -> Step[State]:
         """Compact the log when the ``SNAPSHOT`` timer fires.
 
         ``machine`` is a snapshot of the state machine after all entries applied so far.
         """
         raise NotImplementedError
 
-    def members(self, state: State) -> Members:
+    def members(self, state: State, /) -> Members:
         """Return the members in this node's configuration, with their addresses if known."""
         return tuple((node, "") for node in self.nodes)
 
-    def rejection(self, state: State, change: ConfChange) -> Rejection | None:
+    def rejection(self, state: State, change: ConfChange, /) -> Rejection | None:
         """Return the reason to reject a configuration change, or None if it can be proposed."""
         return Rejection("this cluster's protocol does not support membership changes")
 
-    def leader_hint(self, state: State) -> NodeId | None:
+    def leader_hint(self, state: State, /) -> NodeId | None:
         """Return the leader, if this node knows it, so that clients can be redirected."""
         return None
 
-    def is_heartbeat(self, state: State, source: NodeId, message: Message) -> bool:
+    def is_heartbeat(self, state: State, source: NodeId, message: Message, /) -> bool:
         """Any message from the leader resets the election timeout."""
         leader = self.leader_hint(state)
         return leader is not None and leader == source

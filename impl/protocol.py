@@ -199,7 +199,7 @@ class Protocol(ABC, Generic[State, Message]):
 
     Only :meth:`start` is required. Handlers must be pure, and states and messages immutable. See
     :class:`~paxiom.LogProtocol` for replicated logs, and :class:`~paxiom.ByzantineProtocol` for
-    Byzantine faults.
+    Byzantine faults. An override may rename its parameters, and narrow those that are ``Any``.
 
     ``receive`` and ``request`` may return None to ignore a message or command. An ignored message
     is discarded, as in a real cluster, unless the model has ``Network(keeps_ignored=True)``.
@@ -255,10 +255,10 @@ class Protocol(ABC, Generic[State, Message]):
                         )
 
     @abstractmethod
-    def start(self, node: NodeId) -> Steps[State]:
+    def start(self, node: NodeId, /) -> Steps[State]:
         """Return the initial state of ``node``, and the effects of its first boot."""
 
-    def receive(self, state: State, source: NodeId, message: Message) -> Steps[State] | None:
+    def receive(self, state: State, source: NodeId, message: Message, /) -> Steps[State] | None:
         """Handle ``message`` from ``source``, or return None to ignore it.
 
         ``source`` is None if the model's network does not record senders. By default, every
@@ -266,22 +266,22 @@ class Protocol(ABC, Generic[State, Message]):
         """
         return None
 
-    def timers(self, state: State) -> Iterable[Hashable] | None:
+    def timers(self, state: State, /) -> Iterable[Hashable] | None:
         """Return the timers set in ``state``, if any. The checker may fire each at any time."""
         return ()
 
-    def fire(self, state: State, timer: Hashable) -> Steps[State] | None:
+    def fire(self, state: State, timer: Any, /) -> Steps[State] | None:
         """Handle the expiry of one of ``timers(state)``, or return None if it is not enabled."""
         raise NotImplementedError
 
-    def fairness(self, timer: Hashable) -> Fairness:
+    def fairness(self, timer: Any, /) -> Fairness:
         """Return the fairness that liveness properties may assume for ``timer``: weak by default.
 
         Each timer of each node has its own constraint. Only the checker calls this method.
         """
         return Fairness.WEAK
 
-    def is_heartbeat(self, state: State, source: NodeId, message: Message) -> bool:
+    def is_heartbeat(self, state: State, source: NodeId, message: Message, /) -> bool:
         """Whether a message resets the election timeout of its receiver, even if that ignores it.
 
         ``state`` is the receiver's state after :meth:`receive`. The runtime calls this method, and
@@ -289,22 +289,22 @@ class Protocol(ABC, Generic[State, Message]):
         """
         return False
 
-    def request(self, state: State, command: Hashable) -> Steps[State] | None:
+    def request(self, state: State, command: Any, /) -> Steps[State] | None:
         """Handle a client's ``command``, or return None to ignore it."""
         raise NotImplementedError
 
-    def tick(self, state: State) -> Steps[State]:
+    def tick(self, state: State, /) -> Steps[State]:
         """Handle a tick of the node's clock. Called only in models that set ``skew``."""
         raise NotImplementedError
 
-    def recover(self, node: NodeId, record: Hashable) -> Steps[State]:
+    def recover(self, node: NodeId, record: Any, /) -> Steps[State]:
         """Restart after a crash. ``record`` is the last value persisted, or None if there is none.
 
         A node that persists a record in ``start`` can distinguish a lost disk from a first boot.
         """
         raise NotImplementedError
 
-    def disconnected(self, state: State, peer: NodeId) -> Steps[State] | None:
+    def disconnected(self, state: State, peer: NodeId, /) -> Steps[State] | None:
         """Learn that the connection to ``peer`` has broken, or return None to do nothing.
 
         Any suffix of the earlier messages in each direction may be lost. Messages that this step

@@ -51,7 +51,7 @@ class Service(Interface):
         """The state before any operation."""
         ...
 
-    def apply(self, state: Any, operation: Any) -> tuple[Any, Any]:
+    def apply(self, state: Any, operation: Any, /) -> tuple[Any, Any]:
         """Return the state after ``operation``, and its result."""
         ...
 

@@ -1,7 +1,7 @@
 """The interface of protocols that are checked with Byzantine faults."""
 
-from collections.abc import Hashable, Iterable
-from typing import ClassVar
+from collections.abc import Iterable
+from typing import Any, ClassVar
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Message, Protocol, State, Step
@@ -27,7 +27,7 @@ class ByzantineProtocol(Protocol[State, Message]):
         """The number of Byzantine nodes that the protocol tolerates, or None if unspecified."""
         return None
 
-    def byzantine_messages(self, node: NodeId) -> Iterable[Message]:
+    def byzantine_messages(self, node: NodeId, /) -> Iterable[Message]:
         """Return every message that a Byzantine ``node`` can sign on its own, valid or not.
 
         The checker sends all of them to every other node. Since each may arrive at any time or
@@ -36,8 +36,8 @@ class ByzantineProtocol(Protocol[State, Message]):
         raise NotImplementedError
 
     def byzantine_receive(
-        self, collected: Hashable, node: NodeId, source: NodeId, message: Message
-    ) -> Step[Hashable] | None:
+        self, collected: Any, node: NodeId, source: NodeId, message: Message, /
+    ) -> Step[Any] | None:
         """Return a step with the messages that a Byzantine ``node`` can send given ``message``.
 
         Override this if the protocol has certificates, which are built from the signatures of

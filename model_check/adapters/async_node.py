@@ -286,10 +286,10 @@ class _LoopNode(Node):
     preempt: ClassVar[bool] = False
     expected_exceptions: ClassVar[tuple[type[BaseException], ...]] = ()
 
-    def main(self, disk: Any) -> Any:
+    def main(self, disk: Any, /) -> Any:
         """Start the library, at the first boot and after each crash. This need not return."""
 
-    def serve(self, source: NodeId, message: Any) -> Any:
+    def serve(self, source: NodeId, message: Any, /) -> Any:
         """Handle a peer's ``call``, and return its result."""
         name = type(self).__name__
         fail(AdapterError(f"{name} gets calls, so it must define serve(source, message)"))

@@ -400,23 +400,23 @@ class Node:
         """Store ``name`` and ``nodes`` as attributes. A subclass need not call this."""
         self.name, self.nodes = name, nodes
 
-    def receive(self, source: NodeId, message: Any) -> Any:
+    def receive(self, source: NodeId, message: Any, /) -> Any:
         """Handle a copy of a message. By default, ignore it."""
 
     def timers(self) -> Iterable[Hashable] | None:
         """Return the timers that are set, without changing the node. Each may fire at any time."""
         return ()
 
-    def fire(self, timer: Any) -> Any:
+    def fire(self, timer: Any, /) -> Any:
         """Handle the expiry of one of :meth:`timers`."""
         fail(AdapterError(f"{type(self).__name__} has timers, so it must define fire(timer)"))
 
-    def request(self, command: Any) -> Any:
+    def request(self, command: Any, /) -> Any:
         """Handle a client's command."""
         name = type(self).__name__
         fail(AdapterError(f"{name} gets requests, so it must define request(command)"))
 
-    def disconnected(self, peer: NodeId) -> Any:
+    def disconnected(self, peer: NodeId, /) -> Any:
         """Handle a reset of the connection to ``peer``. By default, ignore it."""
 
     @staticmethod

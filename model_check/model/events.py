@@ -3,10 +3,17 @@
 from abc import ABC, abstractmethod
 from collections.abc import Hashable
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from paxiom.impl.names import NodeId
 from paxiom.impl.protocol import Effect
+
+if TYPE_CHECKING:  # a default allows a bare Monitor, but typing has none before Python 3.13
+    import typing_extensions
+
+    History = typing_extensions.TypeVar("History", bound=Hashable, default=Any)
+else:
+    History = TypeVar("History", bound=Hashable)
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,11 +86,12 @@ class OutOfOrder(Effect):
 MonitorEvent = Requested | Received | Entered | Emitted
 
 
-class Monitor(ABC):
+class Monitor(ABC, Generic[History]):
     """Maintains a history variable (Abadi and Lamport, 1991), which only properties can read.
 
     The events are :class:`Requested`, :class:`Received` and :class:`Emitted`. The history is part
     of the state, so it must be immutable, and should record no more than the properties need.
+    Its type is the optional argument in ``Monitor[History]``; that of an event is ``MonitorEvent``.
 
     Attributes:
         watches_states: Set it to True to receive :class:`Entered` events as well.
@@ -106,19 +114,19 @@ class Monitor(ABC):
     checks_apply_order = False  # whether the monitor receives the effect OutOfOrder
 
     @abstractmethod
-    def initial(self) -> Hashable:
+    def initial(self) -> History:
         """Return the initial history."""
 
     @abstractmethod
-    def watches(self, event: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent, /) -> bool:
         """Return whether ``event`` can change the history. Only such events reach ``record``."""
 
     @abstractmethod
-    def record(self, history: Hashable, event: MonitorEvent) -> Hashable:
-        """Return the history after ``event``."""
+    def record(self, history: History, event: Any, /) -> History:
+        """Return the history after ``event``, which is one that ``watches`` accepts."""
 
 
-class NoMonitor(Monitor):
+class NoMonitor(Monitor[Hashable]):
     """The default monitor, which records nothing."""
 
     def initial(self) -> None:

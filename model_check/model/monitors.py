@@ -35,14 +35,14 @@ class ConsensusMonitor(Monitor):
     def initial(self) -> ConsensusHistory:
         return ConsensusHistory()
 
-    def watches(self, event: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent, /) -> bool:
         match event:
             case Requested() | Emitted(effect=Decide()):
                 return True
             case _:
                 return False
 
-    def record(self, history: Hashable, event: MonitorEvent) -> ConsensusHistory:
+    def record(self, history: Any, event: MonitorEvent, /) -> ConsensusHistory:
         assert isinstance(history, ConsensusHistory)
         match event:
             case Requested(_, command):
@@ -75,14 +75,14 @@ class LogMonitor(Monitor):
     def initial(self) -> replication.LogHistory:
         return replication.LogHistory(proposed=self.initial_commands)
 
-    def watches(self, event: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent, /) -> bool:
         match event:
             case Requested() | Emitted(effect=Lead() | Apply() | OutOfOrder()):
                 return True
             case _:
                 return False
 
-    def record(self, history: Hashable, event: MonitorEvent) -> replication.LogHistory:
+    def record(self, history: Any, event: MonitorEvent, /) -> replication.LogHistory:
         assert isinstance(history, replication.LogHistory)
         match event:
             case Requested(_, command):
@@ -113,21 +113,21 @@ class RaftMonitor(LogMonitor):
 
     watches_states = True
 
-    def watches(self, event: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent, /) -> bool:
         if not isinstance(event, Entered):
             return super().watches(event)
         if not isinstance(event.state, RaftReplica):
             raise TypeError("RaftMonitor needs an adapter, and observe= must return raft_replica()")
         return event.state.leads or event.state.commit > 0
 
-    def record(self, history: Hashable, event: MonitorEvent) -> replication.LogHistory:
-        history = super().record(history, event)
+    def record(self, history: Any, event: MonitorEvent, /) -> replication.LogHistory:
+        after = super().record(history, event)
         if isinstance(event, Entered) and isinstance(replica := event.state, RaftReplica):
             if replica.leads:
-                history = history.lead(replica.term, event.node)
+                after = after.lead(replica.term, event.node)
             for index, entry in enumerate(replica.log[: replica.commit], start=1):
-                history = history.apply(index, entry, replica.term)
-        return history
+                after = after.apply(index, entry, replica.term)
+        return after
 
 
 class LoggedCallMonitor(Monitor):
@@ -141,11 +141,11 @@ class LoggedCallMonitor(Monitor):
     def initial(self) -> replication.LoggedCalls:
         return replication.LoggedCalls()
 
-    def watches(self, event: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent, /) -> bool:
         is_out_of_order = isinstance(event, Emitted) and isinstance(event.effect, OutOfOrder)
         return is_out_of_order or self.calls.watches(event)
 
-    def record(self, history: Hashable, event: MonitorEvent) -> linearizability.Calls:
+    def record(self, history: Any, event: MonitorEvent, /) -> linearizability.Calls:
         assert isinstance(history, replication.LoggedCalls)
         match event:
             case Emitted(node, OutOfOrder(index, expected)) if not history.misapplied:
@@ -178,14 +178,14 @@ class CallMonitor(Monitor):
     def initial(self) -> linearizability.Calls:
         return linearizability.Calls()
 
-    def watches(self, event: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent, /) -> bool:
         match event:
             case Requested() | Emitted(effect=Reply()):
                 return True
             case _:
                 return False
 
-    def record(self, history: Hashable, event: MonitorEvent) -> linearizability.Calls:
+    def record(self, history: Any, event: MonitorEvent, /) -> linearizability.Calls:
         assert isinstance(history, linearizability.Calls)
         match event:
             case Requested(node, command) if _has_pending_call(history, node) and not self.overlap:
@@ -261,7 +261,7 @@ class RequestMonitor(Monitor):
     def initial(self) -> linearizability.Calls:
         return linearizability.Calls()
 
-    def watches(self, event: MonitorEvent) -> bool:
+    def watches(self, event: MonitorEvent, /) -> bool:
         match event:
             case Requested(command=Request(operation=operation)):
                 return operation is not None
@@ -270,7 +270,7 @@ class RequestMonitor(Monitor):
             case _:
                 return False
 
-    def record(self, history: Hashable, event: MonitorEvent) -> linearizability.Calls:
+    def record(self, history: Any, event: MonitorEvent, /) -> linearizability.Calls:
         assert isinstance(history, linearizability.Calls)
         calls = dict(history.of)
         match event:

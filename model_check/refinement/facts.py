@@ -51,7 +51,7 @@ def unknown(effect: Effect) -> Facts:
 class StrictMonitor(Monitor):
     """Wraps ``monitor``, and records an UNKNOWN fact for each output that ``monitor`` ignores."""
 
-    def __init__(self, monitor: Monitor) -> None:
+    def __init__(self, monitor: Monitor[Hashable]) -> None:
         self.monitor, self.watches_states = monitor, monitor.watches_states
 
     def initial(self) -> Hashable:

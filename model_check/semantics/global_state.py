@@ -440,7 +440,7 @@ def remove_message(model: Model, flight: Flight, envelope: Envelope) -> Flight:
 
 def initial_history(model: Model) -> Hashable:
     """Return the history variable before the first step."""
-    history = call_user_code(lambda: "the monitor's initial()", model.monitor.initial)
+    history: Hashable = call_user_code(lambda: "the monitor's initial()", model.monitor.initial)
     return intern(model._cache["history"], lambda: "the monitor's history", history)
 
 

@@ -55,6 +55,7 @@ from .model_check.semantics.adapter import AdapterError as AdapterError
 # Monitors
 from .model_check.model.events import (
     Monitor as Monitor,
+    MonitorEvent as MonitorEvent,
     Requested as Requested,
     Received as Received,
     Entered as Entered,

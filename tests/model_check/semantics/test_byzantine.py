@@ -168,7 +168,7 @@ class Broadcast(ByzantineProtocol[Listener, Say | Echo]):
         """The first node says a."""
         return Step(Listener(node), broadcast(self.nodes, Say("a")) if node == "n1" else ())
 
-    def byzantine_messages(self, node: NodeId) -> Iterable[Say | Echo]:
+    def byzantine_messages(self, node: NodeId, /) -> Iterable[Say | Echo]:
         """Either value; only the first node says one."""
         kinds = (Say, Echo) if node == "n1" else (Echo,)
         return [kind(value) for kind in kinds for value in "ab"]

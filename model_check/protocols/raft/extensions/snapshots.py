@@ -85,7 +85,7 @@ def snapshot_fields(every: int, trailing_entries: int) -> dict[str, Any]:
 class SnapshotMapping(Monitor):
     """Extends a refinement mapping: entries in a snapshot count as stored and applied."""
 
-    def __init__(self, mapping: Monitor) -> None:
+    def __init__(self, mapping: Monitor[Hashable]) -> None:
         self.mapping = mapping
 
     def initial(self) -> Hashable:
