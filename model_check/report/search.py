@@ -210,7 +210,8 @@ def _rows(
         yield "visited", _states(result)
     is_sampled = isinstance(result, RandomWalkResult | SweepResult)
     if result and not is_sampled and bounds.is_fault_free(summary):
-        yield "note", "no node failed and no message was lost; use --sweep to try faults"
+        remedy = "to try a crash, use Faults(crashes=1), which needs recover()"
+        yield "note", f"no node failed and no message was lost; {remedy}"
 
 
 def _fair_run_rows(result: Result) -> Iterator[Row]:

@@ -1,6 +1,7 @@
 """The implementation of the ``model_check`` fixture."""
 
 import os
+import shlex
 import warnings
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -133,7 +134,8 @@ class ModelCheck:
             page.write_text(page_of(report.trace), encoding="utf-8")
         except OSError as error:
             return f"Not saved: cannot write {error.filename}: {error.strerror}"
-        return f"Saved: paxiom show {_relative(trace)}\nIn the browser: {_relative(page)}"
+        quoted = shlex.quote(str(_relative(trace)))
+        return f"Saved: paxiom show {quoted}\nIn the browser: {_relative(page)}"
 
 
 def _relative(path: Path) -> Path:

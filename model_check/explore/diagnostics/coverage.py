@@ -20,7 +20,6 @@ from paxiom.model_check.model.environment import FAULTS, Status
 from paxiom.model_check.model.events import Received
 from paxiom.model_check.model.json_values import short, to_json
 from paxiom.model_check.model.model import INTERFACES, Model, kind_name
-from paxiom.model_check.model.options import spelling
 from paxiom.model_check.semantics.adapter import TIME_PASSES, Adapter
 from paxiom.model_check.semantics.purity.calls import Invocation, differ, offered
 from paxiom.model_check.semantics.purity.dependencies import identity
@@ -35,7 +34,7 @@ NO_EFFECT = {
     "fire": "timer {} never changes anything: does fire() return a new state or an effect?",
     "request": "request {} never changes anything; does request() return a Step?",
 }
-ENABLED_BY = {"request": "requests=", "tick": "skew=", "disconnected": "--resets"}
+ENABLED_BY = {"request": "requests=", "tick": "skew=", "disconnected": "resets= in Network"}
 RECENT_STATES = 1000  # how many recent local states are examined for unbounded growth
 
 
@@ -226,12 +225,12 @@ def _advice(model: Model, result: Result) -> str:
         Status.BYZANTINE: any(isinstance(each, ByzantineProtocol) for each in model.protocols),
     }
     faults = (x for x in FAULTS if x not in model.faults.kinds and is_possible[x.status])
-    flags = ", ".join(f"--{spelling(fault.plural)}" for fault in faults)
+    fields = ", ".join(f"{fault.plural}=" for fault in faults)
     off = [*model._off, *(ENABLED_BY[x] for x in _unused_handlers(model) if x in ENABLED_BY)]
     ways = [f"raise the bounds ({', '.join(result.pruned)})"] if result.pruned else []
-    ways += [f"allow more faults (in faults=, or with {flags})"] if flags else []
+    ways += [f"allow more faults ({fields} in Faults)"] if fields else []
     ways += [f"set what is zero, off or unset ({', '.join(off)})"] if off else []
-    return f": {', or '.join([*ways, 'try --sweep'])}"
+    return f": {', or '.join(ways)}" if ways else ""
 
 
 def _unused_handlers(model: Model) -> list[str]:

@@ -259,9 +259,9 @@ def test_a_rule_that_is_never_called(explore: Explore) -> None:
 
     assert warning.startswith("Tuned.unheard was never called")
     assert "bounds" not in warning  # nothing was pruned
-    assert "--crash-stops" not in warning  # a stopped node looks like a slow one
-    assert "--crashes" not in warning  # the protocol cannot recover
-    assert "--sweep" in warning
+    assert "crash_stops" not in warning  # a stopped node looks like a slow one
+    assert "crashes=" not in warning  # the protocol cannot recover
+    assert "--sweep" not in warning  # the model has no ranges
 
 
 class Forgetful(Raft):
@@ -277,8 +277,8 @@ def test_the_advice_names_the_faults_that_are_off(explore: Explore) -> None:
 
     (warning,) = told(explore, model)
 
-    assert "--disk-losses" in warning
-    assert "--crashes" not in warning
+    assert "disk_losses=" in warning
+    assert "crashes=" not in warning
 
 
 @both_explorers

@@ -321,7 +321,7 @@ def test_holds_without_faults_says_so(paxiom: Run, command: str, *, has_note: bo
     text = " ".join(ran.out.split())
 
     assert ran.code == 0
-    assert ("no node failed" in text and "--sweep" in text) is has_note
+    assert ("no node failed" in text and "Faults(crashes=1)" in text) is has_note
 
 
 def test_a_boolean_observation_is_shown_with_its_state() -> None:
