@@ -22,7 +22,7 @@ from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.limits import OutOfTime
 from paxiom.model_check.explore.progress import Progress, ProgressCallback
 from paxiom.model_check.explore.reference import explorer as reference_explorer
-from paxiom.model_check.explore.rerun import shrink_violation
+from paxiom.model_check.explore.rerun import TraceMismatchError, shrink_violation
 from paxiom.model_check.explore.result import INTERRUPTED, Result, Verdict
 from paxiom.model_check.explore.sweep.result import SweepResult
 from paxiom.model_check.model.deadlock import with_deadlock_freedom
@@ -250,10 +250,12 @@ def simulate(  # noqa: D417 - the other arguments are those of check
 def replay(model: AnyModel, trace: TraceDocument | Path | str, *, pdb: int | None = None) -> Report:
     """Take the steps of a trace in a model, ignoring its bounds, and check the trace's property.
 
-    The verdict is VIOLATED, PASSED, or INCOMPLETE if a temporal property is still pending.
+    The verdict is VIOLATED, PASSED, or INCOMPLETE if a temporal property is still pending. It is
+    also INCOMPLETE, not PASSED, if neither the trace nor the caller states a function's options.
 
     Args:
-        model: A model, or a function that returns one.
+        model: A model, or a function that returns one. The options that the trace records for the
+            function apply, except those that a :func:`functools.partial` binds.
         trace: The ``trace`` of a report, or the file in which a trace or a report was saved.
         pdb: The number of a step. The debugger stops once, at the start of that step's handler.
 
@@ -265,13 +267,19 @@ def replay(model: AnyModel, trace: TraceDocument | Path | str, *, pdb: int | Non
         trace = files.load(Path(trace))
     if not isinstance(trace, TraceDocument):
         raise UserError(f"replay takes a trace or its file, not {load.describe_value(trace)}")
-    target = Target.of(model)
+    target = Target.of(model).for_trace(trace.origin)
     with target.locating_errors():
-        instance = target.model()
+        instance, assumed = target.model(), target.assumed_defaults(trace.origin)
         relaxed = unbounded(as_recorded(instance, trace), len(trace.steps))
-        outcome = rerun_recorded(relaxed, trace)
-        confirm(relaxed, outcome.violation)
-        report = replay_report(relaxed, trace, outcome, pdb)
+        try:
+            outcome = rerun_recorded(relaxed, trace)
+            confirm(relaxed, outcome.violation)
+            report = replay_report(relaxed, trace, outcome, pdb)
+        except TraceMismatchError as error:
+            raise TraceMismatchError(f"{error}\n{assumed}".rstrip()) from None
+        if assumed and not report.violated:
+            verdict = report.verdict if target.states_options else Verdict.INCOMPLETE
+            report = report.replace(verdict=verdict, rows=(*report.rows, ("note", assumed)))
         return with_base_class(report, instance, built_in_base)
 
 

@@ -117,6 +117,17 @@ def named_model(target: str) -> tuple[str, Model | ModelFunction, Path | None]:
     )
 
 
+def name_of_model(function: object) -> str | None:
+    """Return the name of a model function on the command line, if its module has one for it."""
+    module = sys.modules.get(getattr(function, "__module__", ""))
+    name = next((k for k, v in getattr(module, "__dict__", {}).items() if v is function), None)
+    if name is None or (file := getattr(module, "__file__", None)) is None:
+        return None
+    short = name.replace("_", "-")
+    is_built_in = short in MODELS and _factory(short) is function
+    return short if is_built_in else recorded_name(f"{file}:{name}")
+
+
 def _model_in(path: Path, name: str) -> Model | ModelFunction:
     module = import_file(path)
     label = f"{path}:{name}"

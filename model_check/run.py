@@ -340,7 +340,8 @@ class Run:
             UserError: If a step is not enabled in the model.
         """
         recorded = trace if isinstance(trace, TraceDocument) else files.load(Path(trace))
-        target = recorded_target(recorded.origin) if model is None else Target.of(model)
+        origin = recorded.origin
+        target = recorded_target(origin) if model is None else Target.of(model).for_trace(origin)
         instance = as_recorded(target.model(), recorded).without_caches()
         run = cls.__new__(cls)
         run.model = instance if bounded else unbounded(instance, LONG)

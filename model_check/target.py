@@ -3,7 +3,7 @@
 import inspect
 import shlex
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from inspect import Parameter, Signature
@@ -18,6 +18,7 @@ from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import (
     REQUIRED,
     Option,
+    arguments,
     defaults,
     flags,
     instantiate,
@@ -147,6 +148,65 @@ class Target:
             mutant = Mutant(cls, self.source, None, {})
         return Target(self.name, self.source, path or self.path, mutant, name, tuple(others))
 
+    def named(self) -> "Target":
+        """Return a function or its partial as a command would give it, or else this target."""
+        source, bound = self.source, dict[str, Any]()
+        if isinstance(source, partial) and not source.args:
+            bound, source = source.keywords, source.func
+        if self.name or isinstance(source, Model) or not (name := load.name_of_model(source)):
+            return self
+        with suppress(UserError, AttributeError, TypeError):  # an argument is not an option
+            named = replace(self, name=name, source=source)
+            options = named.options()
+            values = {
+                x: getattr(bound[x.parameter], x.field) if x.field else bound[x.parameter]
+                for x in options
+                if x.parameter in bound
+            }
+            args = tuple(option_args(option_values(values)))
+            if arguments(parse_options(name, options, args, allow_missing=True)) == bound:
+                return replace(named, args=args)
+        return self
+
+    def is_recorded_in(self, origin: Origin | None) -> bool:
+        """Whether a trace with this origin has the options of this model."""
+        recorded = Path(origin.target).name if origin and origin.target else None
+        return recorded == Path(load.recorded_name(self.name)).name
+
+    def with_recorded(self, origin: Origin | None, given: Sequence[str]) -> "Target":
+        """Return the target with the options that a trace has for it, overridden by ``given``."""
+        recorded = option_args(origin.options) if origin and self.is_recorded_in(origin) else []
+        mutant, _ = split_mutant(recorded)
+        if mutant and load.split_target(mutant)[0] and split_mutant(given)[0] is None:
+            raise UserError(
+                f"the trace names the mutant {mutant!r}, but paxiom never runs a file just because "
+                "a trace names it: to run it, pass it with --mutant"
+            )
+        return self.given([*recorded, *given])  # only the last --mutant is loaded
+
+    def for_trace(self, origin: Origin | None) -> "Target":
+        """Apply the options of a trace to a function that was given in Python."""
+        named = self.named()
+        return self if named is self else named.with_recorded(origin, named.args)
+
+    @property
+    def states_options(self) -> bool:
+        """Whether the user gave any option."""
+        return bool(self.args or self.mutant) if self.name else isinstance(self.source, partial)
+
+    def assumed_defaults(self, origin: Origin | None) -> str:
+        """Say that defaults stand in for options that a trace does not record; "" if none do."""
+        if not self.options() or self.is_recorded_in(origin):
+            return ""
+        problem = f"The trace records no options for {self.label}, so"
+        if not self.states_options:
+            return (
+                f"{problem} the defaults were used. Give the options that the test used; stating "
+                "any one option accepts the defaults for the others."
+            )
+        assumed = omitted(self.function(), parse_options(self.label, self.options(), self.args))
+        return f"{problem} these defaults were assumed: {flags(assumed)}." if assumed else ""
+
     def _mutant_named(self, name: str) -> type:
         known = self.mutants()
         if name in known:
@@ -210,7 +270,11 @@ class Target:
 
     def _with_origin(self, model: Model, values: Setting) -> Model:
         if not self.name:
-            return model
+            named = self.named()
+            if not named.name:
+                return model
+            bound = parse_options(named.name, named.options(), named.args, allow_missing=True)
+            return named._with_origin(model, {**bound, **values})  # noqa: SLF001
         mutant = {MUTANT: load.recorded_name(self.mutant_name)} if self.mutant else {}
         options = mutant | option_values(values)
         origin = {"target": load.recorded_name(self.name), "options": options}
@@ -361,16 +425,7 @@ def recorded_target(origin: Origin | None, args: Sequence[str] = ()) -> Target:
     """
     has_model = bool(args) and not args[0].startswith("-")
     name, given = args[0] if has_model else _built_in_name(origin), args[has_model:]
-    if origin is None or Path(origin.target or "").name != Path(load.recorded_name(name)).name:
-        return find(name).given(given)
-    recorded = option_args(origin.options)
-    mutant, _ = split_mutant(recorded)
-    if mutant and load.split_target(mutant)[0] and split_mutant(given)[0] is None:
-        raise UserError(
-            f"the trace names the mutant {mutant!r}, but paxiom never runs a file just because a "
-            "trace names it: to run it, pass it with --mutant"
-        )
-    return find(name).given([*recorded, *given])  # only the last --mutant is loaded
+    return find(name).with_recorded(origin, given)
 
 
 def _built_in_name(origin: Origin | None) -> str:

@@ -4,9 +4,6 @@ Each dataclass field becomes a flag, and the field's docstring becomes the flag'
 """
 
 import os
-import sys
-from collections.abc import Iterator
-from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
@@ -15,7 +12,6 @@ from cyclopts import Group, Parameter
 from cyclopts.validators import Number
 
 from paxiom.model_check.model.errors import UserError
-from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.quantity import quantity
 from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.report.trace.text import Detail
@@ -111,12 +107,3 @@ def require_model(args: tuple[str, ...]) -> Target:
     if not args:
         raise UserError(f"no model given: specify one of {', '.join(MODELS)}, or your own file")
     return find(args[0]).given(args[1:])
-
-
-@contextmanager
-def loaded(args: tuple[str, ...]) -> Iterator[Model]:
-    """Build a model. In the block, errors name the user's line, and prints go to standard error."""
-    with redirect_stdout(sys.stderr):
-        target = require_model(args)
-        with target.locating_errors():
-            yield target.model()

@@ -30,6 +30,8 @@ def replay_report(model: Model, recorded: TraceDocument, outcome: Rerun, pdb: in
     if outcome.violation:
         report = violation_report(model, outcome.violation)
         return report.replace(rows=(*report.rows, *rows))
+    if (old := recorded.model.protocol) != model.protocol_name:
+        rows += (("protocol", f"The trace was recorded on {old}, not on {model.protocol_name}."),)
     name = recorded.property.name if recorded.property else RAISED
     steps, state = count(len(outcome.taken), "step"), "pending" if outcome.is_pending else "true"
     return Report(

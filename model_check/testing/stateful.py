@@ -8,7 +8,6 @@ its example (``hypothesis.control``) to draw its configuration and to report a f
 collector of statistics to learn that the test is over.
 """
 
-import inspect
 import os
 import shlex
 import sys
@@ -33,13 +32,12 @@ from paxiom.model_check.explore.diagnostics.confirmation import confirm
 from paxiom.model_check.explore.rerun import shrink_violation
 from paxiom.model_check.explore.walks.fair import Evidence, FairRuns, require_sampled
 from paxiom.model_check.explore.walks.schedule import Schedule
-from paxiom.model_check.load import recorded_name
+from paxiom.model_check.load import name_of_model, recorded_name
 from paxiom.model_check.model.errors import ModelCheckWarning, ModelError, UserError
 from paxiom.model_check.model.model import Model
 from paxiom.model_check.model.options import omitted, option_values
 from paxiom.model_check.model.ranges import NothingToVaryError, Point, Space
 from paxiom.model_check.model.unbounded import unbounded
-from paxiom.model_check.protocols import MODELS
 from paxiom.model_check.report.layout import WIDTH_PIPED, as_text
 from paxiom.model_check.report.trace import files
 from paxiom.model_check.report.trace.format import TraceDocument
@@ -50,7 +48,7 @@ from paxiom.model_check.semantics.cursor import Cursor
 from paxiom.model_check.semantics.declarations import Deliver
 from paxiom.model_check.semantics.global_state import Transition, satisfied
 from paxiom.model_check.semantics.outcomes import all_boots
-from paxiom.model_check.target import Target, find
+from paxiom.model_check.target import Target
 from paxiom.model_check.testing.pool import Kept, Pool
 from paxiom.spec.property import Kind
 
@@ -446,15 +444,10 @@ def _models(machine: type[ProtocolMachine]) -> Model | Space:
 def _name_of_model(machine: type[ProtocolMachine]) -> str | None:
     """Return the name of a machine's model on the command line, if it has one."""
     model = machine.model
-    name = getattr(model, "__name__", "").replace("_", "-")
-    if name in MODELS and find(name).source is model:
+    if name := name_of_model(model):
         return name
-    owners: list[tuple[Any, str]]
-    owners = [(each, ".model") for each in machine.__mro__ if getattr(each, "model", None) is model]
-    if inspect.isfunction(model):
-        owners.append((model, ""))
-    for owner, attribute in owners:
+    for owner in (each for each in machine.__mro__ if getattr(each, "model", None) is model):
         file = getattr(sys.modules.get(owner.__module__), "__file__", None)
         if file and "<" not in owner.__qualname__:
-            return f"{os.path.relpath(file)}:{owner.__qualname__}{attribute}"
+            return f"{os.path.relpath(file)}:{owner.__qualname__}.model"
     return None

@@ -40,6 +40,7 @@ def explore(
     with redirect_stdout(sys.stderr):
         target = recorded_target(recorded.origin, model) if recorded else require_model(model)
         with target.locating_errors():
+            notify(target.assumed_defaults(recorded.origin) if recorded else "")
             session = Session(target.model(), recorded)
             confirm(session.model, session.violation)
     with _listen(session, port) as server:

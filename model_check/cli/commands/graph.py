@@ -1,10 +1,12 @@
 """The command ``paxiom graph``."""
 
+import sys
+from contextlib import redirect_stdout
 from typing import Annotated
 
 from cyclopts import Parameter
 
-from paxiom.model_check.cli.options import ModelArgs, OutputFile, Quantity, loaded
+from paxiom.model_check.cli.options import ModelArgs, OutputFile, Quantity, require_model
 from paxiom.model_check.cli.output import write_out
 from paxiom.model_check.report.export import formats, state_graph
 
@@ -28,6 +30,6 @@ def graph(
     """
     form = form or (None if out else "dot")
     form = formats.choose(form, out, {name: f".{name}" for name in state_graph.FORMATS})
-    with loaded(model) as instance:
-        digraph = state_graph.state_graph(instance, max_states)
+    with redirect_stdout(sys.stderr), (target := require_model(model)).locating_errors():
+        digraph = state_graph.state_graph(target.model(), max_states)
     write_out(state_graph.FORMATS[form](digraph), out)

@@ -20,7 +20,8 @@ def replay(
     first difference is shown.
 
     Exit codes: 0 the property holds on this trace; 1 it is violated; 2 a step is no longer enabled,
-    or the lasso is no longer a fair cycle; 3 a liveness property is still pending.
+    or the lasso is no longer a fair cycle; 3 a liveness property is still pending, or neither FILE
+    nor the command states any of the model's options.
 
     Args:
         file: A trace, or a report that was saved with --json.

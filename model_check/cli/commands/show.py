@@ -1,6 +1,8 @@
 """The command ``paxiom show``."""
 
 import shlex
+import sys
+from contextlib import redirect_stdout
 from pathlib import Path
 from typing import Annotated
 
@@ -8,7 +10,7 @@ from cyclopts import Parameter
 from msgspec import convert, structs
 
 from paxiom.model_check.cli import output
-from paxiom.model_check.cli.options import DetailOption, OutputFile, loaded
+from paxiom.model_check.cli.options import DetailOption, OutputFile
 from paxiom.model_check.cli.output import view_of, write_out
 from paxiom.model_check.load import recorded_name, with_path
 from paxiom.model_check.model.errors import UserError
@@ -17,7 +19,7 @@ from paxiom.model_check.report.trace.files import load
 from paxiom.model_check.report.trace.format import Origin, TraceDocument
 from paxiom.model_check.report.trace.text import Detail, trace_lines
 from paxiom.model_check.report.viewer.page import TitledTrace, page, page_data
-from paxiom.model_check.target import MUTANT
+from paxiom.model_check.target import MUTANT, recorded_target
 
 TraceFile = Annotated[
     Path,
@@ -50,7 +52,7 @@ def show(
     """
     document = read_trace(file)
     if model:
-        document = structs.replace(document, origin=_origin(model))
+        document = structs.replace(document, origin=_origin(model, document.origin))
     if form is None and out is None:
         output.show(lambda width: trace_lines(document, width, view_of(detail)))
         return
@@ -89,9 +91,11 @@ def _seen_from(directory: Path, origin: Origin) -> Origin:
     return structs.replace(origin, target=origin.target and moved(origin.target), options=options)
 
 
-def _origin(model: str) -> Origin:
-    with loaded(tuple(shlex.split(model))) as instance:
-        return convert(instance._origin, Origin)
+def _origin(model: str, recorded: Origin | None) -> Origin:
+    with redirect_stdout(sys.stderr):
+        target = recorded_target(recorded, shlex.split(model))
+        output.notify(target.assumed_defaults(recorded))
+        return convert(target.model()._origin, Origin)
 
 
 def read_trace(file: Path) -> TraceDocument:

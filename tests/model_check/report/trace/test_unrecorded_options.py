@@ -1,0 +1,162 @@
+"""A trace never replays as PASSED merely because its options were not recorded."""
+
+import sys
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from paxiom import Faults, Run, UserError, Verdict, Violated, check, replay
+from paxiom.model_check.cli.commands import explore
+from paxiom.model_check.load import import_file
+from paxiom.model_check.report.trace.files import load, save
+from paxiom.protocols import paxos
+from support.command import Run as Command
+from support.command import refused
+
+MINE = """
+from dataclasses import dataclass
+from paxiom import Faults, Model, Protocol, Step, Subject, always
+
+@dataclass(frozen=True)
+class Clock(Protocol):
+    stride: int = 1
+    nodes: tuple = ("a",)
+    def start(self, node):
+        return Step(0)
+    def timers(self, state):
+        return () if state else ("go",)
+    def fire(self, state, timer):
+        return Step(self.stride)
+
+class Fast(Clock):
+    def fire(self, state, timer):
+        return Step(2)
+
+@always(Subject.NODE)
+def small(state):
+    return state < 2
+
+def model(bug=False, node="a", faults=Faults(), protocol: type[Clock] = Clock):
+    return Model(protocol=protocol(1 + bug, (node,)), properties=(small,), faults=faults)
+
+def other(bug: bool = False):
+    return model(bug)
+
+def fixed():
+    return model()
+"""
+UNRECORDED = "The trace records no options for mine.py:model, so the defaults were used. Give the"
+
+
+@pytest.fixture
+def mine(paxiom: Command) -> Iterator[Any]:  # noqa: ARG001 - it changes the directory
+    Path("mine.py").write_text(MINE)
+    module = import_file(Path("mine.py"))
+    yield module
+    del sys.modules[module.__name__]
+
+
+def searched(model: Any) -> None:
+    trace = check(model, reference=True).trace
+    assert trace is not None
+    save(trace, Path("found"))
+
+
+def stepped(model: Any) -> None:
+    run = Run(model)
+    with pytest.raises(Violated):
+        run.fire("a")
+    run.save("found")
+
+
+def flat(text: object) -> str:
+    return " ".join(str(text).split())
+
+
+@pytest.mark.parametrize("record", [searched, stepped])
+@pytest.mark.parametrize(
+    "source",
+    [
+        lambda mine: mine.model(bug=True),
+        lambda mine: partial(mine.other, bug=True),
+        lambda mine: partial(mine.model, True),  # noqa: FBT003
+        lambda mine: partial(mine.model, protocol=mine.Fast),
+        lambda mine: partial(mine.model, bug=True, faults=Faults(nodes=("a",))),
+    ],
+    ids=["model", "another function", "positional", "class", "field that is no option"],
+)
+def test_without_any_option_the_replay_is_incomplete(
+    paxiom: Command, mine: Any, record: Callable[[Any], None], source: Callable[[Any], Any]
+) -> None:
+    record(source(mine))
+
+    assert replay(mine.model, "found").verdict is Verdict.INCOMPLETE
+    ran = paxiom("replay", "found", "mine.py")
+    assert ran.code == 3
+    assert UNRECORDED in flat(ran.out)
+    assert paxiom("replay", "found", "mine.py", "--bug").code == 1
+
+
+def test_one_option_accepts_the_other_defaults(paxiom: Command, mine: Any) -> None:
+    searched(mine.model(bug=True))
+
+    assert "were assumed: --no-bug --crashes 0" in flat(
+        replay(partial(mine.model, node="a"), "found")
+    )
+    ran = paxiom("replay", "found", "mine.py", "--node=a")
+    assert ran.code == 0
+    assert "were assumed: --no-bug --crashes 0" in flat(ran.out)
+
+
+def test_a_mismatch_mentions_the_defaults(paxiom: Command, mine: Any) -> None:
+    searched(mine.model(bug=True, node="b"))
+
+    with pytest.raises(UserError, match="records no options"):
+        replay(paxos, "found")  # it lacks the property
+    assert UNRECORDED in flat(refused(paxiom("replay", "found", "mine.py")))
+
+
+def test_a_model_without_options_passes_and_names_another_protocol(mine: Any) -> None:
+    searched(replace(mine.model(), protocol=mine.Fast()))
+
+    for model in (mine.model(), mine.fixed):
+        report = replay(model, "found")
+        assert report.verdict is Verdict.PASSED
+        assert "recorded on Fast, not on Clock" in flat(report)
+
+
+@pytest.mark.parametrize("record", [searched, stepped])
+def test_the_options_of_a_partial_are_recorded_and_applied(
+    paxiom: Command, mine: Any, record: Callable[[Any], None]
+) -> None:
+    record(partial(mine.model, bug=True, faults=Faults(crash_stops=1)))
+
+    assert replay(mine.model, "found").violated == "small"
+    assert replay(partial(mine.model, bug=False), "found").verdict is Verdict.PASSED
+    assert Run.load("found", mine.model).violated == "small"
+    assert paxiom("replay", "found", "mine.py").code == 1
+    for words in ([], ["--model=mine.py"]):
+        assert " --bug " in paxiom("show", "found", "--format=test", *words).out
+
+
+def test_a_built_in_function_is_recorded_by_its_name(paxiom: Command) -> None:
+    searched(partial(paxos, nodes=2, ballots=2, phase1=1, phase2=1))
+
+    origin = load(Path("found")).origin
+    assert origin is not None
+    assert origin.target == "paxos"
+    assert paxiom("replay", "found").code == 1
+
+
+def test_show_and_explore_mention_the_defaults(
+    paxiom: Command, mine: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    searched(mine.model(bug=True))
+    monkeypatch.setattr(explore, "_listen", lambda *_: sys.exit(0))
+
+    assert UNRECORDED in paxiom("show", "found", "--format=test", "--model=mine.py").err
+    assert UNRECORDED in paxiom("explore", "--trace=found", "mine.py").err
